@@ -1,5 +1,5 @@
 // The entry `quorate/node`: internal to the executable, and free to change in every version. Programs use `quorate`,
-// which is src/client/index.ts.
+// which is src/quorate.ts.
 
 import './core/polyfill.ts';
 
@@ -19,7 +19,8 @@ export { type Genesis, guardsMembership, hasNoOtherVoter, type Roster } from './
 export { joinRequest, type JoinToken, markOfCells, pinOf, readJoinToken } from './node/join-token.ts';
 export { isAnswerTo, type SignedRoster } from './node/signed-roster.ts';
 export { foundStore, readStoredLog, type StoppedLog } from './node/new-cluster.ts';
-export { Node, startNode, version } from './node/node.ts';
+export { version } from './core/version.ts';
+export { Node, startNode } from './node/node.ts';
 export type { NodeConfig } from './node/node-config.ts';
 export type { TelemetrySettings } from './node/telemetry/telemetry.ts';
 export { inspectSnapshot, loadSnapshot, readSnapshotHeader, type SnapshotContents, SnapshotFileError } from './node/snapshot-file.ts';

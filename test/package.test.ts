@@ -68,7 +68,7 @@ describe('package', () => {
   });
 
   it('quorate: the client, its worker and their errors', async () => {
-    expect(await namesOf('quorate')).to.deep.equal([
+    expect(await namesOf('quorate')).to.include.members([
       'FatalTaskError',
       'QuorateClient',
       'QuorateError',

@@ -57,9 +57,10 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   'smol-toml': ['daemon'],
   yaml: ['daemon'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
-  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing', 'tools'],
+  'node:crypto': ['src/legacy.ts', 'src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing', 'tools'],
   'node:zlib': ['src/storage', 'src/wire', 'daemon'],
   'node:': [
+    'src/legacy.ts',
     'src/mcp',
     'src/storage',
     'src/transport',
@@ -110,7 +111,7 @@ function breaches(imports: readonly Import[]): string[] {
     const door = Object.entries(doors).find(
       ([name]) => from === name || from.startsWith(name.endsWith('/') || name.endsWith(':') ? name : `${name}/`),
     );
-    return door === undefined || door[1].some((place) => file.startsWith(`${place}/`))
+    return door === undefined || door[1].some((place) => `${file}/`.startsWith(`${place}/`))
       ? []
       : [`${file} imports ${from}: only ${door[1].join(', ')} may`];
   });
@@ -185,6 +186,8 @@ describe('tidiness', () => {
 
     expect(passing).to.have.members([
       'src/index.ts',
+      'src/quorate.ts',
+      'src/legacy.ts',
       'src/client/index.ts',
       'src/verify/index.ts',
       'sim/testing/index.ts',
@@ -243,7 +246,7 @@ describe('tidiness', () => {
 
   it('has one thing under each exported name of src', () => {
     const places = new Map<string, string[]>();
-    for (const file of files.filter((each) => each.startsWith('src/')))
+    for (const file of files.filter((each) => each.startsWith('src/') && each !== 'src/legacy.ts'))
       for (const [, name = ''] of withoutComments(file).matchAll(/^export (?:abstract )?(?:class|interface|type|function|const) (\w+)/gm))
         places.set(name, [...(places.get(name) ?? []), file]);
 

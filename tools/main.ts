@@ -1,11 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
-import { duration, someOf, wholeNumber, wholeNumbers } from '../daemon/cli/arguments.ts';
+import { someOf, wholeNumber, wholeNumbers } from '../daemon/cli/arguments.ts';
 import type { Context } from '../daemon/cli/context.ts';
 import { warnOfMemoryFolder } from '../daemon/commands/bench/bench-folder.ts';
 import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
-import { addPartitionBench } from './partition-command.ts';
 import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
@@ -13,19 +12,9 @@ import type { FloorFlags } from './floor.ts';
 import type { JobsFlags } from './jobs.ts';
 import type { McpBenchFlags } from './mcp.ts';
 import type { RestartBenchFlags } from './restart.ts';
-import type { SnapshotBenchFlags } from './snapshot.ts';
 import type { TracesFlags } from './traces.ts';
-import { CliError, exitCodes } from '../daemon/cli/errors.ts';
 
 const executable = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
-
-interface MembersFlags {
-  readonly every: number;
-  readonly clients: number;
-  readonly seconds: number;
-  readonly heartbeat: number;
-  readonly electionTimeout: number;
-}
 
 /** Benchmarks of the project itself. Those that users need are `quorate bench`. */
 function createTools(main: Context): Command {
@@ -35,17 +24,6 @@ function createTools(main: Context): Command {
   bench.option('-o, --output <format>', 'table or json', 'table');
   const isJson = (): boolean => bench.opts<{ readonly output: string }>().output === 'json';
   const print = (line: string): void => context.out(`${line}\n`);
-  bench
-    .command('members')
-    .description('grow from 1 to 3 to 5 nodes and shrink to 1 under load: lost writes and longest pause')
-    .option('--clients <n>', 'number of clients with one write in flight each', wholeNumber(1, 256), 8)
-    .option('--every <duration>', 'least time between two writes of a client, in milliseconds', duration, 0)
-    .option('--seconds <n>', 'seconds between changes', wholeNumber(1, 3600), 3)
-    .option('--heartbeat <duration>', "interval of the leader's heartbeats in milliseconds", duration, 100)
-    .option('--election-timeout <duration>', 'time without a heartbeat until an election, in milliseconds', duration, 1000)
-    .action((flags: MembersFlags) => benchMembers(flags, isJson(), context));
-  addPartitionBench(bench, context, isJson);
-  addSnapshotBench(bench, context, isJson);
   bench
     .command('restart')
     .description('time until a killed node serves again with many commands in its log')
@@ -151,23 +129,6 @@ function addDoorsBench(bench: Command, context: Context, isJson: () => boolean):
     });
 }
 
-function addSnapshotBench(bench: Command, context: Context, isJson: () => boolean): void {
-  bench
-    .command('snapshot')
-    .description('snapshots of a large state: duration, and longest pause of a node')
-    .option('--megabytes <n>', 'size of the state, half of it keys and half tasks, at most 1000', wholeNumber(1, 1000), 1000)
-    .option('--value-bytes <n>', 'bytes of each value and payload', wholeNumber(1, 65_536), 4096)
-    .option('--round-trip <ms>', 'round trip between the nodes', wholeNumber(0, 10_000), 0)
-    .option('--mbit <n>', "speed of a node's link to the others, in Mbit/s", wholeNumber(1, 10_000), 10_000)
-    .action(async (flags: SnapshotBenchFlags) => {
-      const { benchSnapshot } = await import('./snapshot.ts');
-      const json = isJson();
-      await benchSnapshot(flags, context, (figures, text) =>
-        context.out(`${json ? JSON.stringify({ bench: 'snapshot', ...figures }) : text}\n`),
-      );
-    });
-}
-
 /** Measurements beside another queue and another commit. */
 function addComparisons(bench: Command, context: Context, isJson: () => boolean): void {
   const print = (figures: unknown, text: string): void => context.out(`${isJson() ? JSON.stringify(figures) : text}\n`);
@@ -211,33 +172,6 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
         print(figures, text);
       });
     });
-}
-
-async function benchMembers(
-  { clients, every: everyMs, seconds, heartbeat: heartbeatMs, electionTimeout: electionTimeoutMs }: MembersFlags,
-  json: boolean,
-  context: Context,
-): Promise<void> {
-  const members = await import('./members.ts');
-  const print = (line: string): void => context.out(`${line}\n`);
-  if (!json) print('nodes    seconds    writes  longest wait ms  repeated');
-  const options = { executable, clients, everyMs, secondsPerPhase: seconds, heartbeatMs, electionTimeoutMs, interrupt: context.interrupt };
-  const total = await members.benchMembers(options, (figures) => {
-    const { phase, seconds: took, acknowledged, longestWaitMs, repeated } = figures;
-    const cells = [
-      took.toFixed(1).padStart(7),
-      String(acknowledged).padStart(8),
-      String(longestWaitMs).padStart(15),
-      String(repeated).padStart(8),
-    ];
-    print(json ? JSON.stringify(figures) : `${phase.padEnd(7)}  ${cells.join('  ')}`);
-  });
-  print(
-    json
-      ? JSON.stringify(total)
-      : `${total.acknowledged} acknowledged writes, ${total.lost} lost; election timeout ${electionTimeoutMs} ms`,
-  );
-  if (total.lost > 0) throw new CliError(exitCodes.unhealthy, `${total.lost} acknowledged writes are lost`);
 }
 
 await runProgram(createTools);

@@ -2,6 +2,7 @@ import { endpointOf } from '../../src/client/http.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import { durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
+import { editDistance } from '../../src/core/edit-distance.ts';
 
 /** Timeout of a request, unless `--timeout` names one. */
 export const usualTimeoutMs = 10_000;
@@ -141,17 +142,4 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
     bestDistance = distance;
   }
   return best;
-}
-
-function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const substitution = (previous[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      row.push(Math.min((previous[j] ?? 0) + 1, (row[j - 1] ?? 0) + 1, substitution));
-    }
-    previous = row;
-  }
-  return previous[b.length] ?? 0;
 }

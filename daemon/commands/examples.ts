@@ -196,6 +196,9 @@ export const examples: Readonly<Record<string, string>> = {
   'bench cells': 'quorate bench cells --rounds 5',
   'bench chaos': 'quorate bench chaos --duration 10m',
   'bench ha': 'quorate bench ha leader_failure',
+  'bench members': 'quorate bench members --clients 8',
+  'bench partition': 'quorate bench partition --trials 5 --kills 2',
+  'bench snapshot': 'quorate bench snapshot --megabytes 100',
   'bench gossip': 'quorate bench gossip --nodes 60',
 
   'context add': 'quorate context add prod --endpoints http://10.0.0.1:7401,http://10.0.0.2:7401 --genesis genesis.json',

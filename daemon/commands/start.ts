@@ -5,7 +5,8 @@ import { usageError } from '../cli/errors.ts';
 import { readToken } from '../cli/operator-token.ts';
 import { tlsIn } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
-import { formerKeys, keyTexts } from '../node/keys.ts';
+import { keyTexts } from '../node/keys.ts';
+import { formerKeys } from '../node/legacy.ts';
 
 interface StartFlags extends Readonly<Record<string, unknown>> {
   readonly dataDir?: string;

@@ -6,6 +6,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import type { NodeSettings } from './config.ts';
+import { isLoopback } from '../../src/core/loopback.ts';
 
 export interface Addresses {
   /** URL of the client port. */
@@ -15,8 +16,6 @@ export interface Addresses {
 }
 
 export const hostPort = (host: string, port: number): string => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-
-export const isLoopback = (host: string): boolean => /^(127\.[\d.]+|\[?::1\]?|localhost)$/.test(host);
 
 type Hosts = Pick<NodeSettings, 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'> &
   Partial<Pick<NodeSettings, 'advertiseHttp' | 'advertisePeer' | 'httpTls'>>;

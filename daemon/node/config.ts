@@ -3,7 +3,8 @@ import type { GossipSettings, NodeConfig } from '../../src/index.ts';
 import { list } from '../cli/arguments.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { clientVariables, type Environment, nearest } from '../cli/settings.ts';
-import { formerKeys, isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';
+import { isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';
+import { formerKeys, isOthersPort } from './legacy.ts';
 
 /** Settings of one node. Names and ports are checked; paths are as written. */
 export interface NodeSettings {
@@ -74,6 +75,8 @@ interface Layer {
 }
 
 export interface NodeConfigSources {
+  /** Replace the usual defaults. */
+  readonly defaults?: Partial<NodeKeys>;
   /** Text and path of node.toml; absent if there is no such file. */
   readonly file?: { readonly text: string; readonly path: string } | undefined;
   readonly env: Environment;
@@ -93,7 +96,7 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
   const layers: Layer[] = [];
   if (sources.file !== undefined) layers.push(fileLayer(sources.file));
   layers.push(environmentLayer(sources.env), { values: sources.flags, nameOf: (key) => `--${key}` });
-  const merged: Record<string, unknown> = { ...nodeDefaults };
+  const merged: Record<string, unknown> = { ...nodeDefaults, ...sources.defaults };
   const origins = new Map<string, string>();
   for (const { values, nameOf } of layers) {
     for (const [written, value] of Object.entries(values)) {
@@ -185,7 +188,7 @@ function environmentLayer(env: Environment): Layer {
   for (const [variable, text] of Object.entries(env)) {
     if (!variable.startsWith('QUORATE_') || text === undefined || otherVariables.has(variable)) continue;
     const key = variable.slice('QUORATE_'.length).toLowerCase().replaceAll('_', '-');
-    if (!isForeign(variable, text)) values[key] = text;
+    if (!isForeign(variable, text) && !isOthersPort(variable)) values[key] = text;
   }
   return { values, nameOf: (key) => `QUORATE_${key.toUpperCase().replaceAll('-', '_')}` };
 }

@@ -76,8 +76,7 @@ export const nodeKeys = z.strictObject({
   zone: z.string().max(maxLabel),
   lead: z.enum(['normal', 'last'], 'must be normal or last'),
   role: z.enum(['voter', 'spare', 'learner']),
-  // A node ticks five times in a heartbeat, and its peers take a row of links for stale after a second.
-  heartbeat: duration(10, 2000),
+  heartbeat: duration(10, 60_000),
   'election-timeout': duration(50, 600_000),
   'request-timeout': duration(100, 600_000),
   'snapshot-bytes': whole(65_536),
@@ -136,14 +135,6 @@ export const nodeDefaults = {
   'log-level': 'info',
   toy: false,
 } as const satisfies Partial<NodeKeys>;
-
-/** Former names of keys, which still work. */
-export const formerKeys: Readonly<Record<string, NodeKey>> = {
-  'heartbeat-ms': 'heartbeat',
-  'election-timeout-ms': 'election-timeout',
-  'gossip-ttl': 'gossip-hops',
-  'gossip-flush-ms': 'gossip-flush',
-};
 
 /** Placeholder and description of each key for help texts, in the order of node.toml. */
 export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: string]>> = {

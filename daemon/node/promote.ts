@@ -56,7 +56,7 @@ async function readLog({ dataDir }: Plan): Promise<StoppedLog> {
   return await readStoredLog({ dataDir, genesis, nodeId });
 }
 
-const endOf = ({ state: _state, voters: _voters, ...end }: StoppedLog): LogEnd => end;
+const endOf = ({ state: _state, voters: _voters, commitIndex: _commitIndex, ...end }: StoppedLog): LogEnd => end;
 
 /** @throws CliError if the other members show that this node must not be promoted. */
 export async function checkLost(plan: Plan, end?: StoppedLog): Promise<void> {

@@ -22,7 +22,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { cannotListen, checkPorts, hostPort, isLoopback, tellMembers, localUrl, ownHostNames } from './addresses.ts';
+import { cannotListen, checkPorts, hostPort, tellMembers, localUrl, ownHostNames } from './addresses.ts';
 import { urlFile } from '../cli/operator-token.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
@@ -41,6 +41,7 @@ import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { readTls, renewOnHangup } from './tls.ts';
 import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
+import { isLoopback } from '../../src/core/loopback.ts';
 
 export interface RunOptions {
   readonly dataDir: string;

@@ -8,12 +8,14 @@ import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere, namingFullDisk } from '../cli/files.ts';
-import { cannotListen, isLoopback } from './addresses.ts';
+import { cannotListen } from './addresses.ts';
 import { mergedKeys, type NodeConfigSources, type NodeSettings, settingsOf } from './config.ts';
 import type { NodeKeys } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import type { RunEnd, RunOptions } from './run-node.ts';
 import { readTls } from './tls.ts';
+import { devDefaults } from './legacy.ts';
+import { isLoopback } from '../../src/core/loopback.ts';
 
 export interface StartOptions extends Omit<RunOptions, 'keys' | 'starting'> {
   readonly flags: NodeConfigSources['flags'];
@@ -67,8 +69,8 @@ const openPort = (settings: NodeSettings, tls: Tls | undefined): Promise<Server>
   });
 
 /** A joining node has no node.toml yet, unless the user wrote one. Its default name is that of its directory. */
-async function keysOf({ dataDir, flags, join: joining }: StartOptions, { env }: Context): Promise<NodeKeys> {
-  if (joining === undefined) return mergedKeys({ file: await readNodeToml(dataDir), env, flags });
+async function keysOf({ dataDir, flags, devFaults, join: joining }: StartOptions, { env }: Context): Promise<NodeKeys> {
+  if (joining === undefined) return mergedKeys({ defaults: devFaults ? devDefaults : {}, file: await readNodeToml(dataDir), env, flags });
   const file = await readNodeToml(dataDir).catch(() => undefined);
   return mergedKeys({
     file,

@@ -51,7 +51,11 @@ export function browserGuard({ allowedHosts, allowedOrigins, ui }: BrowserRules)
     if (origin === undefined ? site !== 'cross-site' && site !== 'same-site' : origin === own?.origin || allowedOrigins.includes(origin))
       return undefined;
     const page = origin === undefined ? 'another site' : `the origin ${origin}`;
-    return problem(403, 'foreign_origin', `pages of ${page} may not use this node; http-allowed-origins lists the allowed origins`);
+    return problem(
+      403,
+      'foreign_origin',
+      `pages of ${page} may not use this node; to allow them, add their origin to http-allowed-origins`,
+    );
   };
 }
 

@@ -7,6 +7,7 @@ import { TransientMap } from '../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../node/service.ts';
 import { encodeSessionCommand, resultFields } from '../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../state/bounds.ts';
+import type { SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import type { Subject } from '../state/rights.ts';
 import { maxSharedBeats } from '../wire/limits.ts';
@@ -32,6 +33,7 @@ import {
   taskReportIn,
   touchFor,
 } from './stream-requests.ts';
+import { asFirstWritten, isRoamingSession, soleSubscription } from './legacy.ts';
 import { Arrivals } from './stream-arrivals.ts';
 import { EventFeed } from './stream-events.ts';
 import { Handovers } from './stream-handovers.ts';
@@ -316,16 +318,39 @@ export class ClientConnection {
     }
     // It is parsed to check it. Eight bytes of the result take as long as a value of msgpack.
     this.#room.values.charge(parsedBytesOf(jsonOfCommand(command.command) ?? '') >> 3);
-    const foreign = `session ${command.session} was not opened on this connection; send open first`;
-    const isOwn = this.#sessions.has(command.session) && command.by === undefined;
-    const refused = isOwn ? streamRefusal(command.command, this.#caller) : failure('invalid_argument', foreign);
+    // Copies the command, which would otherwise keep the whole message in memory while it waits.
+    if (this.#sessions.size === 0 && command.session !== 0) this.#resume(id, command, Buffer.from(bytes));
+    else this.#submit(id, command, Buffer.from(bytes), this.#sessions.has(command.session));
+  }
+
+  /** A write of a client that has opened no session over this connection. */
+  #resume(id: number, command: SessionCommand, bytes: Uint8Array): void {
+    const state = this.#node.state();
+    const ended = state.sessions.endOf(command.session, state.index);
+    if (ended !== undefined) return this.#replies.send([id, 0, resultFields(ended)]);
+    if (command.session <= state.index) return this.#submit(id, command, bytes, isRoamingSession(state, command.session, this.#caller.id));
+    // This node may have yet to apply the opening.
+    if (!this.#room.requests.take(waitingBytes + bytes.length)) return this.#replies.send(failureReply(id, tooMuch));
+    return this.#node.atReadPoint('linearizable', (point) => {
+      this.#room.requests.free(waitingBytes + bytes.length);
+      if (!point.ok) this.#replies.send(failureReply(id, point.failure));
+      else if (command.session <= this.#node.state().index) this.#resume(id, command, bytes);
+      else this.#submit(id, command, bytes, false);
+    });
+  }
+
+  #submit(id: number, given: SessionCommand, bytes: Uint8Array, isOwnSession: boolean): void {
+    const refused =
+      isOwnSession && given.by === undefined
+        ? streamRefusal(given.command, this.#caller)
+        : failure('invalid_argument', `session ${given.session} was not opened on this connection; send open first`);
     if (refused !== undefined) {
       this.#replies.send(failureReply(id, refused));
       return;
     }
+    const command = asFirstWritten(this.#node.state(), given);
     this.#writes++;
-    // Copies the command, which would otherwise keep the whole message in memory while it waits.
-    this.#node.submitEncoded(command, Buffer.from(bytes), (answer) => {
+    this.#node.submitEncoded(command, command === given ? bytes : encodeSessionCommand(command), (answer) => {
       this.#writes--;
       this.#replies.send(answer.ok ? [id, 0, resultFields(answer.value)] : failureReply(id, answer.failure));
     });
@@ -374,7 +399,7 @@ export class ClientConnection {
         return claimFor(this.#caller, node, request, signal, inTurn, this.#handovers);
       }
       case 'sub': {
-        const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.int()];
+        const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.optional(() => r.int())];
         check();
         return await this.#subscribe(id, { from, ts, kinds });
       }
@@ -459,8 +484,12 @@ export class ClientConnection {
     this.#subscriptions.delete(id);
   }
 
-  async #subscribe(id: number, after: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] }): Promise<null> {
-    this.#unsubscribe(id);
+  async #subscribe(
+    id: number,
+    after: { readonly from: number; readonly ts: number | undefined; readonly kinds: readonly string[] },
+  ): Promise<null> {
+    const place = after.ts === undefined ? soleSubscription : id;
+    this.#unsubscribe(place);
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
@@ -471,7 +500,7 @@ export class ClientConnection {
       this.#logger.error({ err: error }, 'cannot send events, so the stream is closed');
       this.#socket.terminate();
     });
-    this.#subscriptions.set(id, () => {
+    this.#subscriptions.set(place, () => {
       feed.end();
       this.#room.requests.free(subscriptionBytes);
     });

@@ -177,7 +177,7 @@ export const claimBody = z.strictObject({
   generation: index,
   max: z.number().int().min(1).max(256).default(1),
   waitMs: z.number().int().min(0).max(30_000).default(0),
-  types: tags.min(1, 'must name a type; leave it out to get tasks of all types').optional(),
+  types: tags.optional().describe('all types if it is absent, and none if it is empty'),
   task: taskName.optional().describe('takes this very task, at once or not at all'),
 });
 

@@ -13,6 +13,7 @@ import { type BrowserGuard, browserGuard, mayBeEmbedded, notEmbedded, type Brows
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { byVoter, upgradeKeysByVoter, voterFetch } from './by-voter.ts';
 import { headerFlaw } from './header-flaw.ts';
+import { presentParts } from './legacy.ts';
 import type { Fetch } from './own-certificate.ts';
 import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, type Tls } from './client-port.ts';
 import { serveDashboard } from './dashboard.ts';
@@ -362,7 +363,7 @@ async function serve(
   const flaw = headerFlaw(each, header);
   if (flaw !== undefined) return sendProblem(reply, flaw);
   const key = header('idempotency-key');
-  const { params, query, body } = request;
+  const { params, query, body } = presentParts(each, request);
   const read = async (consistency: Freshness): Promise<void> => {
     void reply.headers(await readHeaders(node, consistency, signal, each.query));
     // Thousands of reads may be confirmed together, for example of a key that many clients watch.

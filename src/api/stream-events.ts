@@ -24,6 +24,8 @@ export class EventFeed {
   readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
   readonly #turns: ClientTurns;
   readonly #kinds: readonly string[];
+  /** False for the library of 0.1.0, which sends no `ts`, and would take a gap for an event of the kinds it wants. */
+  readonly #hearsGaps: boolean;
   readonly #caller: Caller;
   readonly #send: (events: Uint8Array) => void;
   readonly #fail: (error: unknown) => void;
@@ -40,13 +42,14 @@ export class EventFeed {
       ts,
       kinds,
       caller = anyone,
-    }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[]; readonly caller?: Caller },
+    }: { readonly from: number; readonly ts: number | undefined; readonly kinds: readonly string[]; readonly caller?: Caller },
     send: (events: Uint8Array) => void,
     fail: (error: unknown) => void,
   ) {
     this.#node = node;
     this.#turns = turns;
-    this.#place = { index: from, ts };
+    this.#place = { index: from, ts: ts ?? 0 };
+    this.#hearsGaps = ts !== undefined;
     this.#kinds = kinds;
     this.#caller = caller;
     this.#send = send;
@@ -105,7 +108,7 @@ export class EventFeed {
     return events.filter(
       (event) =>
         isNewAfter(event, this.#place.index) &&
-        (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)) &&
+        (event.kind === 'gap' ? this.#hearsGaps : this.#kinds.length === 0 || this.#kinds.includes(event.kind)) &&
         maySee(this.#caller, event),
     );
   }

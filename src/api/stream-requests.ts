@@ -19,6 +19,7 @@ import { readReport, readUsage } from '../wire/questions.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } from '../wire/stream.ts';
 import type { Caller } from './callers.ts';
+import { usableReport } from './legacy.ts';
 import { streamNeeds } from './needs.ts';
 import type { ClientTurns } from './fair-turns.ts';
 import type { Handovers } from './stream-handovers.ts';
@@ -181,7 +182,7 @@ const unnamed = agentId('unnamed');
 function reportIn(r: FieldReader): HeardReport {
   const value = r.any();
   const given = isObject(value) ? value : {};
-  const reader = new FieldReader([given['status'], given['load'], given['latencyMs'], given['successRate'], given['seq']]);
+  const reader = new FieldReader([...usableReport(given), given['seq']]);
   const report = merged(readReport(reader), { seq: reader.optional(() => reader.int()) });
   if (!reader.ok) r.reject();
   return report;

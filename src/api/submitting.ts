@@ -8,6 +8,7 @@ import { maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
+import { withFirstDigest } from './legacy.ts';
 import { indexHeader, resultOf, type RouteAnswer, type Submit } from './route.ts';
 import type { TaskRequest } from './schemas.ts';
 import { taskView } from './views.ts';
@@ -184,7 +185,7 @@ export function submissionFor(
   checkPayload(body.payload, path);
   const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
   const id = body.id ?? (node.cells === undefined ? made : drawnId(made, node.cells, body.after));
-  const command = submissionOf(taskId(id), body, sha256);
+  const command = withFirstDigest(node.state(), submissionOf(taskId(id), body, sha256), key);
   // Without queues, no default can differ.
   return node.state().version < 3 ? { ...command, own: undefined } : command;
 }

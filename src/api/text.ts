@@ -1,12 +1,13 @@
 import { hash } from 'node:crypto';
 import { failure, type Failure } from '../core/errors.ts';
-import { checkJsonText, endOfString } from '../core/json-text.ts';
+import { checkJsonDepth, checkJsonText, endOfString } from '../core/json-text.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import { isReachableKey, maxNameLength } from '../state/bounds.ts';
 import { changeRule, isOneChange } from '../state/commands/transact-keys.ts';
 import { subjectOf } from '../state/rights.ts';
 import { submissionOf } from '../state/submission.ts';
 import type { Caller } from './callers.ts';
+import { digestsOfReleases } from '../state/legacy.ts';
 import { writeNeeds } from './needs.ts';
 
 /** Parses JSON from a client. @throws SyntaxError that says what is wrong */
@@ -22,10 +23,14 @@ function readJson(text: string): unknown {
   return JSON.parse(text);
 }
 
-/** Parses JSON from the log. Invalid JSON, which older versions accepted, is returned as text. */
-export function shownJson(text: string): unknown {
+/** Release 0.1.0 stored JSON of any depth. At some 4,000 levels, `JSON.stringify` overflows the stack. */
+const checkStored = (text: string): void => checkJsonDepth(text, 3000);
+
+/** Parses JSON from the log. Text that is no JSON, or that `check` refuses, is returned as it is. */
+export function shownJson(text: string, check = checkStored): unknown {
   try {
-    return readJson(text);
+    check(text);
+    return JSON.parse(text);
   } catch {
     return text;
   }
@@ -77,7 +82,7 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   if (badTag !== undefined) return refuse(`${JSON.stringify(badTag.slice(0, maxNameLength))} ${tagRule}`);
   if (command.op === 'RegisterAgent' && ![...command.swarms, command.group ?? ''].every(isReachableKey))
     return refuse('no URL can name this swarm or group');
-  const written = command.op === 'TransactKeys' ? command.changes : command.op === 'PutKey' ? [command] : [];
+  const written = command.op === 'TransactKeys' ? command.changes : [];
   const badKey = written.find(({ key }) => !isReachableKey(key));
   if (badKey !== undefined) return refuse(`${badKey.key} can't be a key: no URL can name it`);
   const badChange = command.op === 'TransactKeys' ? command.changes.find((change) => !isOneChange(change)) : undefined;
@@ -90,7 +95,11 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   if (json === undefined) return undefined;
   try {
     const value = parseJson(json);
-    const isForged = command.op === 'SubmitTask' && needsTrueDigest(command, caller) && command.digest !== digestOf(command, value);
+    const isForged =
+      command.op === 'SubmitTask' &&
+      needsTrueDigest(command, caller) &&
+      command.digest !== digestOf(command, value) &&
+      !digestsOfReleases(command, sha256).includes(command.digest);
     return isForged ? refuse("the digest is not the SHA-256 of the task's fields and payload") : undefined;
   } catch (error) {
     return refuse(`the ${command.op === 'SubmitTask' ? 'payload' : 'result'} is not JSON: ${String(error)}`);
@@ -107,8 +116,10 @@ export const jsonOfCommand = (command: Command): string | undefined =>
 const needsTrueDigest = ({ options }: CommandOf<'SubmitTask'>, caller: Caller): boolean =>
   options?.approval !== undefined || caller.refusalOf('admin') !== undefined;
 
+const sha256 = (text: string): string => hash('sha256', text);
+
 const digestOf = ({ op: _op, task, digest: _digest, options, ...body }: CommandOf<'SubmitTask'>, payload: unknown): string =>
-  submissionOf(task, { ...body, ...options, payload }, (text) => hash('sha256', text)).digest;
+  submissionOf(task, { ...body, ...options, payload }, sha256).digest;
 
 function tagsOf(command: Command): readonly string[] {
   if (command.op === 'SubmitTask') return [command.type, ...command.requires, ...(command.swarm === undefined ? [] : [command.swarm])];

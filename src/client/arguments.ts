@@ -7,6 +7,7 @@ import { Flaw } from '../state/field.ts';
 import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
 import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
+import { ownFields } from './legacy.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
@@ -36,10 +37,11 @@ const agentFields = [
 export function submission(task: TaskSubmission, made: string): CommandOf<'SubmitTask'> {
   if (typeof task !== 'object' || task === null) throw new QuorateError(failure('invalid_argument', 'the task is not an object'));
   const payload: unknown = JSON.parse(jsonOf('payload', task.payload, maxPayloadLength));
-  checkFields('task', task, taskFields);
+  checkSpelling('task', task, taskFields);
   // A node may check the digest, so it covers only what is sent: no null, and no other fields of the backoff.
   const body: { -readonly [Name in keyof TaskBody]: TaskBody[Name] } = { type: task.type, payload };
-  for (const [name, value] of Object.entries(task)) if (value !== null && name !== 'payload') Reflect.set(body, name, value);
+  for (const [name, value] of Object.entries(task))
+    if (value !== null && name !== 'payload' && taskFields.includes(name)) Reflect.set(body, name, value);
   if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
   if (body.after !== undefined && !Array.isArray(body.after))
     throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
@@ -54,8 +56,8 @@ export function checkUsage(usage: Usage): void {
   if (read instanceof Flaw) throw new QuorateError(failure('invalid_argument', `usage: ${read.detail}`));
 }
 
-/** @throws QuorateError for an unknown field. */
-export const checkAgent = (agent: AgentRegistration): void => checkFields('agent', agent, agentFields);
+/** @throws QuorateError for a misspelled field. */
+export const checkAgent = (agent: AgentRegistration): void => checkSpelling('agent', agent, agentFields);
 
 /** @throws QuorateError if it is no function: the worker would claim tasks, and use up their attempts. */
 export function checkHandler(handler: unknown): void {
@@ -87,7 +89,7 @@ export function checkGeneration(generation: number | undefined): void {
 
 /** @throws QuorateError for options of a write to a key that would drop its condition. */
 export function checkWrite(options: { readonly ifVersion?: number | undefined }, ...more: readonly string[]): void {
-  checkFields('write', options, [...writeFields, ...more]);
+  checkSpelling('write', options, [...writeFields, ...more]);
   if (options.ifVersion === null)
     throw new QuorateError(failure('invalid_argument', 'ifVersion is null; use 0 for a key that must not exist'));
 }
@@ -129,12 +131,19 @@ export function checkChange(change: KeyChange): void {
 }
 
 /** @throws QuorateError for an unknown field: untyped programs may misspell one, and would get its default. */
-function checkFields(what: string, given: object, known: readonly string[]): void {
+function checkFields(what: string, given: object, known: readonly string[], own: readonly string[] = []): void {
   if (typeof given !== 'object' || given === null)
     throw new QuorateError(failure('invalid_argument', `the ${what} needs an object with fields; known are ${known.join(', ')}`));
-  const unknown = Object.keys(given).find((field) => !known.includes(field) && Reflect.get(given, field) !== undefined);
+  const unknown = Object.keys(given).find(
+    (field) => !known.includes(field) && !own.includes(field) && Reflect.get(given, field) !== undefined,
+  );
   if (unknown === undefined) return;
   throw new QuorateError(failure('invalid_argument', `unknown field ${unknown} of the ${what}; known are ${known.join(', ')}`));
+}
+
+/** The same, but fields of the program's own may stay. */
+function checkSpelling(what: string, given: object, known: readonly string[]): void {
+  checkFields(what, given, known, typeof given === 'object' && given !== null ? ownFields(what, given, known) : []);
 }
 
 /** JSON text within the cluster's limit. @throws QuorateError */

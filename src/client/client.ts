@@ -30,6 +30,7 @@ import { submitInBulk, untilRoom } from './bulk.ts';
 import { ClientCells } from './cells.ts';
 import { endpointsOf, Http, type Method, type RequestOptions } from './http.ts';
 import { type KeyPorts, keyCalls, sessionCalls } from './key-calls.ts';
+import { type LegacyAnswer, withPositionalClaim, withPutWith } from './legacy.ts';
 import { itemsOf } from './pages.ts';
 import { secretCalls } from './secret-calls.ts';
 import { mayPass } from './session.ts';
@@ -79,6 +80,8 @@ const crowdedWaitMs = 1000;
 const answerMs = 10_000;
 
 type Accepted = CommandResult & { readonly ok: true };
+type Changed = TaskAnswer & LegacyAnswer;
+type Left = { index: number } & LegacyAnswer;
 type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
 
 /** Creates a client, which connects on the first call. Close it when done: its connection keeps the process alive. */
@@ -165,11 +168,9 @@ export class QuorateClient {
       this.#get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence }),
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => this.#list('/v1/tasks', { ...query }, options),
-    cancel: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
-      this.#change(id, (task) => ({ op: 'CancelTask', task }), options),
+    cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => this.#change(id, (task) => ({ op: 'CancelTask', task }), options),
     /** Requeues a dead, expired or cancelled task. */
-    retry: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
-      this.#change(id, (task) => ({ op: 'RetryTask', task }), options),
+    retry: (id: string, options: WriteOptions = {}): Promise<Changed> => this.#change(id, (task) => ({ op: 'RetryTask', task }), options),
     /** Deletes the dead tasks, or those of one queue or type, except those that other tasks wait for. */
     purgeDead: async (options: WriteOptions & Pick<TaskQuery, 'queue' | 'type'> = {}): Promise<{ purged: number }> => {
       checkPurge(options);
@@ -185,15 +186,15 @@ export class QuorateClient {
 
     // For agents that hold a task. `Worker` does all of this.
 
-    complete: async (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<TaskAnswer> => {
+    complete: async (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> => {
       const text = jsonOf(`result of ${id}`, result, maxResultLength);
       return await this.#change(id, (task) => ({ op: 'CompleteTask', task, fence, result: text }), options);
     },
     /** `error` is truncated to 4096 characters. */
-    fail: (id: string, fence: number, error: string, retryable: boolean, options: ReportOptions = {}): Promise<TaskAnswer> =>
+    fail: (id: string, fence: number, error: string, retryable: boolean, options: ReportOptions = {}): Promise<Changed> =>
       this.#change(id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable }), options),
     /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
-    release: (id: string, fence: number, { to, ...options }: ReleaseOptions = {}): Promise<TaskAnswer> =>
+    release: (id: string, fence: number, { to, ...options }: ReleaseOptions = {}): Promise<Changed> =>
       this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence, to }), options),
     /**
      * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
@@ -223,7 +224,7 @@ export class QuorateClient {
     request: (kind, args, options) => this.#request(kind, args, options),
     watch: (path, signal) => this.#watch(path, signal),
   };
-  readonly kv = keyCalls(this.#keyPorts);
+  readonly kv = withPutWith(keyCalls(this.#keyPorts));
   /** Keys with a time to live, for the sessions of an application (docs/sessions.md). */
   readonly sessions = sessionCalls(this.#keyPorts);
   readonly queues = queueCalls(this.#calls);
@@ -237,7 +238,7 @@ export class QuorateClient {
   /** Values that no node can read (docs/byzantine.md). */
   readonly secrets = secretCalls(() => ({ http: this.#http, nodes: this.#each }));
 
-  readonly agents = {
+  readonly agents = withPositionalClaim({
     /**
      * Registers the agent. If the name was registered before, requests of its earlier holders are rejected from then
      * on.
@@ -299,16 +300,16 @@ export class QuorateClient {
      * Drains the agent: it gets no new tasks and may finish those it holds. With `generation`, fails with
      * `stale_generation` if the name was registered again since.
      */
-    drain: (id: string, options: DrainOptions = {}): Promise<{ index: number }> => this.#leave('DrainAgent', id, options),
+    drain: (id: string, options: DrainOptions = {}): Promise<Left> => this.#leave('DrainAgent', id, options),
     /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
-    deregister: (id: string, options: RegisteredOptions = {}): Promise<{ index: number }> => this.#leave('DeregisterAgent', id, options),
+    deregister: (id: string, options: RegisteredOptions = {}): Promise<Left> => this.#leave('DeregisterAgent', id, options),
     get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => this.#get(`/v1/agents/${inPath(id)}`, options),
     /** All agents that match, fetched page by page. */
     list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
       const [all, any, none] = [query.all, query.any, query.none].map((names) => names?.join(','));
       return this.#list('/v1/agents', { ...query, all, any, none }, options);
     },
-  };
+  });
 
   /** The cluster as seen by the node that answers. */
   status(options: CallOptions = {}): Promise<ClusterStatus> {
@@ -371,40 +372,38 @@ export class QuorateClient {
     });
   }
 
-  async #change(id: string, commandOf: (task: TaskId) => Command, options: ReleaseOptions): Promise<TaskAnswer> {
+  async #change(id: string, commandOf: (task: TaskId) => Command, options: ReleaseOptions): Promise<Changed> {
     const [command, { usage, begun }] = [commandOf(taskNamed(id)), options];
     const isReport = command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask';
     if (isReport && usage !== undefined) checkUsage(usage);
     const later =
       isReport && (usage !== undefined || begun === false) && merged(command, { usage, begun: begun === false ? begun : undefined });
     const { index, value } = await (later ? this.#write(later, options, command) : this.#write(command, options));
-    return { id, state: ofKind(value, 'task').state, index };
+    return { id, state: ofKind(value, 'task').state, index, ok: true, value };
   }
 
   #gate(id: string, gate: 'approval' | 'after', open: boolean, { by, reason, ...options }: GateOptions): Promise<TaskAnswer> {
     return this.#send('POST', `/v1/tasks/${inPath(id)}/gates/${gate}`, { open, by, reason }, options);
   }
 
-  async #leave(
-    op: 'DrainAgent' | 'DeregisterAgent',
-    id: string,
-    { generation, withinMs, ...options }: DrainOptions,
-  ): Promise<{ index: number }> {
+  async #leave(op: 'DrainAgent' | 'DeregisterAgent', id: string, { generation, withinMs, ...options }: DrainOptions): Promise<Left> {
     const agent = agentNamed(id);
     checkGeneration(generation);
     // Without a generation it is for all cells, which a node asks in turn.
     if (
       generation === undefined &&
       (await this.#cells.discover({ timeoutMs: options.timeoutMs ?? this.timeoutMs, signal: options.signal }))
-    )
-      return await (op === 'DrainAgent'
-        ? this.#send('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
-        : this.#send('DELETE', `/v1/agents/${agent}`, undefined, options));
+    ) {
+      const answer = await (op === 'DrainAgent'
+        ? this.#send<{ index: number }>('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
+        : this.#send<{ index: number }>('DELETE', `/v1/agents/${agent}`, undefined, options));
+      return { ...answer, ok: true, value: { kind: 'none' } };
+    }
     // In state version 1, the cluster can't tell one registration from the next.
-    const { index } = await (withinMs === undefined || op !== 'DrainAgent'
+    const { index, value } = await (withinMs === undefined || op !== 'DrainAgent'
       ? this.#write({ op, agent, generation }, options, { op, agent })
       : this.#write({ op, agent, generation, withinMs }, options));
-    return { index };
+    return { index, ok: true, value };
   }
 
   /** A request over HTTP. Each write has a key, because a late copy must not undo the next change. */

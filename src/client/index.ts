@@ -1,5 +1,4 @@
-// The entry point of the package `quorate`: the client, its worker and their errors. It loads no node code and has no
-// global side effects.
+// The client, its worker and their errors. It loads no node code and has no global side effects.
 
 export { createClient, QuorateClient } from './client.ts';
 export type { ConditionalOptions, Lifetime, PutOptions, SessionRecord } from './key-calls.ts';

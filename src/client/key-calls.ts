@@ -7,6 +7,7 @@ import { orNone } from './answers.ts';
 import { checkChange, checkKeyName, checkLength, checkTransaction, checkWrite, freshnessOf, jsonOf } from './arguments.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from './types.ts';
 import type { HttpCalls } from './work-calls.ts';
+import { type KeyListing, withFirstPage } from './legacy.ts';
 
 // The client's calls about keys and sessions.
 
@@ -55,11 +56,11 @@ async function* watched<T extends { readonly version: number }>(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<T | undefined> {
   checkKeyName(key);
-  if (!isReachableKey(key)) throw new QuorateError(failure('invalid_argument', `"${key}" can't be a key`));
+  if (!isReachableKey(key)) throw new QuorateError(failure('invalid_argument', `"${key}" can't be watched: no URL can name it`));
   yield* watch<T>(path(), signal);
 }
 
-export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
+export const keyCalls = ({ write, request, get, list, watch }: KeyPorts) => ({
   /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
   put: async (key: string, value: string, options: PutOptions = {}) => {
     checkKeyName(key);
@@ -96,7 +97,8 @@ export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
     return { version: index };
   },
   /** All keys that begin with `prefix`, in order, fetched page by page. */
-  list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<KeyRecord> => list('/v1/kv', options, { prefix }),
+  list: (prefix = '', options: ReadOptions = {}): KeyListing =>
+    withFirstPage(list('/v1/kv', options, { prefix }), () => get('/v1/kv', options, { prefix })),
   /**
    * Yields the key now and after every change; `undefined` if it doesn't exist. Changes in quick succession may
    * arrive as one. Ends when the signal aborts.

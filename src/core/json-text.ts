@@ -13,8 +13,8 @@ const escapedSurrogate = /\\u[dD][89a-fA-F]/;
 const wholeEscapes = /\\(?:[^u]|u(?![dD][89a-fA-F])|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2})/g;
 
 /** @throws SyntaxError for JSON that could be parsed, but not serialized again */
-export function checkJsonDepth(text: string): void {
-  if (text.length > maxDepth && depthOf(text) > maxDepth) throw new SyntaxError(`it is nested deeper than ${maxDepth} levels`);
+export function checkJsonDepth(text: string, most = maxDepth): void {
+  if (text.length > most && depthOf(text) > most) throw new SyntaxError(`it is nested deeper than ${most} levels; send it as a string`);
 }
 
 /** @throws SyntaxError for JSON that not every node and client would read as the same value */
@@ -22,7 +22,7 @@ export function checkJsonText(text: string): void {
   checkJsonDepth(text);
   // Search the text, because checking each parsed value takes ten times as long.
   if (text.includes('\\') && escapedSurrogate.test(text) && text.replaceAll(wholeEscapes, ' ').includes('\\'))
-    throw new SyntaxError('a string in it has half of a surrogate pair');
+    throw new SyntaxError('a string in it has half of a surrogate pair; cut texts between characters, or use toWellFormed()');
 }
 
 /** The position of the quote that ends the string which begins at `start`, or else the end of the text. */

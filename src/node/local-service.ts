@@ -77,6 +77,7 @@ import { workMetrics } from './work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
 import { doorRefusal } from './door-refusal.ts';
 import { bookOf, type CellBook } from './cell-book.ts';
+import { earlierMaxProgress } from '../state/bounds.ts';
 
 interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
@@ -334,7 +335,8 @@ export class LocalService implements NodeService {
   }
 
   async taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
-    const { progress } = report;
+    const fits = this.state().version >= 6 || Math.abs(report.progress ?? 0) <= earlierMaxProgress;
+    const progress = fits ? report.progress : undefined;
     checkKnownForm(task, this.state().version);
     const { usage, note, output }: TaskReport = this.state().version < 3 ? {} : report;
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);

@@ -23,6 +23,8 @@ export interface StoppedLog extends SavedState {
    * that a majority acknowledged.
    */
   readonly term: Term;
+  /** The log is known to be committed up to here. */
+  readonly commitIndex?: number;
   /** The voters at the end of the log. Unknown if only a snapshot's file is left. */
   readonly voters?: readonly NodeId[];
   /** The node lost its disk and has not received everything again. */
@@ -113,7 +115,15 @@ async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePl
     const last = entries.at(-1) ?? { index: from, term };
     const voters = guard.current.members.map((voter) => voter.nodeId);
     const isIncomplete = stored.hardState.rejoining !== 0;
-    return { state, index: last.index, term: last.term, voters, isIncomplete, damage: damage?.message };
+    return {
+      state,
+      index: last.index,
+      term: last.term,
+      commitIndex: stored.hardState.commitIndex,
+      voters,
+      isIncomplete,
+      damage: damage?.message,
+    };
   } finally {
     await store.close();
   }

@@ -34,8 +34,9 @@ import { ticksPerHeartbeat } from '../replica/replica-options.ts';
 import { openSealKey, ShareHolder } from './share-holder.ts';
 import { loadState } from './snapshot-reading.ts';
 import { Telemetry } from './telemetry/telemetry.ts';
+import { version } from '../core/version.ts';
+import { withUsableHeartbeat } from './legacy.ts';
 
-export const version = '1.0.0';
 const weekMs = 7 * 24 * 60 * 60 * 1000;
 const random: Random = { below: (bound) => randomInt(bound) };
 
@@ -64,7 +65,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
     await keepFounding(config.dataDir, config.genesis, state.entries.length > 0 || state.snapshot !== undefined);
     await config.beforeLinks?.();
     return await Node.start({
-      config,
+      config: withUsableHeartbeat(config),
       identity,
       opened,
       state: await loadState(store, state, config.genesis),

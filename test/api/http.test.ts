@@ -538,7 +538,7 @@ describe('api: HTTP, as the contract says', function () {
     ['an unknown consistency', 'GET', '/v1/kv/x?consistency=maybe', undefined, 400, 'invalid_argument'],
     ['a bad duration', 'GET', '/v1/tasks/x?wait=soon', undefined, 400, 'invalid_argument'],
     ['an unknown path', 'GET', '/v1/nothing', undefined, 404, 'not_found'],
-    ['a condition in the body of a DELETE', 'DELETE', '/v1/kv/x', { ifVersion: 1 }, 400, 'invalid_argument'],
+    ['a condition in the body of a DELETE', 'DELETE', '/v1/sessions/x', { ifVersion: 1 }, 400, 'invalid_argument'],
     ['a stream without an upgrade', 'GET', '/v1/stream', undefined, 426, 'upgrade_required'],
     ['an unknown task', 'GET', '/v1/tasks/nothing', undefined, 404, 'unknown_task'],
     ['a wrong method', 'PATCH', '/v1/tasks', undefined, 405, 'method_not_allowed'],
@@ -565,7 +565,6 @@ describe('api: HTTP, as the contract says', function () {
       400,
       'invalid_argument',
     ],
-    ['a claim for no type of task', 'POST', '/v1/agents/a/claims', { generation: 1, types: [] }, 400, 'invalid_argument'],
     ['a priority of 10', 'POST', '/v1/tasks', { type: 'x', priority: 10 }, 400, 'invalid_argument'],
   ];
   for (const [what, method, path, body, status, code] of refusals) {

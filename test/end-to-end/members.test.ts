@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { Daemons } from './daemons.ts';
 import { DevCluster, freePorts, inProcess, json, putKey, servedCommand, until, untilSlowly } from './dev-cluster.ts';
 
-const benches = fileURLToPath(new URL('../../tools/main.js', import.meta.url));
+const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 
 describe('end to end: members that come, move and go', function () {
   this.timeout(120_000);
@@ -226,7 +226,7 @@ describe('end to end: a cluster that grows and shrinks under load', function () 
 
   it('grows from one node to three and five and shrinks to one, and nothing acknowledged is lost', async () => {
     const load = ['--clients', '4', '--every', '100', '--seconds', '1'];
-    const { stdout } = await promisify(execFile)(process.execPath, [benches, 'members', ...load, '-o', 'json']);
+    const { stdout } = await promisify(execFile)(process.execPath, [executable, 'bench', 'members', ...load, '-o', 'json']);
 
     const phases = stdout
       .trimEnd()

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { version } from '../../src/node/node.ts';
+import { version } from '../../src/core/version.ts';
 import { loadSnapshot } from '../../src/node/snapshot-file.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import { commandNames } from '../../src/state/commands.ts';

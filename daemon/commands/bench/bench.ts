@@ -14,8 +14,11 @@ import { addHaBench } from './ha-command.ts';
 import type { KvBench, KvFigures } from './kv.ts';
 import { loadNames } from './loads.ts';
 import type { ClusterFigures, LatencyFigures } from './measuring.ts';
+import { addMembersBench } from './members-command.ts';
+import { addPartitionBench } from './partition-command.ts';
 import type { RegistryBench, RegistryFigures } from './registry.ts';
 import type { SessionBench, SessionFigures } from './session.ts';
+import type { SnapshotBenchFlags } from './snapshot.ts';
 import type { BalanceBench, TasksBench, TasksFigures } from './tasks.ts';
 import type { VoteBench, VoteFigures } from './vote.ts';
 
@@ -100,6 +103,9 @@ export function addBenchCommands(program: Command, context: Context): void {
   addHaBench(bench, context);
   addGossipBench(bench, context);
   addCellsBench(bench, context, lines);
+  addMembersBench(bench, context);
+  addPartitionBench(bench, context);
+  addSnapshotBench(bench, context);
 }
 
 const withLoad = (command: Command): Command =>
@@ -299,6 +305,23 @@ function addChaosBench(bench: Command, context: Context): void {
       print(command, context, total, chaosText(total));
       if (total.violations.length > 0)
         throw new CliError(exitCodes.unhealthy, total.violations[0] ?? '', `the nodes' logs are in ${total.directory ?? ''}`);
+    });
+}
+
+function addSnapshotBench(bench: Command, context: Context): void {
+  bench
+    .command('snapshot')
+    .description('snapshots of a large state: duration, and longest pause of a node')
+    .option('--megabytes <n>', 'size of the state, half of it keys and half tasks, at most 1000', wholeNumber(1, 1000), 1000)
+    .option('--value-bytes <n>', 'bytes of each value and payload', wholeNumber(1, 65_536), 4096)
+    .option('--round-trip <ms>', 'round trip between the nodes', wholeNumber(0, 10_000), 0)
+    .option('--mbit <n>', "speed of a node's link to the others, in Mbit/s", wholeNumber(1, 10_000), 10_000)
+    .action(async (flags: SnapshotBenchFlags, command: Command) => {
+      const { benchSnapshot } = await import('./snapshot.ts');
+      const json = wantsJson(command, context);
+      await benchSnapshot(flags, context, (figures, text) =>
+        context.out(`${json ? JSON.stringify({ bench: 'snapshot', ...figures }) : text}\n`),
+      );
     });
 }
 

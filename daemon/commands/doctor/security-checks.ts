@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { exitCodes, tooFewVotersAdvice } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
-import { isLoopback } from '../../node/addresses.ts';
 import { canChangeMembers, type Check } from './cluster-checks.ts';
 import { askStatus, type MemberView, refusalOf, turnoutOf } from './member-view.ts';
+import { isLoopback } from '../../../src/core/loopback.ts';
 
 /** A dishonest member may have any text as its address. */
 const hostOf = ({ http }: MemberView): string => (URL.canParse(http) ? new URL(http).hostname : http);

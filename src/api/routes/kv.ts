@@ -1,6 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { indexAnswer, keyAnswer, keysAnswer, writtenKeyAnswer } from '../answers.ts';
+import { writeIfMatching } from '../legacy.ts';
 import { fitting } from '../views.ts';
 import { resultOf, indexHeader, route, type Route } from '../route.ts';
 import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, noQuery, transactionBody } from '../schemas.ts';
@@ -31,8 +32,9 @@ export const kvRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: keyBody,
     answers: { 200: writtenKeyAnswer },
-    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs }, idempotencyKey, submit }) => {
-      const { index } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs }, idempotencyKey));
+    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs }, idempotencyKey, submit, header, check }) => {
+      const put = (version: number | undefined) => submit({ op: 'PutKey', key, value, ifVersion: version, ttlMs }, idempotencyKey);
+      const { index } = resultOf(await writeIfMatching(node, { key, ifVersion, header, check }, put));
       return { headers: indexHeader(index), body: { key, version: index, index } };
     },
   }),
@@ -64,8 +66,9 @@ export const kvRoutes = (node: NodeService): Route[] => [
     params: keyParams,
     query: keyDeleteQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { '*': key }, query: { ifVersion }, idempotencyKey, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DeleteKey', key, ifVersion }, idempotencyKey));
+    handle: async ({ params: { '*': key }, query: { ifVersion }, idempotencyKey, submit, header, check }) => {
+      const remove = (version: number | undefined) => submit({ op: 'DeleteKey', key, ifVersion: version }, idempotencyKey);
+      const { index } = resultOf(await writeIfMatching(node, { key, ifVersion, header, check }, remove));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

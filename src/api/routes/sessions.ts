@@ -10,6 +10,7 @@ import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { keyDeleteQuery, keyListQuery, keyQuery, keyTtl, noQuery, schemaParts } from '../schemas.ts';
 import { shownJson } from '../text.ts';
 import { fitting } from '../views.ts';
+import { checkJsonText } from '../../core/json-text.ts';
 
 const { index, named, pageOf } = answerParts;
 
@@ -41,7 +42,7 @@ const sessionAnswer = named(
 
 const viewOf = ({ key, value, version, ttlMs }: KeyEntry) => ({
   id: key.slice(sessionPrefix.length),
-  data: shownJson(value),
+  data: shownJson(value, checkJsonText),
   version,
   ttlMs,
 });

@@ -3,6 +3,8 @@ import { advertisedAddresses } from '../../../daemon/node/addresses.ts';
 import { mergedKeys, nodeSettings } from '../../../daemon/node/config.ts';
 import { keyHelp, nodeToml } from '../../../daemon/node/keys.ts';
 import { CliError } from '../../../daemon/cli/errors.ts';
+import { silentLogger } from '../../../src/core/logger.ts';
+import { withUsableHeartbeat } from '../../../src/node/legacy.ts';
 
 const file = (text: string) => ({ text: `name = "node-1"\n${text}`, path: 'node.toml' });
 
@@ -65,10 +67,17 @@ describe('daemon: configuration of a node', () => {
     expect(() => nodeSettings({ file: file(''), env, flags: {} })).not.to.throw();
   });
 
-  it('refuses a heartbeat so long that the rows of connected nodes would go stale', () => {
-    const flags = { heartbeat: '10s', 'election-timeout': '100s' };
+  it('shortens a heartbeat with which the rows of connected nodes would go stale, and warns', () => {
+    const settings = nodeSettings({
+      file: file('heartbeat-ms = 3000\nelection-timeout-ms = 15000'),
+      env: { QUORATE_PORT: '80' },
+      flags: {},
+    });
+    const warnings: string[] = [];
+    const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) };
 
-    expect(failureOf(() => nodeSettings({ file: file(''), env: {}, flags })).message).to.contain('heartbeat');
+    expect(withUsableHeartbeat({ ...settings, logger })).to.include({ heartbeatMs: 2000, electionTimeoutMs: 15_000 });
+    expect(warnings.join()).to.contain('set heartbeat to 2s or less');
   });
 
   for (const [flag, value] of [

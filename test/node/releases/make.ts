@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { assert, defined } from '../../../src/core/assert.ts';
-import { version } from '../../../src/node/node.ts';
+import { version } from '../../../src/core/version.ts';
 import { writeSnapshotFile } from '../../../src/node/snapshot-file.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { ClusterState } from '../../../src/state/state.ts';

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import * as z from 'zod';
-import { statusSchema } from '../daemon/cli/answers.ts';
-import { DevCluster } from '../daemon/dev/dev-cluster.ts';
-import { Http, pause } from '../daemon/cli/http.ts';
-import { historySchema, type SplitAnswer } from '../daemon/commands/partition/answers.ts';
+import { statusSchema } from '../../cli/answers.ts';
+import { DevCluster } from '../../dev/dev-cluster.ts';
+import { Http, pause } from '../../cli/http.ts';
+import { historySchema, type SplitAnswer } from '../partition/answers.ts';
 import { type LoadFigures, type LoadSize, PartitionLoad } from './partition-load.ts';
-import { CliError, exitCodes } from '../daemon/cli/errors.ts';
-import { freeRange } from '../daemon/node/addresses.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
+import { freeRange } from '../../node/addresses.ts';
 
 export interface PartitionBench extends LoadSize {
   readonly executable: string;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
-import { assert } from '../src/core/assert.ts';
+import { assert } from '../../../src/core/assert.ts';
 
 export interface LinkSpeed {
   readonly roundTripMs: number;

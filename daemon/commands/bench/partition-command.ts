@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
-import { wholeNumber } from '../daemon/cli/arguments.ts';
+import { wholeNumber } from '../../cli/arguments.ts';
 import type { BusyFigures, PartitionBench, TrialFigures } from './partition.ts';
-import type { Context } from '../daemon/cli/context.ts';
-import { CliError, exitCodes } from '../daemon/cli/errors.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
+import { wantsJson } from '../../cli/session.ts';
 
 type Flags = Pick<PartitionBench, 'trials' | 'kills' | 'agents' | 'tasks' | 'busySeconds'>;
 
-export function addPartitionBench(bench: Command, context: Context, isJson: () => boolean): void {
+export function addPartitionBench(bench: Command, context: Context): void {
   bench
     .command('partition')
     .description('partition, heal and kill nodes under load: time to detect, time to heal, losses')
@@ -15,7 +16,7 @@ export function addPartitionBench(bench: Command, context: Context, isJson: () =
     .option('--agents <n>', 'number of registered agents', wholeNumber(1, 100_000), 10_000)
     .option('--tasks <n>', 'number of running tasks, one for each agent', wholeNumber(1, 100_000), 1000)
     .option('--busy-seconds <n>', 'seconds beside a process that uses a whole core', wholeNumber(0, 86_400), 0)
-    .action((flags: Flags) => run(flags, isJson(), context));
+    .action((flags: Flags, command: Command) => run(flags, wantsJson(command, context), context));
 }
 
 async function run(flags: Flags, json: boolean, context: Context): Promise<void> {

@@ -1,8 +1,8 @@
-import { createClient, type QuorateClient, QuorateError } from '../src/index.ts';
-import { taskSchema } from '../daemon/cli/answers.ts';
-import { type Http, pause } from '../daemon/cli/http.ts';
-import { Loops } from '../daemon/commands/bench/loops.ts';
-import { lostWrites, Writers } from '../daemon/commands/bench/writers.ts';
+import { createClient, type QuorateClient, QuorateError } from '../../../src/client/index.ts';
+import { taskSchema } from '../../cli/answers.ts';
+import { type Http, pause } from '../../cli/http.ts';
+import { Loops } from './loops.ts';
+import { lostWrites, Writers } from './writers.ts';
 
 /**
  * Long time to live for the agents of the load, so that the heartbeats of 10,000 agents leave the cores to the nodes.

@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createClient, type QuorateClient } from '../src/index.ts';
-import { statusSchema } from '../daemon/cli/answers.ts';
-import type { Context } from '../daemon/cli/context.ts';
-import { Http, pause } from '../daemon/cli/http.ts';
-import { exitOf, inParallel } from '../daemon/commands/bench/loops.ts';
-import { freeRange } from '../daemon/node/addresses.ts';
-import { initCluster } from '../daemon/node/genesis.ts';
+import { createClient, type QuorateClient } from '../../../src/client/index.ts';
+import { statusSchema } from '../../cli/answers.ts';
+import type { Context } from '../../cli/context.ts';
+import { Http, pause } from '../../cli/http.ts';
+import { exitOf, inParallel } from './loops.ts';
+import { freeRange } from '../../node/addresses.ts';
+import { initCluster } from '../../node/genesis.ts';
 import { type LinkSpeed, SlowLink } from './slow-link.ts';
 
 export interface SnapshotBenchFlags {

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as z from 'zod';
-import { createClient } from '../src/index.ts';
-import { membersSchema, statusSchema } from '../daemon/cli/answers.ts';
-import { Http, pause } from '../daemon/cli/http.ts';
-import { Loops } from '../daemon/commands/bench/loops.ts';
-import { lostWrites, Writers } from '../daemon/commands/bench/writers.ts';
-import { CliError, exitCodes } from '../daemon/cli/errors.ts';
-import { freeRange } from '../daemon/node/addresses.ts';
+import { createClient } from '../../../src/client/index.ts';
+import { membersSchema, statusSchema } from '../../cli/answers.ts';
+import { Http, pause } from '../../cli/http.ts';
+import { Loops } from './loops.ts';
+import { lostWrites, Writers } from './writers.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
+import { freeRange } from '../../node/addresses.ts';
 
 export interface MembersBench {
   readonly executable: string;

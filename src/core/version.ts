@@ -1,0 +1,2 @@
+/** The release, as in `package.json`. */
+export const version = '1.0.0';
