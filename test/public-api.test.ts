@@ -13,6 +13,7 @@ describe('public API', () => {
       'QuorateError',
       'SnapshotFileError',
       'Worker',
+      'WorkerUnavailableError',
       'answerStarting',
       'createClient',
       'createClientToken',

@@ -43,6 +43,7 @@ export const cost = (usage: Readonly<Record<string, number>> = {}): string =>
     )
     .join(' · ');
 
+/** Only for a text that begins with a word of ours. A refusal may begin with a name, whose case must stay. */
 export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 
 /** Cuts an id that a node has made up. */

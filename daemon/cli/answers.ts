@@ -77,6 +77,8 @@ export const agentSchema = z.looseObject({
   role: z.string().optional(),
   group: z.string().optional(),
   breaker: z.object({ state: z.string(), failures: z.number(), trialAt: z.string().optional() }).optional(),
+  queues: z.array(z.string()).optional(),
+  rest: z.object({ reason: z.string(), until: z.string() }).optional(),
   drainEndsAt: z.string().optional(),
   learned: z.array(z.object({ type: z.string(), factor: z.number(), attempts: z.number() })).optional(),
   evidence: z
@@ -103,7 +105,12 @@ export const groupSchema = z.looseObject({
 });
 export type GroupAnswer = z.infer<typeof groupSchema>;
 
-export const closedGateSchema = z.object({ gate: z.string(), detail: z.string(), next: gateStepSchema.optional() });
+export const closedGateSchema = z.object({
+  gate: z.string(),
+  detail: z.string(),
+  next: gateStepSchema.optional(),
+  or: gateStepSchema.optional(),
+});
 export type ClosedGate = z.infer<typeof closedGateSchema>;
 
 export const taskSchema = z.object({
@@ -120,6 +127,8 @@ export const taskSchema = z.object({
   requires: z.array(z.string()),
   swarm: z.string().nullish(),
   priority: z.number(),
+  stack: z.string().optional(),
+  attemptTimeoutMs: z.number().optional(),
   maxAttempts: z.number().optional(),
   notBeforeAt: z.string().optional(),
   queue: z.string().optional(),

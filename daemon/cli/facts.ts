@@ -26,7 +26,8 @@ export function tallyText(names: readonly string[]): string {
 
 /** Returns a line for each closed gate, and below it the command that helps. */
 export const gateLines = (gates: readonly ClosedGate[] = []): string[] =>
-  gates.flatMap(({ gate, detail, next }) => [
+  gates.flatMap(({ gate, detail, next, or }) => [
     `gate ${gate}: ${visible(detail)}`,
     ...(next === undefined ? [] : [`  next: ${visible(next)}`]),
+    ...(or === undefined ? [] : [`  or:   ${visible(or)}`]),
   ]);

@@ -10,13 +10,14 @@ export const argumentSchema = z.string().regex(/^(?![@-])/);
 export const voteIdSchema = z.string().regex(/^[0-9a-f]+(\.\d+)?$/);
 
 const gateSteps = [
-  'agent run',
+  'agent run --help',
   'answer NAME TEXT',
   'approve NAME',
   'queue resume NAME',
   'queue set NAME --budget NAME=\\d+',
   'queue set NAME --max-running \\d+',
-  'task retry NAME, or quorate task open NAME --gate after',
+  'task retry NAME',
+  'task open NAME --gate after',
 ];
 const name = '[\\w{][\\w.:@{}-]*';
 const gateStep = new RegExp(`^quorate (${gateSteps.join('|').replaceAll('NAME', `(${name}|'${name}')`)})$`);

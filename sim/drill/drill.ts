@@ -15,7 +15,9 @@ import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
 /** Takes drawn steps in the state machine, scheduler and intake, without a cluster (docs/simulator.md, "Drills"). */
 export function drill(random: Random, steps: number): void {
   drillTurns(new Bench(random));
-  drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal: 10, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps);
+  // With room for all ended tasks, only their queue's time removes them.
+  const maxTerminal = random.below(4) === 0 ? 10_000 : 10;
+  drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps);
   if (random.below(4) === 0) drillCrowd(new Bench(random));
   drillIntake(new Bench(random));
 }
@@ -30,7 +32,8 @@ function drillWork(bench: Bench, steps: number): void {
     rounds.onApplied(events, state);
   };
   const budget = { perMs: 2000, units: { usd: { limit: 8 } } };
-  for (const queue of queues) put(bench, queue, { ...usual, strategy: bench.pick(strategyNames), budget: bench.maybe(3, budget) });
+  for (const queue of queues)
+    put(bench, queue, { ...usual, strategy: bench.pick(strategyNames), budget: bench.maybe(3, budget), keepMs: 500 + bench.below(5000) });
   const mix = drawMix(bench, () => rounds.play(state, (command) => bench.send(command)));
   checkAmid(bench, steps, 50, () => bench.pick(mix)());
 }

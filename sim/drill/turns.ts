@@ -20,7 +20,7 @@ export function drillTurns(bench: Bench): void {
   const pairs = lines.flatMap((a) => lines.filter((b) => b !== a).map((b) => ({ a, b, lead: 0 })));
   const most = lines.reduce((sum, { weight }) => sum + 1 / weight, 1e-9);
   const isOpen = (line: { readonly queue: string }): boolean => state.queues.of(line).pause === undefined;
-  const registration = { ...drawAgent(bench, 1), concurrency: slots };
+  const registration = { ...drawAgent(bench, 1), queues: undefined, concurrency: slots };
   const { agent } = registration;
   const memory = new SchedulerMemory();
   bench.onAccepted = (_command, events) => memory.onApplied(events, state.queues);

@@ -10,9 +10,12 @@ const skills = ['db', 'gpu', 'person'];
 /** A registration of one of so many agents. */
 export function drawAgent(bench: Bench, agents: number): CommandOf<'RegisterAgent'> {
   const group = bench.maybe(2, bench.pick(['peers', 'db']));
+  const agent = agentId(`hand-${bench.below(agents)}`);
   return {
     op: 'RegisterAgent',
-    agent: agentId(`hand-${bench.below(agents)}`),
+    agent,
+    resumes: bench.maybe(3, bench.state.registry.get(agent)?.generation),
+    queues: bench.maybe(5, [bench.pick(queues)]),
     capabilities: ['job', ...skills.filter(() => bench.oneIn(2))],
     swarms: [crew, night].filter(() => bench.oneIn(2)),
     concurrency: 1 + bench.below(4),
@@ -61,6 +64,7 @@ export function submit(bench: Bench, rarity: number): void {
 function drawTask(bench: Bench, id: TaskId, rarity: number): CommandOf<'SubmitTask'> {
   const key = bench.maybe(rarity, bench.pick(['k1', 'k2']));
   const before = bench.oneIn(2 * rarity) ? bench.one(bench.state.tasks) : undefined;
+  const after = [before, before && bench.maybe(2, bench.one(bench.state.tasks))].flatMap((task) => task?.id ?? []);
   return job(id, {
     type: bench.pick(['job-a', 'job-a', 'job-b']),
     queue: bench.maybe(rarity, bench.pick(queues)) ?? queues[0],
@@ -70,9 +74,10 @@ function drawTask(bench: Bench, id: TaskId, rarity: number): CommandOf<'SubmitTa
     maxAttempts: bench.maybe(2, 1 + bench.below(9)),
     delayMs: bench.maybe(rarity, bench.below(1000)),
     deadlineMs: bench.maybe(rarity, 1 + bench.below(3000)),
+    attemptTimeoutMs: bench.maybe(2 * rarity, 100 + bench.below(2000)),
     approval: bench.maybe(4 * rarity, 'person'),
     ...(key !== undefined && { key, inOrder: bench.maybe(3, true) }),
-    ...(before && { after: [before.id], afterFailure: bench.pick(['wait', 'cancel', 'run']) }),
+    ...(before && { after, afterFailure: bench.pick(['wait', 'cancel', 'run']) }),
     ...bench.maybe(2 * rarity, { title: 'a job', labels: { tenant: 't1' }, correlation: 'c1', baggage: 'a=b', traceparent }),
   });
 }
@@ -84,14 +89,16 @@ export function work(bench: Bench, isFailing: boolean): void {
   const found = bench.one(bench.state.tasks.held());
   if (found === undefined) return;
   const held = { task: found.id, fence: found.fence };
-  const usage = () => ({ usd: bench.below(4) / 4 });
+  const usage = () => ({ [bench.pick(['usd', 'usd', 'USD'])]: bench.below(4) / 4 });
   if (found.state === 'assigned' && !bench.oneIn(4)) bench.send({ op: 'StartTask', ...held });
   if (bench.oneIn(4)) bench.send({ op: 'ReportUsage', ...held, usage: usage() });
   const end = { ...held, ...bench.maybe(2, { usage: usage() }) };
   const to = bench.pick(['db', `agent:hand-${bench.below(3)}`]);
+  const rest = { reason: 'limit', forMs: bench.maybe(2, bench.below(3000)) };
   const draw = isFailing ? 0 : bench.below(10);
-  if (draw < 2) bench.send({ op: 'FailTask', ...end, error: 'broken', retryable: isFailing || !bench.oneIn(4) });
-  else if (draw < 4) bench.send({ op: 'ReleaseTask', ...end, ...bench.maybe(3, { to }) });
+  if (draw < 2)
+    bench.send({ op: 'FailTask', ...end, error: 'broken', stack: bench.maybe(2, 'at work'), retryable: isFailing || !bench.oneIn(4) });
+  else if (draw < 4) bench.send({ op: 'ReleaseTask', ...end, ...bench.maybe(3, { to }), ...bench.maybe(3, { rest }) });
   else if (draw < 5) bench.send({ op: 'CheckpointTask', ...held, ...checkpointOf(bench) });
   else if (draw < 7) bench.send({ op: 'ExpireLeases', leases: [held] });
   // With 6, the result comes too late.

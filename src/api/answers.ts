@@ -188,6 +188,8 @@ const agent = named(
       .optional()
       .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
     soft: z.boolean().optional(),
+    queues: z.array(text).optional(),
+    rest: z.object({ reason: text, until: z.iso.datetime() }).optional().describe("it has said that it can't work, and gets no tasks"),
     drainEndsAt: z.iso.datetime().optional(),
     learned: z
       .array(z.object({ type: text, factor: z.number(), attempts: z.number() }))
@@ -234,21 +236,30 @@ export const claimedAnswer = named(
     fence: z.int(),
     leaseMs: ms,
     deadlineMs: ms.optional(),
+    attemptTimeoutMs: ms.optional().describe('the time that is left for this attempt'),
     mustBegin: z.boolean(),
     queue: text.optional().describe('absent for the queue default'),
     correlation: text.optional(),
     traceparent: text.optional(),
     baggage: text.optional(),
     after: z
-      .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional() }))
+      .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional(), omitted: z.literal(true).optional() }))
       .optional()
-      .describe('its predecessors; a result that would make all of them longer than 64 KiB is left out'),
+      .describe('its predecessors; a result that would make all of them longer than 64 KiB is `omitted`: read its task'),
   }),
 );
 export const claimAnswer = listOf(claimedAnswer);
 
 const state = z.enum(taskStates);
-const closedGate = named('ClosedGate', z.object({ gate: text, detail: text, next: text.optional().describe('the command that opens it') }));
+const closedGate = named(
+  'ClosedGate',
+  z.object({
+    gate: text,
+    detail: text,
+    next: text.optional().describe('the command that opens it'),
+    or: text.optional().describe('another one'),
+  }),
+);
 const taskFields = {
   id: text,
   type: text,
@@ -258,6 +269,8 @@ const taskFields = {
   agent: text.optional(),
   result: z.unknown().optional(),
   error: text.optional(),
+  stack: text.optional().describe('of the error, with its causes'),
+  attemptTimeoutMs: ms.optional(),
   requires: z.array(text),
   swarm: text.optional(),
   queue: text,
@@ -275,6 +288,7 @@ const taskFields = {
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
   waitsFor: z.array(closedGate).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
   blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),
+  failedBefore: z.array(text).optional().describe('the failed predecessors that it waits for; not in lists'),
   behind: z.int().optional().describe('ready tasks of its queue, type and requirements that are before it, up to 1000; not in lists'),
   priority: z.int(),
   maxAttempts: z.int(),

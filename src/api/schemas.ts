@@ -6,6 +6,7 @@ import { compact } from '../core/object-of.ts';
 import {
   defaultTtlMs,
   isReachableKey,
+  attemptTimeoutMs,
   dayMs,
   keyTtlMs,
   leaseMs,
@@ -18,6 +19,8 @@ import {
   maxConcurrency,
   maxDelayMs,
   maxErrorLength,
+  maxRestMs,
+  maxStackLength,
   maxKeyChanges,
   maxKeyLength,
   maxLabelLength,
@@ -148,6 +151,7 @@ export const agentBody = z
     role: z.enum(['primary', 'backup']).optional(),
     group: pathTag.optional(),
     soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
+    queues: z.array(name).min(1).max(maxTags).optional().describe('it gets only tasks of these queues'),
     resumes: index.optional().describe('the last generation of this process: it then yields to a later process, and keeps its drain'),
   })
   .refine((agent) => agent.soft === true || agent.ttlMs <= ttlMs.max, { error: softTtlRule, path: ['ttlMs'] });
@@ -204,6 +208,12 @@ export const taskBody = z.strictObject({
   maxAttempts: z.number().int().min(1).max(maxAttempts).optional().describe("by default the queue's, which is 3"),
   leaseMs: z.number().int().min(leaseMs.min).max(leaseMs.max).optional().describe("by default the queue's, which is 10000"),
   deadlineMs: z.number().int().min(1).max(maxDelayMs).optional(),
+  attemptTimeoutMs: z
+    .int()
+    .min(attemptTimeoutMs.min)
+    .max(attemptTimeoutMs.max)
+    .optional()
+    .describe("an attempt fails after this long; by default the queue's, which is none"),
   delayMs: z.number().int().min(0).max(maxDelayMs).default(0),
   backoff: z
     .strictObject({
@@ -268,6 +278,7 @@ export const completeBody = z.strictObject({
 export const failBody = z.strictObject({
   fence: index,
   error: z.string().max(maxErrorLength),
+  stack: z.string().max(maxStackLength).optional().describe('of the error, with its causes'),
   retryable: z.boolean().default(true),
   usage,
 });
@@ -276,6 +287,10 @@ export const releaseBody = z.strictObject({
   usage,
   to: tag.optional().describe('a capability that the next agent must have, or agent:NAME for one agent'),
   begun: z.boolean().default(true).describe('false if the agent has not touched the task: then it costs no reserve of a budget'),
+  rest: z
+    .strictObject({ reason: z.string().min(1).max(maxNoteLength), forMs: z.int().min(0).max(maxRestMs).optional() })
+    .optional()
+    .describe("the agent can't work: the release costs nothing, and the agent gets no task for `forMs`, or else for a growing time"),
 });
 export const taskHeartbeatBody = z
   .strictObject({

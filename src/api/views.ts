@@ -1,10 +1,12 @@
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
+import { restAt } from '../registry/agent.ts';
 import type { HandedTask } from '../replica/requests/claims.ts';
 import type { ClusterState } from '../state/state.ts';
 import { trialTsOf } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { reasonsOf } from '../tasks/gates/explain.ts';
+import { isOmitted } from '../tasks/handed-texts.ts';
 import { type Amounts, isWaiting, type Task } from '../tasks/task.ts';
 import { shownJson } from './text.ts';
 
@@ -46,6 +48,8 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     agent,
     result: task.result === undefined ? undefined : shownJson(task.result),
     error,
+    stack: task.extras?.stack,
+    attemptTimeoutMs: task.extras?.attemptTimeoutMs,
     requires,
     swarm,
     queue: task.queue,
@@ -82,7 +86,11 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
 export const handedView = ({ payload, after, ...task }: HandedTask): Record<string, unknown> => ({
   ...task,
   payload: shownJson(payload),
-  after: after?.map(({ result, ...before }) => ({ ...before, result: result === undefined ? undefined : shownJson(result) })),
+  after: after?.map(({ result, ...before }) => ({
+    ...before,
+    result: result === undefined ? undefined : shownJson(result),
+    omitted: isOmitted(before.state, result) || undefined,
+  })),
 });
 
 function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): Record<string, unknown> | undefined {
@@ -101,6 +109,7 @@ export function agentView(
   { agent, status, lastSeenMs, heardBy, report, reportedMs, evidence }: AgentView,
 ): Record<string, unknown> {
   const { id, generation, capabilities, swarms, load, role, group, concurrency, weight, labels, ttlMs } = agent;
+  const rest = restAt(agent, node.logTs());
   return {
     id,
     generation,
@@ -121,6 +130,8 @@ export function agentView(
     reportedMs: reportedMs ?? null,
     breaker: breakerView(node.state(), agent, node.logTs()),
     soft: agent.soft,
+    queues: agent.queues,
+    rest: rest && { reason: rest.reason, until: dateOf(rest.untilTs) },
     drainEndsAt: dateOf(agent.drainEndsTs),
     evidence: evidence && evidenceView(evidence),
   };

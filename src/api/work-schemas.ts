@@ -29,7 +29,7 @@ const period = whole(1, queueBounds.perMs);
 const rate = someOf({ count: whole(1, queueBounds.count), perMs: period, burst: whole(1, queueBounds.burst) });
 const amount = z.number().min(0).max(maxAmount);
 const factor = z.number().min(0).max(queueBounds.weight);
-const { priority, maxAttempts, leaseMs, backoff } = taskBody.shape;
+const { priority, maxAttempts, leaseMs, backoff, attemptTimeoutMs } = taskBody.shape;
 const budget = z
   .object({ perMs: period.nullish().describe('length of a period, counted from 1970 in UTC; without it the budget is never refilled') })
   .catchall(someOf({ limit: amount, reserve: amount }).nullable())
@@ -44,7 +44,7 @@ const settings = someOf({
   weights: someOf({ load: factor, latency: factor, failures: factor }).describe('of the strategy load-aware'),
   requires: tags,
   swarm: tag,
-  task: someOf({ priority, maxAttempts, leaseMs, backoff: someOf(backoff.unwrap().shape) }),
+  task: someOf({ priority, maxAttempts, leaseMs, attemptTimeoutMs, backoff: someOf(backoff.unwrap().shape) }),
   maxWaiting: whole(1, queueBounds.maxWaiting),
   warnAt: z.number().min(0.01).max(1),
   maxRunning: whole(1, queueBounds.maxRunning),
@@ -56,6 +56,8 @@ const settings = someOf({
     trialMs: whole(1, queueBounds.breakerMs),
   }),
   dead: someOf({ keep: whole(0, queueBounds.keep), forMs: whole(0, queueBounds.perMs) }),
+  keepMs: whole(0, queueBounds.perMs).describe('how long ended tasks stay, other than dead ones'),
+  agingMs: whole(0, queueBounds.perMs).describe('an overtaken task gains one step of priority in this time; 0 for never'),
 });
 export const queueBody = z
   .strictObject({

@@ -31,6 +31,7 @@ const agentFields = [
   'group',
   'soft',
   'resumes',
+  'queues',
 ];
 
 /** The command that submits a task. `made`: its id if it has none. */

@@ -7,7 +7,7 @@ import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
-import { defaultTtlMs, maxErrorLength, maxResultLength } from '../state/bounds.ts';
+import { defaultTtlMs, maxErrorLength, maxResultLength, maxStackLength } from '../state/bounds.ts';
 import { isOperatorToken } from '../state/tokens.ts';
 import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
 import {
@@ -51,6 +51,7 @@ import type {
   ClusterStatus,
   DrainOptions,
   EventOptions,
+  FailOptions,
   HeartbeatAnswer,
   ReadOptions,
   RegisteredOptions,
@@ -181,7 +182,7 @@ export class QuorateClient {
     approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'approval', true, options),
     /** Refuses the approval, which cancels the task. */
     reject: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'approval', false, options),
-    /** Lets a task go on without the predecessors that it waits for. */
+    /** Lets a task go on without its failed predecessors, or without all if none has failed. */
     unblock: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'after', true, options),
 
     // For agents that hold a task. `Worker` does all of this.
@@ -191,11 +192,17 @@ export class QuorateClient {
       return await this.#change(id, (task) => ({ op: 'CompleteTask', task, fence, result: text }), options);
     },
     /** `error` is truncated to 4096 characters. */
-    fail: (id: string, fence: number, error: string, retryable: boolean, options: ReportOptions = {}): Promise<Changed> =>
-      this.#change(id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable }), options),
+    fail: async (id: string, fence: number, error: string, retryable: boolean, options: FailOptions = {}): Promise<Changed> => {
+      const fail = (stack?: string) =>
+        this.#change(id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable, stack }), options);
+      if (options.stack === undefined) return await fail();
+      return await fail(options.stack.slice(0, maxStackLength)).catch((refusal: unknown) =>
+        isOfEarlierRelease(refusal) ? fail() : Promise.reject(refusal),
+      );
+    },
     /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
-    release: (id: string, fence: number, { to, ...options }: ReleaseOptions = {}): Promise<Changed> =>
-      this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence, to }), options),
+    release: (id: string, fence: number, { to, rest, ...options }: ReleaseOptions = {}): Promise<Changed> =>
+      this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence, to, rest }), options),
     /**
      * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
      * leases. If one of them is no longer the agent's, this fails and has no effect.
@@ -264,6 +271,7 @@ export class QuorateClient {
           ahead: agent.ahead,
           soft: agent.soft || undefined,
           resumes: agent.resumes,
+          queues: agent.queues,
         },
         options,
       );

@@ -10,8 +10,11 @@ export interface WorkerTask {
   /** W3C Trace Context: the span of this attempt if the cluster sends traces, otherwise that of the submitter. */
   readonly traceparent: string | undefined;
   readonly baggage: string | undefined;
-  /** Its predecessors, with their results. A result that would make all of them longer than 64 KiB is left out. */
-  readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown }[];
+  /**
+   * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. If its token lacks
+   * the scope `read`, those are `omitted`.
+   */
+  readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown; readonly omitted?: true }[];
   /**
    * Reports what this attempt has used so far, in total: `{ usd: 0.1 }`. It counts towards the budget of the queue.
    * @throws QuorateError if an amount or a unit is not valid.
@@ -21,8 +24,8 @@ export interface WorkerTask {
 
 export interface TaskContext {
   /**
-   * Aborted when the lease is lost, the task is cancelled or the worker stops. The handler's result is ignored from
-   * then on. Never aborted after the handler has ended.
+   * Aborted when the lease is lost, the attempt times out, the task is cancelled or the worker stops. The handler's
+   * result is ignored from then on. Never aborted after the handler has ended.
    */
   readonly signal: AbortSignal;
   readonly attempt: number;
@@ -49,7 +52,7 @@ export interface TaskContext {
 
 /**
  * The returned value becomes the task's result, as JSON. An error fails the attempt; the task is retried unless it is a
- * `FatalTaskError`.
+ * `FatalTaskError`. A `WorkerUnavailableError` costs no attempt.
  */
 export type TaskHandler = (task: WorkerTask, context: TaskContext) => Promise<unknown>;
 
@@ -58,11 +61,16 @@ export class FatalTaskError extends Error {
   override readonly name = 'FatalTaskError';
 }
 
-/** Even `instanceof` throws for some values, such as a revoked proxy. */
-export function isFatal(error: unknown): boolean {
-  try {
-    return error instanceof FatalTaskError;
-  } catch {
-    return false;
+/**
+ * Thrown by a handler if no task could succeed at this worker for now, as at a usage limit. The task goes back without
+ * an attempt, and the agent rests: it gets no task for `retryAfterMs`, or else for a time that doubles with each rest.
+ */
+export class WorkerUnavailableError extends Error {
+  override readonly name = 'WorkerUnavailableError';
+  readonly retryAfterMs: number | undefined;
+
+  constructor(reason: string, { retryAfterMs, ...options }: ErrorOptions & { readonly retryAfterMs?: number | undefined } = {}) {
+    super(reason, options);
+    this.retryAfterMs = retryAfterMs;
   }
 }

@@ -1,6 +1,9 @@
 import { failure, QuorateError } from '../core/errors.ts';
+import { isOmitted } from '../tasks/handed-texts.ts';
 import { defaultQueue } from '../tasks/task.ts';
+import { failedWith } from './answers.ts';
 import { checkUsage } from './arguments.ts';
+import type { QuorateClient } from './client.ts';
 import type { TaskContext, WorkerTask } from './handler.ts';
 import { TaskNews } from './task-news.ts';
 import type { ClaimedTask, Usage } from './types.ts';
@@ -20,6 +23,8 @@ export interface Held {
   leaseEndsMs: number;
   /** The same for the agent's time to live, if that is shorter than the lease: each renewal is a sign of life. */
   ttlEndsMs: number;
+  /** When the cluster fails the attempt; undefined if it has no timeout. */
+  readonly timesOutMs: number | undefined;
   /** When to renew the lease next; Infinity while that is under way. */
   renewMs: number;
   /** Its handler begins only after a renewal, which starts the attempt in the log. */
@@ -46,6 +51,7 @@ export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
     begin: undefined,
     leaseEndsMs: nowMs + task.leaseMs,
     ttlEndsMs: Infinity,
+    timesOutMs: task.attemptTimeoutMs === undefined ? undefined : nowMs + task.attemptTimeoutMs,
     renewMs: Infinity,
     renewsFirst: true,
     news: new TaskNews(),
@@ -99,12 +105,25 @@ export function workerTask(held: Held): WorkerTask {
     after: (after ?? []).map(({ result, ...before }) => ({
       ...before,
       result: typeof result === 'string' ? JSON.parse(result) : undefined,
+      ...(isOmitted(before.state, result) && { omitted: true }),
     })),
     usage(totals) {
       checkUsage({ ...held.usage, ...totals });
       held.usage = { ...held.usage, ...totals };
     },
   };
+}
+
+/** The task with the results that did not fit into its claim, as far as the client may read them. */
+export async function withOmittedResults(task: WorkerTask, { tasks }: QuorateClient, signal: AbortSignal): Promise<WorkerTask> {
+  const after = [...task.after];
+  try {
+    for (const [at, { id, state, omitted }] of after.entries())
+      if (omitted) after[at] = { id, state, result: (await tasks.result(id, { signal })).result };
+  } catch (error) {
+    if (!failedWith(error, 'forbidden')) throw error;
+  }
+  return { ...task, after };
 }
 
 /** Names the task, and why its lease may have ended before the report. */

@@ -13,7 +13,7 @@ export type {
   ReservationRequest,
 } from './teamwork-calls.ts';
 export type * from './types.ts';
-export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
+export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from './handler.ts';
 export type { GroupRecord, QueueChanges, QueueRecord, RouteRule, RouteTable, ScheduleRecord, ScheduleSettings } from './work-calls.ts';
 export type { StateChange } from './worker-seat.ts';
 export { createWorker, Worker } from './worker.ts';

@@ -35,6 +35,8 @@ export interface Surroundings extends Timers {
   random(): number;
   /** Returns what a worker calls in place of this handler. A simulator aims its faults by it. */
   watched?(handler: TaskHandler): TaskHandler;
+  /** A simulator has none, because paths and line numbers would change its runs. */
+  readonly stackOf?: (error: Error) => string | undefined;
 }
 
 /** How long a node may take to accept a connection. */
@@ -92,6 +94,7 @@ export const realSurroundings: Surroundings = {
   ),
   id: () => randomUUID().replaceAll('-', ''),
   random: () => Math.random(),
+  stackOf: ({ stack }) => stack,
 };
 
 /** The same with certificates of the client's own choice. */

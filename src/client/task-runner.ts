@@ -1,11 +1,12 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
-import { maxAhead, maxErrorLength } from '../state/bounds.ts';
-import { isTemporary, messageOf } from './answers.ts';
+import { maxAhead } from '../state/bounds.ts';
+import { isOfEarlierRelease, isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
-import { isFatal, type TaskHandler } from './handler.ts';
-import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
+import type { TaskHandler } from './handler.ts';
+import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, withOmittedResults, workerTask } from './held-task.ts';
 import { LeavingResults } from './leaving-results.ts';
+import { type HandlerOutcome as Outcome, outcomeOfThrown } from './outcome.ts';
 import { repeatReport, waitForCell } from './repeat-report.ts';
 import { sendOutput } from './send-output.ts';
 import { commandBytes, type SendWindow, sendWindowOf } from './send-window.ts';
@@ -30,10 +31,6 @@ export interface TaskRunnerParts {
   readonly onTrouble: (error: unknown, task: string) => void;
   readonly onError: (error: unknown) => void;
 }
-
-type Outcome =
-  | { readonly ok: true; readonly result: unknown }
-  | { readonly ok: false; readonly error: string; readonly isRetryable: boolean };
 
 /** The worker holds as many tasks ahead as its handlers will begin within this time. */
 const aheadMs = 50;
@@ -303,9 +300,9 @@ export class TaskRunner {
   }
 
   #count(outcome: Outcome): void {
-    this.#successRate += (Number(outcome.ok) - this.#successRate) / 16;
-    if (outcome.ok) [this.#failures, this.#credit] = [0, Math.min(maxAhead, this.#credit + 1)];
-    if (outcome.ok || !outcome.isRetryable || ++this.#failures < maxFailures) return;
+    this.#successRate += (Number(outcome.is === 'result') - this.#successRate) / 16;
+    if (outcome.is === 'result') [this.#failures, this.#credit] = [0, Math.min(maxAhead, this.#credit + 1)];
+    if (outcome.is === 'result' || (outcome.is === 'failure' && (!outcome.isRetryable || ++this.#failures < maxFailures))) return;
     for (const held of this.#waiting) if (held.begin !== undefined) this.#giveUp(held, 'released');
     if (this.#credit > 0) this.#parts.onBehind();
     this.#credit = 0;
@@ -340,13 +337,17 @@ export class TaskRunner {
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
-      const { result, length } = copyOf(await handler(workerTask(held), taskContext(held)));
+      const given = workerTask(held);
+      const whole = given.after.some(({ omitted }) => omitted)
+        ? await withOmittedResults(given, this.#parts.client, held.abort.signal)
+        : given;
+      const { result, length } = copyOf(await handler(whole, taskContext(held)));
       held.untaken = length;
-      return { ok: true, result };
+      return { is: 'result', result };
     } catch (thrown) {
-      const error = messageOf(thrown).slice(0, maxErrorLength);
-      held.untaken = Buffer.byteLength(error);
-      return { ok: false, error, isRetryable: !isFatal(thrown) };
+      const outcome = outcomeOfThrown(thrown, this.#surroundings);
+      held.untaken = Buffer.byteLength(JSON.stringify(outcome));
+      return outcome;
     } finally {
       const bytes = held.untaken + held.news.untaken;
       this.#reportBytes = (7 * (this.#reportBytes ?? bytes) + bytes) / 8;
@@ -360,7 +361,8 @@ export class TaskRunner {
     const { taskId, fence } = held.task;
     const [givenUp, usage] = [held.givenUp, isUntouched ? {} : held.usage];
     const tell = (call: () => Promise<unknown>) => repeatReport(this.#parts, call, held);
-    const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
+    const fail = (error: string, isRetryable: boolean, stack?: string) =>
+      tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage, stack }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
     // The result ends the fence under which the last output has to be sent. It is worth one try, in the result's turn.
     const last = held.news.untaken > 0 ? held.news.tell() : undefined;
@@ -380,7 +382,11 @@ export class TaskRunner {
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.
     if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage, begun: !isUntouched }));
     if (givenUp === 'cancelled') return await fail('cancelled', false);
-    if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
+    if (outcome.is === 'failure') return await fail(outcome.error, outcome.isRetryable, outcome.stack);
+    if (outcome.is === 'unavailable')
+      return await tell(() => tasks.release(taskId, fence, { usage, rest: outcome.rest })).catch((error: unknown) =>
+        isOfEarlierRelease(error) ? fail(outcome.error, true) : Promise.reject(error),
+      );
     try {
       const complete = () => tasks.complete(taskId, fence, outcome.result, { usage });
       await repeatReport(this.#parts, () => this.#results.send(held, complete), held, true);
@@ -464,6 +470,7 @@ export class TaskRunner {
   }
 
   #expire(held: Held, nowMs: number): void {
+    if (nowMs >= (held.timesOutMs ?? Infinity) && this.#busy.has(held)) this.#giveUp(held, 'lost', 'the attempt timed out');
     // A result that waits for its turn has no handler to stop. Its renewals go on until the cluster refuses one.
     if (nowMs >= held.leaseEndsMs && !this.#window.isWaiting(held)) this.#giveUp(held, 'lost');
     if (nowMs < held.ttlEndsMs || held.givenUp !== undefined || !this.#busy.has(held)) return;
@@ -479,16 +486,16 @@ export class TaskRunner {
     this.#giveUp(held, 'lost');
   }
 
-  #giveUp(held: Held, why: keyof typeof reasons): void {
+  #giveUp(held: Held, why: keyof typeof reasons, reason: string = reasons[why]): void {
     if (held.givenUp !== undefined) return;
     held.givenUp = why;
     held.stuckMs = this.#surroundings.now() + patienceMs;
     // Not once its handler has ended: a refused renewal may only mean that the cluster already has the result.
-    if (this.#busy.has(held) || this.#waiting.has(held)) held.abort.abort(new Error(reasons[why]));
+    if (this.#busy.has(held) || this.#waiting.has(held)) held.abort.abort(new Error(reason));
     if (this.#busy.has(held)) this.#window.backlog.leave(held);
     this.#waiting.delete(held);
     held.begin?.();
   }
 }
 
-const nothing: Outcome = { ok: true, result: undefined };
+const nothing: Outcome = { is: 'result', result: undefined };

@@ -115,6 +115,8 @@ export interface TaskSubmission {
   readonly leaseMs?: number | undefined;
   /** Milliseconds from the submission after which the task is `expired`; none when absent. */
   readonly deadlineMs?: number | undefined;
+  /** Milliseconds after which an attempt fails, and its handler's signal aborts; none when absent. */
+  readonly attemptTimeoutMs?: number | undefined;
   /** Milliseconds before the task may start; 0 when absent. */
   readonly delayMs?: number | undefined;
   /** Delay before attempt n + 1: `min(maxMs, baseMs * factor^(n-1))`. When absent: 1 s, doubled up to a minute. */
@@ -133,11 +135,18 @@ export interface ReportOptions extends WriteOptions {
   readonly usage?: Usage | undefined;
 }
 
+export interface FailOptions extends ReportOptions {
+  /** The stack of the error, with its causes. It is cut to 8192 characters. */
+  readonly stack?: string | undefined;
+}
+
 export interface ReleaseOptions extends ReportOptions {
   /** A capability that the next agent must have, or `agent:NAME` for one agent. */
   readonly to?: string;
   /** False if the agent has not touched the task, although it has renewed its lease. */
   readonly begun?: boolean;
+  /** The agent can't work. The release costs nothing, and the agent gets no task for `forMs`, or for a growing time. */
+  readonly rest?: { readonly reason: string; readonly forMs?: number | undefined };
 }
 
 export interface DrainOptions extends RegisteredOptions {
@@ -150,6 +159,8 @@ export interface WaitReason {
   readonly gate: string;
   readonly detail: string;
   readonly next?: string;
+  /** Another command that would open it. */
+  readonly or?: string;
 }
 
 export interface TaskAnswer {
@@ -185,6 +196,8 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   readonly result?: unknown;
   /** Error of the last failed attempt. */
   readonly error?: string;
+  /** Its stack and its causes. */
+  readonly stack?: string;
   readonly requires: readonly string[];
   readonly swarm?: string;
   readonly priority: number;
@@ -221,6 +234,8 @@ export interface AgentRegistration {
   readonly id: string;
   readonly capabilities: readonly string[];
   readonly swarms?: readonly string[] | undefined;
+  /** The agent gets only tasks of these queues; of all when absent. */
+  readonly queues?: readonly string[] | undefined;
   /** Maximum number of tasks at a time; 1 when absent. */
   readonly concurrency?: number | undefined;
   /**
@@ -265,6 +280,9 @@ export interface AgentRecord {
   readonly weight: number;
   readonly labels: Readonly<Record<string, string>>;
   readonly ttlMs: number;
+  readonly queues?: readonly string[];
+  /** Set while it gets no tasks, because it has said that it can't work. */
+  readonly rest?: { readonly reason: string; readonly until: string };
 }
 
 export interface AgentQuery {
@@ -342,6 +360,8 @@ export interface ClaimedTask {
    * happens. It is the last one, a budget pays for it, or an agent was lost with the task, without an attempt.
    */
   readonly mustBegin?: boolean | undefined;
+  /** Milliseconds left until the attempt times out. */
+  readonly attemptTimeoutMs?: number | undefined;
   /** Absent for the queue `default`. */
   readonly queue?: string;
   readonly correlation?: string | undefined;

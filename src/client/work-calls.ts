@@ -16,6 +16,8 @@ interface Limits {
   readonly maxRunning: number;
   readonly rate: { readonly count: number; readonly perMs: number; readonly burst: number };
   readonly intake: Limits['rate'];
+  readonly keepMs: number;
+  readonly agingMs: number;
 }
 
 interface Settings {
@@ -27,6 +29,7 @@ interface Settings {
     readonly priority: number;
     readonly maxAttempts: number;
     readonly leaseMs: number;
+    readonly attemptTimeoutMs?: number;
     readonly backoff: NonNullable<TaskSubmission['backoff']>;
   };
   readonly maxWaiting: number;
@@ -47,6 +50,7 @@ export interface QueueRecord extends Settings, Partial<Limits> {
   readonly name: string;
   readonly paused: boolean;
   readonly budget?: BudgetSettings;
+  readonly warnings?: readonly string[];
   /** Of the budget, in the present period. */
   readonly spent?: Readonly<Record<string, number>>;
   readonly waiting: number;

@@ -1,15 +1,19 @@
 import { taskArgument } from '../core/ids.ts';
+import { restAt } from '../registry/agent.ts';
 import type { ClusterState } from '../state/state.ts';
 import { budgetGate, isExhausted } from '../tasks/gates/budget.ts';
-import { type ClosedGate, reasonsOf } from '../tasks/gates/explain.ts';
+import { type ClosedGate, reasonsOf, restText } from '../tasks/gates/explain.ts';
+import type { GateReason } from '../tasks/gates/gate.ts';
 import { hasOutage, outageGate } from '../tasks/gates/outage.ts';
 import { pausedGate } from '../tasks/gates/paused.ts';
 import type { Queue } from '../tasks/queues.ts';
 import type { TaskPage } from '../tasks/task-table.ts';
-import { isTerminal, type Task } from '../tasks/task.ts';
+import { isFailure, type Task } from '../tasks/task.ts';
 
-/** A closed gate that a person has to open. */
-export interface WaitingItem extends ClosedGate {
+/** A closed gate that a person has to open, or the rest of an agent. */
+export interface WaitingItem extends GateReason {
+  readonly gate: ClosedGate['gate'] | 'rest';
+  readonly agent?: string;
   readonly queue: string;
   readonly task?: string;
   readonly title?: string | undefined;
@@ -30,6 +34,12 @@ export function waitingIn(state: ClusterState, ts: number): { readonly items: re
       if (items.length >= maxItems) break;
       items.push(...waitingAtTask(state, task, ts));
     }
+  for (const agent of state.registry.rested()) {
+    if (items.length >= maxItems) break;
+    const rest = restAt(agent, ts);
+    if (rest !== undefined)
+      items.push({ gate: 'rest', queue: rest.queue, agent: agent.id, detail: `agent ${agent.id} rests ${restText(rest, ts)}` });
+  }
   return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || blocked.next !== undefined };
 }
 
@@ -51,4 +61,4 @@ export function waitingAtTask(state: ClusterState, task: Task, ts: number): read
   return gates.some(Boolean) ? reasonsOf(state, task, ts).flatMap((reason) => (gates.includes(reason.gate) ? about(reason) : [])) : [];
 }
 
-export const hasFailed = (task: Task | undefined): boolean => task !== undefined && isTerminal(task.state) && task.state !== 'succeeded';
+export const hasFailed = (task: Task | undefined): boolean => task !== undefined && isFailure(task.state);

@@ -26,6 +26,18 @@ export interface Registration {
   readonly ahead?: number | undefined;
   /** It keeps a task beyond its lease for as long as nothing else could use it. For agents that think for long. */
   readonly soft?: boolean | undefined;
+  /** It gets only tasks of these queues. */
+  readonly queues?: readonly string[] | undefined;
+}
+
+/** A time in which an agent gets no tasks, because it has said that it can't work. */
+export interface Rest {
+  readonly reason: string;
+  readonly untilTs: number;
+  /** The queue of the task that it gave back. */
+  readonly queue: string;
+  /** Rests since the agent's last success, this one included. */
+  readonly count: number;
 }
 
 /** The attempts that have failed at an agent in a row. */
@@ -49,6 +61,8 @@ export interface Agent extends Omit<Registration, 'agent'> {
   readonly by?: string | undefined;
   /** It outlasts a new registration, because a worker that crashes in a loop registers each time. */
   readonly breaker?: Breaker | undefined;
+  /** Its last rest. It stays after its end, until the agent's next success. */
+  readonly rest?: Rest | undefined;
   /** While it drains: when it must return what it still holds. If it was lost while it drained: when that was. */
   readonly drainEndsTs?: number | undefined;
 }
@@ -60,12 +74,20 @@ export interface Agent extends Omit<Registration, 'agent'> {
 const nameOverhead = 200;
 
 /** Length of the text of a registration, as the limits count it. */
-export function registrationLength({ capabilities, swarms, labels }: Pick<Registration, 'capabilities' | 'swarms' | 'labels'>): number {
+export function registrationLength({
+  capabilities,
+  swarms,
+  labels,
+  queues = [],
+}: Pick<Registration, 'capabilities' | 'swarms' | 'labels' | 'queues'>): number {
   let length = 0;
-  for (const name of [...capabilities, ...swarms]) length += name.length + nameOverhead;
+  for (const name of [...capabilities, ...swarms, ...queues]) length += name.length + nameOverhead;
   for (const [name, value] of Object.entries(labels)) length += name.length + value.length;
   return length;
 }
 
 /** Number of tasks that the agent may hold. */
 export const capacityOf = ({ concurrency, ahead = 0 }: Agent): number => concurrency + ahead;
+
+/** The agent's rest, while it lasts. */
+export const restAt = ({ rest }: Agent, ts: number): Rest | undefined => (rest !== undefined && ts < rest.untilTs ? rest : undefined);

@@ -3,7 +3,7 @@ import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
-import { type Agent, type AgentState, type Breaker, type Registration, registrationLength } from './agent.ts';
+import { type Agent, type AgentState, type Breaker, type Registration, registrationLength, type Rest } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
 import { SortedList } from './sorted-list.ts';
@@ -23,7 +23,7 @@ const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a
 /**
  * The agents that the log knows, by id, capability and swarm. It holds only facts from the log, not the agents' current
  * activity. All results are ordered by id, so they are the same on every node. Only `apply` may call `register`,
- * `setState`, `setBreaker`, `changeLoad`, `remove` and `restore`. `apply` limits the number of agents.
+ * `setState`, `setBreaker`, `setRest`, `changeLoad`, `remove` and `restore`. `apply` limits the number of agents.
  */
 export class Registry {
   readonly #agents = new Map<AgentId, AgentRecord>();
@@ -39,6 +39,10 @@ export class Registry {
   readonly #primaries = new Map<string, number>();
   /** The agents that are up, by group. */
   readonly #groups = new Map<string, SortedList<Agent>>();
+  /** The agents that are up and have a `rest`. */
+  readonly #rested = new SortedList<Agent>((a, b) => byId(a.id, b.id));
+  /** How many agents that are up name each queue. */
+  readonly #queues = new Map<string, number>();
   /** Number of agents that are up and have an open breaker. */
   #broken = 0;
   #text = 0;
@@ -139,6 +143,16 @@ export class Registry {
     return 2 * this.#broken > this.#up.size;
   }
 
+  /** The agents that are up, and rest or have had no success since they did. */
+  rested(): Iterable<Agent> {
+    return this.#rested;
+  }
+
+  /** Whether an agent that is up has this queue among its `queues`. */
+  isNamed(queue: string): boolean {
+    return this.#queues.has(queue);
+  }
+
   /** The names of swarms after `name`, in order. */
   swarmsAfter(name: string): Iterable<string> {
     return this.#index.swarmsAfter(name);
@@ -184,11 +198,13 @@ export class Registry {
       node: rest.node,
       ahead: rest.ahead,
       soft: rest.soft,
+      queues: rest.queues,
       state: 'up',
       load: 0,
       registeredIndex: index,
       by,
       breaker,
+      rest: undefined,
       drainEndsTs: undefined,
     };
     this.restore(agent);
@@ -214,6 +230,14 @@ export class Registry {
     agent.breaker = breaker;
     if (isMember) members.add(agent);
     this.#countBroken(agent, 1);
+  }
+
+  setRest(id: AgentId, rest: Rest | undefined): void {
+    const agent = this.#record(id);
+    this.#keep(agent);
+    this.#unlink(agent);
+    agent.rest = rest;
+    this.#link(agent);
   }
 
   changeLoad(id: AgentId, by: 1 | -1): void {
@@ -266,6 +290,8 @@ export class Registry {
     this.#upIndex.add(agent);
     this.#countPrimary(agent, 1);
     this.#countBroken(agent, 1);
+    if (agent.rest !== undefined) this.#rested.add(agent);
+    for (const queue of agent.queues ?? []) addToCount(this.#queues, queue, 1);
     if (agent.group === undefined) return;
     const members = this.#groups.get(agent.group) ?? new SortedList(byClaimToSeat);
     members.add(agent);
@@ -281,6 +307,8 @@ export class Registry {
     this.#up.delete(agent.id);
     this.#upIndex.remove(agent);
     this.#countPrimary(agent, -1);
+    if (agent.rest !== undefined) this.#rested.delete(agent);
+    for (const queue of agent.queues ?? []) addToCount(this.#queues, queue, -1);
     this.#countBroken(agent, -1);
     const members = this.#groups.get(agent.group ?? '');
     if (members?.delete(agent) === true && members.size === 0) this.#groups.delete(agent.group ?? '');

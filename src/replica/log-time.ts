@@ -21,6 +21,11 @@ const agreeingMs = 1000;
  */
 const catchingUp = 10;
 /**
+ * The only voter follows a step of its wall clock at once, up to this length, because its machine may have slept.
+ * Otherwise every delay and deadline of the morning would pass ten times too fast.
+ */
+const maxSleepMs = 31 * 86_400_000;
+/**
  * Rounds in a row in which a clock must differ before a warning. A few are normal, because frames look old after a node
  * was paused.
  */
@@ -72,7 +77,8 @@ export class LogTime {
     const unixMs = Math.max(this.#clock.unixMs(), reachedMs - toleranceMs);
     const passedMs = Math.max(0, atMs - this.#atMs);
     const before = this.#ts ?? unixMs;
-    const most = clocks.length > 1 ? medianOf(clocks) + toleranceMs : before + passedMs * catchingUp;
+    const alone = voters.length === 1 && unixMs - before <= maxSleepMs ? unixMs : before + passedMs * catchingUp;
+    const most = clocks.length > 1 ? medianOf(clocks) + toleranceMs : alone;
     this.#ts = Math.max(stateTs, this.#ts === undefined ? 0 : before + passedMs * (1 - slewing), Math.min(unixMs, most));
     this.#atMs = atMs;
     return Math.floor(this.#ts);

@@ -1,5 +1,6 @@
 import type { LogIndex, TaskId } from '../core/ids.ts';
 import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bucket.ts';
+import { spanText } from '../tasks/gates/gate.ts';
 import { isDecidedBy } from '../tasks/graph.ts';
 import { defaultSettings, type Queue } from '../tasks/queues.ts';
 import { type Routed, targetFor } from '../tasks/rule.ts';
@@ -60,6 +61,13 @@ export function swarmConflict({ name, settings: { swarm } }: Queue, task: Submis
   return refused('invalid_argument', `queue ${name} is for the swarm ${swarm}, and the task is for ${task.swarm}`);
 }
 
+/** The rejection of a task that would expire before it may start. */
+export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infinity }: Submission): CommandOutcome | undefined {
+  if (version < 6 || delayMs < deadlineMs) return undefined;
+  const times = `its delay is ${spanText(delayMs)}, and its deadline ${spanText(deadlineMs)}, both from the submission`;
+  return refused('invalid_argument', `the task would expire before it starts: ${times}; give a later deadline, or an attempt timeout`);
+}
+
 /** The task as it would be added, or why it can't be. */
 function planned(
   machine: Machine,
@@ -70,7 +78,7 @@ function planned(
   const name = submission.queue ?? routeOf(machine, submission).queue;
   const queue = machine.queues.get(name);
   if (queue === undefined) return unknownQueue(name);
-  const conflict = swarmConflict(queue, submission);
+  const conflict = swarmConflict(queue, submission) ?? timeConflict(machine, submission);
   if (conflict !== undefined) return conflict;
   const task = newTask(machine, submission, queue, place);
   const after = task.extras?.after;
@@ -131,7 +139,9 @@ export function newTask(
   { name: queue, settings }: Queue,
   place = 0,
 ): StoredTask {
-  const { type, options, own = [] } = submission;
+  const { type, own = [] } = submission;
+  const attemptTimeoutMs = submission.options?.attemptTimeoutMs ?? settings.task.attemptTimeoutMs;
+  const options = attemptTimeoutMs === undefined ? submission.options : { ...submission.options, attemptTimeoutMs };
   const sourceOf = (field: (typeof queuedFields)[number]) =>
     settings.task === defaultSettings.task || own.includes(field) || !hasDefault(submission, field) ? submission : settings.task;
   const asked = options?.approval === undefined ? undefined : { index, ts };

@@ -16,6 +16,8 @@ export const maxPayloadLength = 256 * 1024;
 /** JSON text of a result. */
 export const maxResultLength = 256 * 1024;
 export const maxErrorLength = 4 * 1024;
+/** The stack of an error, with its causes. */
+export const maxStackLength = 8 * 1024;
 /** A secret in clear text, which release 0.1.0 stored. */
 export const maxSecretLength = 64 * 1024;
 /** A sealed value of 64 KiB with its tag, in base64url. */
@@ -57,6 +59,9 @@ export const reservationBounds = { paths: 50, pathLength: 512, minMs: 1000, maxM
 export const maxAttempts = 1000;
 export const dayMs = 86_400_000;
 export const leaseMs = { min: 100, max: dayMs };
+export const attemptTimeoutMs = { min: 100, max: 365 * dayMs };
+/** A rest of an agent. The longest usage limits are monthly. */
+export const maxRestMs = 31 * dayMs;
 export const maxBackoffMs = 24 * 3_600_000;
 export const maxBackoffFactor = 100;
 /** Limit of deadlines, delays and the lifetime of join tokens. */

@@ -1,6 +1,8 @@
 import type { AgentId } from '../core/ids.ts';
 import { SortedList } from '../registry/sorted-list.ts';
+import { areOverlapping, readingsOf } from './path-overlap.ts';
 import { type PrefixEntry, meetBelow, oldestIn, type PrefixTree, withEntry, withoutEntry } from './prefix-tree.ts';
+import { newestVersion } from './versions.ts';
 
 /** An agent's lease on the files that a pattern names. */
 export interface Reservation {
@@ -16,6 +18,8 @@ export interface Reservation {
 
 type Wish = Pick<Reservation, 'agent' | 'path' | 'isShared'>;
 
+const areRivals = (a: Wish, b: Wish): boolean => a.agent !== b.agent && !(a.isShared && b.isShared);
+
 /** With `..`, a pattern could name files outside of its literal prefix. */
 export const isPattern = (path: string): boolean => !/(?:^|[/\\{,])\.\.(?:$|[/\\},])|\p{Cc}/u.test(path);
 export const patternRule = 'must have no segment .. and no control character';
@@ -25,11 +29,18 @@ export const patternRule = 'must have no segment .. and no control character';
  * slash here, so `lib/a` covers `lib/a/b.ts` but not `lib/ab.ts`.
  */
 export function prefixOf(path: string): string {
-  const segments = path.split(/[/\\]/).filter((segment) => segment !== '' && segment !== '.');
-  const plain = segments.map((segment) => `${segment}/`).join('');
+  const plain = plainOf(path);
   const wildcard = plain.search(/[*?[{]/);
   return wildcard < 0 ? plain : plain.slice(0, wildcard);
 }
+
+function plainOf(path: string): string {
+  const segments = path.split(/[/\\]/).filter((segment) => segment !== '' && segment !== '.');
+  return segments.map((segment) => `${segment}/`).join('');
+}
+
+/** Limit of the text of the patterns with which one is compared beyond its prefix. Any further one conflicts. */
+const maxComparedText = 16 * 1024;
 
 /** The reservations of all agents. They are replaced, never changed. */
 export class Reservations {
@@ -40,6 +51,12 @@ export class Reservations {
   readonly #ofPrefix = new Map<string, PrefixTree<Reservation>>();
   readonly #byAgent = new Map<AgentId, Map<string, Reservation>>();
   readonly #byEnd = new SortedList<Reservation>((a, b) => a.untilTs - b.untilTs || a.fence - b.fence);
+
+  readonly #versionOf: () => number;
+
+  constructor(versionOf = (): number => newestVersion) {
+    this.#versionOf = versionOf;
+  }
 
   get size(): number {
     return this.#byFence.size;
@@ -64,13 +81,32 @@ export class Reservations {
     return this.#byEnd.first();
   }
 
-  /** The oldest reservation of another agent whose prefix covers this one's or is covered by it, unless both share. */
-  conflictOf({ agent, path, isShared }: Wish): Reservation | undefined {
-    const wanted = prefixOf(path);
+  /** The oldest reservation of another agent that may name one of the same files, unless both share. */
+  conflictOf(wish: Wish): Reservation | undefined {
+    const wanted = prefixOf(this.#spelled(wish.path));
+    const oldest = this.#oldestAround(wanted, wish);
+    if (oldest === undefined || this.#versionOf() < 6 || !/[[{]/.test(oldest.path + wish.path)) return oldest;
+    const readings = ({ path }: Wish) => readingsOf(plainOf(this.#spelled(path)));
+    const own = readings(wish);
+    let compared = 0;
+    for (const { reservation, prefix } of this.#byFence.values()) {
+      if (!areRivals(reservation, wish) || !(prefix.startsWith(wanted) || wanted.startsWith(prefix))) continue;
+      compared += reservation.path.length + wish.path.length;
+      if (compared > maxComparedText || areOverlapping(own, readings(reservation))) return reservation;
+    }
+    return undefined;
+  }
+
+  /** macOS writes `é` as two characters, and most other programs as one. */
+  #spelled(path: string): string {
+    return this.#versionOf() < 6 ? path : path.normalize('NFC');
+  }
+
+  /** The oldest rival whose prefix covers this one or is covered by it. */
+  #oldestAround(wanted: string, wish: Wish): Reservation | undefined {
     let oldest: Reservation | undefined;
     const meet = (reservation: Reservation): void => {
-      if (reservation.fence > (oldest?.fence ?? Infinity) || (isShared && reservation.isShared)) return;
-      if (reservation.agent !== agent) oldest = reservation;
+      if (reservation.fence < (oldest?.fence ?? Infinity) && areRivals(reservation, wish)) oldest = reservation;
     };
     for (let length = 0; length < wanted.length; length++)
       for (const each of oldestIn(this.#ofPrefix.get(wanted.slice(0, length)))) meet(each);
@@ -83,7 +119,7 @@ export class Reservations {
   /** Adds a reservation, or replaces the one with its fence. */
   put(reservation: Reservation): void {
     const { fence, agent, path } = reservation;
-    const entry = { reservation, prefix: prefixOf(path) };
+    const entry = { reservation, prefix: prefixOf(this.#spelled(path)) };
     this.#unlist(fence);
     this.#sorted = withEntry(this.#sorted, entry);
     this.#ofPrefix.set(entry.prefix, withEntry(this.#ofPrefix.get(entry.prefix), entry));

@@ -9,7 +9,7 @@ import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import { defaultLimits, maxMovesPerCommand, type StateLimits } from '../tasks/limits.ts';
 import { Queues } from '../tasks/queues.ts';
-import { nextDeadDueTs, nextForgotten, tooMany } from '../tasks/retention.ts';
+import { nextForgotten, nextRemovalTs, tooMany } from '../tasks/retention.ts';
 import { RuleTable } from '../tasks/routing.ts';
 import { TaskTable } from '../tasks/task-table.ts';
 import { passOnEnds } from '../tasks/unblocking.ts';
@@ -73,7 +73,7 @@ export class ClusterState {
   readonly tokens = new Tokens();
   readonly copies: Copies = new Map();
   readonly messages = new Messages();
-  readonly reservations = new Reservations();
+  readonly reservations = new Reservations(() => this.#version);
   readonly handles: Machine['handles'] = { key: undefined };
   readonly epochs = new EpochTable();
   readonly decisions: Decisions;
@@ -161,7 +161,7 @@ export class ClusterState {
     const { oldest } = this.messages;
     const memory = earliest(
       oldest && oldest.ts + this.limits.messageMs,
-      nextDeadDueTs(this),
+      nextRemovalTs(this),
       nextForgotten(this)?.ts,
       this.tasks.nextForgottenTs(this.limits.purgedIdsMs),
       this.sessions.nextDueTs(),

@@ -23,6 +23,7 @@ export const optionNames = [
   'correlation',
   'traceparent',
   'baggage',
+  'attemptTimeoutMs',
 ] as const;
 
 /**
@@ -62,9 +63,9 @@ export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string
 /** Undefined if the task has none. */
 function optionsOf(body: TaskOptions): TaskOptions | undefined {
   if (optionNames.every((name) => body[name] === undefined)) return undefined;
-  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage } = body;
+  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = body;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
-  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage };
+  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs };
 }
 
 /**

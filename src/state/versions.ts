@@ -13,6 +13,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 3 | none | queues, gates, strategies, groups and schedules |
  * | 4 | none | messages, reservations and the handle key |
  * | 5 | 1.0.0 | keys with a time to live, and the layout of the voters |
+ * | 6 | | rests of agents, timeouts of attempts, and ended tasks by queue |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
@@ -66,8 +67,14 @@ import { failure, type Failure } from '../core/errors.ts';
  * No task without a swarm is assigned to an agent whose token is for one.
  * A `PutQueue` that leaves `intake` as it is doesn't change its bucket.
  * One that removes a budget's `perMs` forgets the spending of a period that has ended.
+ *
+ * Version 6 adds `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of
+ * tasks, and `keepMs` and `agingMs` of queues. Ended tasks stay for 7 days, and while a failed successor is kept.
+ * A task avoids the agents at which it failed. A failure during an outage costs no attempt. A delay must end before the
+ * deadline. `OpenGate` passes over only the failed predecessors, if there are any. The case of a budget's unit doesn't
+ * count. Reserved paths are compared in Unicode's form NFC, and beyond their brackets.
  */
-export const newestVersion = 5;
+export const newestVersion = 6;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>

@@ -7,6 +7,7 @@ import { strategyNames } from '../tasks/strategies/all.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 import type { UsageReport } from '../tasks/usage.ts';
 import {
+  attemptTimeoutMs,
   digestLength,
   leaseMs,
   maxAfter,
@@ -51,6 +52,7 @@ const labelName = text(1, taskLabels.name);
 const unit = where(text(1, 32), (given) => unitPattern.test(given), `a unit must match ${unitPattern.source}`);
 const amount = decimal(0, maxAmount);
 const [priority, attempts, lease] = [whole(0, maxPriority), whole(1, maxAttempts), whole(leaseMs.min, leaseMs.max)];
+const attemptTimeout = optional(whole(attemptTimeoutMs.min, attemptTimeoutMs.max));
 const backoff = { baseMs: whole(0, maxBackoffMs), factor: decimal(1, maxBackoffFactor), maxMs: whole(0, maxBackoffMs) };
 
 export const usageField: Field<UsageReport> = json(1024, mapOf(maxUnits, unit, amount));
@@ -67,6 +69,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   correlation: optional(tag),
   traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
   baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
+  attemptTimeoutMs: attemptTimeout,
 });
 const optionsField = json(64 * 1024, optionsShape);
 
@@ -102,6 +105,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
+      if (options.attemptTimeoutMs !== undefined) return 6;
       return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
     },
   },
@@ -142,6 +146,7 @@ export const settingsField: Field<QueueSettings> = shape({
           maxMs: orElse(backoff.maxMs, usual.task.backoff.maxMs),
         }),
       ),
+      attemptTimeoutMs: attemptTimeout,
     }),
   ),
   maxWaiting: orElse(whole(1, queueBounds.maxWaiting), usual.maxWaiting),
@@ -162,6 +167,8 @@ export const settingsField: Field<QueueSettings> = shape({
   dead: orEmpty(
     shape({ keep: orElse(whole(0, queueBounds.keep), usual.dead.keep), forMs: orElse(whole(0, queueBounds.perMs), usual.dead.forMs) }),
   ),
+  keepMs: optional(whole(0, queueBounds.perMs)),
+  agingMs: optional(whole(0, queueBounds.perMs)),
 });
 
 const pattern = text(0, ruleBounds.pattern);

@@ -1,6 +1,7 @@
 import type { Agent } from '../registry/agent.ts';
 import { trialTsOf } from './gates/agent.ts';
 import { hasOutage, outageFailures } from './gates/outage.ts';
+import { forgetRest } from './resting.ts';
 import { fillSeat, isBroken } from './seating.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
 import { indexOfFence, type Task } from './task.ts';
@@ -36,6 +37,7 @@ export function countFailure(machine: TaskMachine, task: Task, error: string, is
         .slice(0, maxErrorKept)
         .join(''),
       trialTs,
+      sinceTs: machine.version >= 6 && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
     };
     if (count === outageFailures) emitQueue(machine, queue.name, 'outage');
   }
@@ -54,6 +56,7 @@ export function countSuccess(machine: TaskMachine, task: Task): void {
   if (hasOutage(queue)) emitQueue(machine, queue.name, 'recovered');
   queue.failures = undefined;
   closeBreaker(machine, agent);
+  forgetRest(machine, agent);
 }
 
 /** Forgets the agent's failures. */

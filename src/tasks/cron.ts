@@ -49,7 +49,8 @@ export class CronDates {
   /** The pattern with only some of its years. If no day fits, croner goes through up to 8,000, which takes seconds. */
   #within(fromTs: number, toTs: number): Cron | undefined {
     const fields = this.#given.trim().split(/\s+/);
-    const options = { timezone: this.#timezone };
+    // Lists and ranges of hours run once each when clocks change, like a single hour.
+    const options = { timezone: this.#timezone, fixedTimeRule: 'no-wildcard' } as const;
     // A name, such as @daily.
     if (fields.length < 5) return new Cron(this.#given, options);
     const years: number[] = [];

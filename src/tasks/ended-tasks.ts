@@ -26,6 +26,10 @@ export class EndedTasks {
     return this.#tasks.first();
   }
 
+  newestFirst(): Iterable<StoredTask> {
+    return this.#tasks.backwards(() => true);
+  }
+
   add(task: StoredTask): void {
     this.#tasks.add(task);
     this.#text += textOf(task);

@@ -13,6 +13,10 @@ export interface HandedTexts {
 /** Limit of the results of predecessors that go with a task. */
 const maxResultsText = 64 * 1024;
 
+/** Whether a predecessor has a result that did not fit. */
+export const isOmitted = (state: TaskState, result: string | null | undefined): boolean =>
+  state === 'succeeded' && typeof result !== 'string';
+
 export function textsOf({ payload, extras }: Task, tasks: { get(id: TaskId): Task | undefined }): HandedTexts {
   let left = maxResultsText;
   const resultOf = ({ id, state, result }: Task) => {

@@ -14,7 +14,7 @@ export interface StateLimits {
   readonly maxTerminal: number;
   /** Total length of the text of finished tasks; the oldest are removed first. */
   readonly maxTerminalText: number;
-  /** How long a finished task is kept. */
+  /** How long a finished task is kept, unless its queue says otherwise. */
   readonly retentionMs: number;
   /** The same for dead tasks, which have their own limits. From state version 3 on, their queue sets the time. */
   readonly maxDead: number;
@@ -32,8 +32,8 @@ export interface StateLimits {
    */
   readonly deadlineGraceMs: number;
   /**
-   * How long a task avoids an agent that lost it, while other agents could take it. They may be busy for hours, so the
-   * agent may have it again after some seconds.
+   * How long a task avoids an agent that lost or failed it, while other agents could take it. They may be busy for
+   * hours, so the agent may have it again after some seconds (`avoidance.ts`).
    */
   readonly exclusionMs: number;
   readonly maxKeys: number;
@@ -93,7 +93,7 @@ export const defaultLimits: StateLimits = {
   maxTaskText: 2 ** 29,
   maxTerminal: 100_000,
   maxTerminalText: 2 ** 28,
-  retentionMs: 3_600_000,
+  retentionMs: 7 * 86_400_000,
   maxDead: 100_000,
   maxDeadText: 2 ** 26,
   deadRetentionMs: 7 * 86_400_000,
@@ -132,7 +132,7 @@ export const defaultLimits: StateLimits = {
 
 /** Steps of a task's history that are kept. */
 export const maxHistory = 32;
-/** Limit of agents that a task avoids because they lost it. */
+/** Limit of agents that a task avoids because they lost or failed it. */
 export const maxExcluded = 3;
 /**
  * Limit of what one round of the scheduler, or one request, looks up to find other agents for such tasks. Beyond it,
@@ -154,6 +154,8 @@ export const maxReturns = 32;
 export const releaseCharge = Math.floor(maxReturns / maxReleases);
 /** Limit of the results of all sessions before state version 5. */
 export const earlierMaxResults = 1_000_000;
+/** The longest time for which a finished task is kept before state version 6. */
+export const earlierRetentionMs = 3_600_000;
 /** Limit of dead tasks in state version 2. */
 export const earlierMaxDead = 10_000;
 /** An agent is full once its tasks name so many predecessors. If it is lost, all are released in one step. */

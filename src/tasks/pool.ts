@@ -12,22 +12,24 @@ export interface FreeAgent extends Candidate {
   readonly byType?: Map<string | undefined, number> | undefined;
 }
 
-/** An agent in a pool, with its load and order when it entered. */
+/** An agent in a pool, with its load, order and turn when it entered. */
 interface Place {
   readonly pool: Pool;
   readonly member: FreeAgent;
   load: number;
   order: number;
+  turn: number;
 }
 
 /** Agents that a score compares. */
 const maxScored = 16;
 
-/** Ties go to the larger weight, then to the smaller id. */
+/** Ties go to the larger weight, then to the agent whose last task is longest ago, then to the smaller id. */
 function isBefore(a: Place, b: Place): boolean {
   if (a.order !== b.order) return a.order < b.order;
   const [first, second] = [a.member.agent, b.member.agent];
-  return first.weight === second.weight ? first.id < second.id : first.weight > second.weight;
+  if (first.weight !== second.weight) return first.weight > second.weight;
+  return a.turn === b.turn ? first.id < second.id : a.turn < b.turn;
 }
 
 /**
@@ -50,7 +52,7 @@ export class Pool {
   }
 
   add(member: FreeAgent): void {
-    this.#enter({ pool: this, member, load: 0, order: 0 });
+    this.#enter({ pool: this, member, load: 0, order: 0, turn: 0 });
   }
 
   /**
@@ -103,6 +105,7 @@ export class Pool {
   #enter(place: Place): void {
     if (place.member.free <= 0) return;
     place.load = place.member.load;
+    place.turn = place.member.given.turn;
     place.order = this.#strategy.order(place.member);
     const last = this.#next < this.#ring.length ? this.#ring[this.#ring.length - 1] : undefined;
     if (last === undefined || isBefore(last, place)) this.#ring.push(place);

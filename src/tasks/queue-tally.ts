@@ -1,9 +1,10 @@
 import { EndedTasks } from './ended-tasks.ts';
 import { isHeld, isWaiting, type TaskState } from './task.ts';
 
-/** The tasks of one queue in numbers, and its dead ones. Derived from the task table. */
+/** The tasks of one queue in numbers, and those that may be removed. Derived from the task table. */
 export class QueueTally {
   readonly byState = new Map<TaskState, number>();
+  readonly ended = new EndedTasks();
   readonly dead = new EndedTasks();
   waiting = 0;
   held = 0;

@@ -3,7 +3,7 @@ import type { TaskId } from '../core/ids.ts';
 import type { Rate } from './bucket.ts';
 import type { StrategyName } from './strategies/all.ts';
 import type { LoadWeights } from './strategies/strategy.ts';
-import { type Amounts, defaultQueue, type Task } from './task.ts';
+import { type Amounts, defaultQueue, type Task, type TaskOptions } from './task.ts';
 
 /** The amount of one unit that the tasks of a queue may spend. Each held task reserves a part. */
 export interface Allowance {
@@ -26,7 +26,7 @@ export interface QueueSettings {
   readonly requires: readonly string[];
   readonly swarm: string | undefined;
   /** For tasks that don't say otherwise. */
-  readonly task: Pick<Task, 'priority' | 'maxAttempts' | 'leaseMs' | 'backoff'>;
+  readonly task: Pick<Task, 'priority' | 'maxAttempts' | 'leaseMs' | 'backoff'> & Pick<TaskOptions, 'attemptTimeoutMs'>;
   readonly maxWaiting: number;
   readonly warnAt: number;
   readonly maxRunning: number | undefined;
@@ -35,6 +35,9 @@ export interface QueueSettings {
   readonly budget: Budget | undefined;
   readonly breaker: { readonly failures: number; readonly openMs: number; readonly trialMs: number };
   readonly dead: { readonly keep: number; readonly forMs: number };
+  /** Both are absent while they have their defaults, so that the state is the same as before version 6. */
+  readonly keepMs?: number | undefined;
+  readonly agingMs?: number | undefined;
 }
 
 export const defaultSettings: QueueSettings = {
@@ -67,6 +70,8 @@ export interface Failures {
   readonly lastError: string;
   /** During an outage: when the next task may start. */
   readonly trialTs: number;
+  /** When the outage began; unknown before state version 6. */
+  readonly sinceTs?: number | undefined;
 }
 
 export const fillLevels = ['normal', 'warning', 'full'] as const;

@@ -1,21 +1,36 @@
 import { byText } from '../core/text-order.ts';
 import { type EndedTasks, endOf } from './ended-tasks.ts';
-import { earlierMaxDead } from './limits.ts';
+import { earlierMaxDead, earlierRetentionMs } from './limits.ts';
+import type { QueueTally } from './queue-tally.ts';
 import { defaultSettings } from './queues.ts';
 import type { TaskMachine } from './task-machine.ts';
-import type { StoredTask } from './task.ts';
+import { defaultQueue, type StoredTask } from './task.ts';
 
-// When ended tasks are removed. Dead ones are kept longer, so that an operator can examine Friday's failures on Monday.
+// When ended tasks are removed. Dead ones have limits of their own, so that a flood of successes displaces none.
 
 type Kept = Pick<TaskMachine, 'limits' | 'version' | 'tasks' | 'queues'>;
 
-/** The next task to remove, and when. From state version 3 on, without the dead ones. */
-export function nextForgotten({ tasks, limits, version }: Kept): { readonly task: StoredTask; readonly ts: number } | undefined {
-  const due = (task: StoredTask | undefined, keepMs: number) => task && { task, ts: endOf(task) + keepMs };
-  const ended = due(tasks.ended.first, limits.retentionMs);
-  const dead = version >= 3 ? undefined : due(tasks.dead.first, version >= 2 ? limits.deadRetentionMs : limits.retentionMs);
-  if (ended === undefined || dead === undefined) return ended ?? dead;
-  return dead.ts < ended.ts || (dead.ts === ended.ts && dead.task.id < ended.task.id) ? dead : ended;
+interface Removal {
+  readonly task: StoredTask;
+  readonly ts: number;
+}
+
+const removalOf = ({ first }: EndedTasks, keepMs: number): Removal | undefined => first && { task: first, ts: endOf(first) + keepMs };
+
+const earlier = (a: Removal | undefined, b: Removal | undefined): Removal | undefined =>
+  a === undefined || (b !== undefined && (b.ts - a.ts || byText(b.task.id, a.task.id)) < 0) ? b : a;
+
+/** How long a queue keeps its ended tasks, other than the dead ones. */
+export const keepMsOf = ({ limits, version, queues }: Omit<Kept, 'tasks'>, queue: string): number =>
+  version < 6 ? Math.min(limits.retentionMs, earlierRetentionMs) : (queues.get(queue)?.settings.keepMs ?? limits.retentionMs);
+
+/** The next removal among the tasks that are not kept by queue: all before state version 3, and none from 6 on. */
+export function nextForgotten(kept: Kept): Removal | undefined {
+  const { tasks, limits, version } = kept;
+  if (version >= 6) return undefined;
+  const keepMs = keepMsOf(kept, defaultQueue);
+  const dead = version >= 3 ? undefined : removalOf(tasks.dead, version >= 2 ? limits.deadRetentionMs : keepMs);
+  return earlier(earlier(removalOf(tasks.ended, keepMs), removalOf(tasks.needed, keepMs)), dead);
 }
 
 /** When the oldest dead task of a queue is removed; 0 if it has too many, and Infinity if it has none. */
@@ -25,25 +40,33 @@ export function deadDueTs({ queues, version }: Kept, queue: string, dead: EndedT
   return dead.size > keep ? 0 : endOf(dead.first) + forMs;
 }
 
-/** The same for all queues. */
-export function nextDeadDueTs(kept: Kept): number | undefined {
-  if (kept.tasks.dead.size === 0) return undefined;
+/** The same for its other ended tasks. */
+const endedDueTs = (kept: Kept, queue: string, ended: EndedTasks): number =>
+  ended.first === undefined || kept.version < 6 ? Infinity : endOf(ended.first) + keepMsOf(kept, queue);
+
+const queueDueTs = (kept: Kept, queue: string, { dead, ended }: QueueTally): number =>
+  Math.min(deadDueTs(kept, queue, dead), endedDueTs(kept, queue, ended));
+
+/** When any queue next removes a task. */
+export function nextRemovalTs(kept: Kept): number | undefined {
   let first = Infinity;
-  for (const [queue, { dead }] of kept.tasks.tallies()) first = Math.min(first, deadDueTs(kept, queue, dead));
+  for (const [queue, tally] of kept.tasks.tallies()) first = Math.min(first, queueDueTs(kept, queue, tally));
   return first < Infinity ? first : undefined;
 }
 
-/** The dead tasks that are due at `ts`, queue by queue. The caller removes each before it asks for the next. */
-export function* deadDue(kept: Kept, ts: number): Generator<StoredTask, void, undefined> {
-  const due = [...kept.tasks.tallies()].filter(([queue, { dead }]) => deadDueTs(kept, queue, dead) <= ts);
-  for (const [queue, { dead }] of due.toSorted(([a], [b]) => byText(a, b)))
+/** The tasks that are due at `ts`, queue by queue. The caller removes each before it asks for the next. */
+export function* dueForRemoval(kept: Kept, ts: number): Generator<StoredTask, void, undefined> {
+  const due = [...kept.tasks.tallies()].filter(([queue, tally]) => queueDueTs(kept, queue, tally) <= ts);
+  for (const [queue, { dead, ended }] of due.toSorted(([a], [b]) => byText(a, b))) {
     while (dead.first !== undefined && deadDueTs(kept, queue, dead) <= ts) yield dead.first;
+    while (ended.first !== undefined && endedDueTs(kept, queue, ended) <= ts) yield ended.first;
+  }
 }
 
 /** The task to remove if there are too many or their text is too long. The newest one always stays. */
 export function tooMany(kept: Kept): StoredTask | undefined {
   const { limits, version } = kept;
-  const { ended, dead } = kept.tasks;
+  const { ended, needed, dead } = kept.tasks;
   const isOver = (size: number, text: number, max: number, maxText: number): boolean => size > 1 && (size > max || text > maxText);
   if (version < 2)
     return isOver(ended.size + dead.size, ended.text + dead.text, limits.maxTerminal, limits.maxTerminalText)
@@ -51,5 +74,10 @@ export function tooMany(kept: Kept): StoredTask | undefined {
       : undefined;
   const maxDead = version < 3 ? Math.min(limits.maxDead, earlierMaxDead) : limits.maxDead;
   if (isOver(dead.size, dead.text + dead.otherText, maxDead, limits.maxDeadText)) return dead.first;
-  return isOver(ended.size, ended.text + ended.otherText, limits.maxTerminal, limits.maxTerminalText) ? ended.first : undefined;
+  const neededText = needed.text + needed.otherText;
+  if (!isOver(ended.size + needed.size, ended.text + ended.otherText + neededText, limits.maxTerminal, limits.maxTerminalText))
+    return undefined;
+  // Results that a retry needs may take half of the room. With more, new results would be gone before they are read.
+  const areSpared = version >= 6 && ended.size > 1 && 2 * needed.size <= limits.maxTerminal && 2 * neededText <= limits.maxTerminalText;
+  return areSpared ? ended.first : earlier(removalOf(ended, 0), removalOf(needed, 0))?.task;
 }

@@ -1,6 +1,7 @@
 import { AgingMap } from '../core/aging-map.ts';
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
+import { Aging } from './aging.ts';
 import { burstOf, refillMs, tokensIn } from './bucket.ts';
 import type { StateEvent } from './events.ts';
 import type { Queue, Queues } from './queues.ts';
@@ -14,6 +15,7 @@ export interface QueueTurns {
   /** Starts / weight. The queue with the lowest has its turn (stride scheduling). */
   pass: number;
   readonly guard: LearningGuard;
+  readonly aging: Aging;
   /** During an outage: the number of the last choice of each type. */
   readonly trials: AgingMap<string, number>;
 }
@@ -22,6 +24,8 @@ export interface QueueTurns {
 export interface AgentTurns extends Given {
   /** The pass of the queue whose task it got last. */
   level: number;
+  /** When it last got a task, or ended an attempt. */
+  activeTs: number;
 }
 
 /** Limit of remembered levels of pools, and of attempts whose cost a guard waits for. */
@@ -56,13 +60,13 @@ export class SchedulerMemory {
   }
 
   ofQueue(name: string): QueueTurns {
-    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), trials: new AgingMap() };
+    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), aging: new Aging(), trials: new AgingMap() };
     this.#queues.set(name, turns);
     return turns;
   }
 
   ofAgent(id: AgentId): AgentTurns {
-    const turns = this.#agents.get(id) ?? { turn: 0, share: 0, level: 0 };
+    const turns = this.#agents.get(id) ?? { turn: 0, share: 0, level: 0, activeTs: 0 };
     this.#agents.set(id, turns);
     return turns;
   }
@@ -109,6 +113,8 @@ export class SchedulerMemory {
       if (event.kind === 'agent' && (event.state === 'gone' || event.state === 'down')) this.#agents.delete(event.agent);
       else if (event.kind === 'queue' && event.change === 'deleted') this.#queues.delete(event.queue);
       else if (event.kind === 'task' && event.ran !== undefined) {
+        const turns = this.#agents.get(event.ran.agent);
+        if (turns !== undefined) turns.activeTs = event.ts;
         const strategy: Strategy = strategies[queues.get(event.queue)?.settings.strategy ?? 'least-used'];
         if (strategy.learns !== true) continue;
         const { agent, ms, outcome } = event.ran;

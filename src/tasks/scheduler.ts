@@ -1,12 +1,13 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
+import { isPassedOver, waitsForOther } from './avoidance.ts';
 import { closedGates, roomIn } from './gates/all.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasOutage } from './gates/outage.ts';
 import { Heap } from './heap.ts';
 import { keyOf } from './key-lines.ts';
-import { maxPriority, maxReturns } from './limits.ts';
+import { maxReturns } from './limits.ts';
 import { maxGroups, type PendingGroup, type PendingView } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { Queue } from './queues.ts';
@@ -14,15 +15,13 @@ import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
-import { byTurn, isSuspect, namedAgentOf, type StoredTask, type Task } from './task.ts';
+import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, type RoundFacts, Workers } from './workers.ts';
 
-/** A waiting task gains one step of priority per interval, so that no task waits forever. */
-const agingMs = 30_000;
 /**
  * Limit of tasks in one lane that one call skips because they avoid every free agent. The agent that lost so many gets
- * the next ones after all: otherwise it would be idle, whatever waits behind them.
+ * the next ones after all, unless they distrust it: otherwise it would be idle, whatever waits behind them.
  */
 const maxPassedOver = 64;
 /** Limit of the tasks with attempts in one lane that the search for a trial looks at. */
@@ -60,6 +59,8 @@ interface Line {
   readonly groups: PendingGroup[];
   /** How many more tasks may start; Infinity if there is no limit. */
   room: number;
+  /** The highest priority of the tasks that this round has chosen. */
+  highest: number;
 }
 
 /** The first task of a lane, and those behind it. */
@@ -85,7 +86,7 @@ interface Candidates {
 
 /**
  * Chooses at most `limit` assignments from the leader's current knowledge; `apply` checks each again. Queues take turns
- * by their weights. Within a queue, tasks are taken by priority, which rises by one per 30 s of waiting, and then by
+ * by their weights. Within a queue, tasks are taken by priority, which rises while they are overtaken, and then by
  * how long they have been due. The queue's strategy chooses the agent.
  *
  * The cost depends on the number of suitable agents with open claims, of kinds of tasks, and on `limit`. It doesn't
@@ -148,6 +149,7 @@ class Round {
       if (agent !== undefined) chosen.push({ task: head.task.id, agent: agent.id, generation: agent.generation });
       if (line.room >= 1 && line.heads.first !== undefined) lines.push(line);
     }
+    for (const { turns, groups, highest } of waiting) if (highest > 0) turns.aging.onOvertaken(groups, highest, this.#facts.ts);
     return chosen;
   }
 
@@ -160,7 +162,14 @@ class Round {
     if (room < 1) memory.onClosed(queue, ts);
     const turns = memory.ofQueue(name);
     if (turns.trials.size > 0 && !hasOutage(queue)) turns.trials.clear();
-    const line = { queue, turns, heads: new Heap(hasTurnBefore), groups: [], room: room < Infinity ? room - this.#comingIn(name) : room };
+    const line = {
+      queue,
+      turns,
+      heads: new Heap(hasTurnBefore),
+      groups: [],
+      highest: 0,
+      room: room < Infinity ? room - this.#comingIn(name) : room,
+    };
     this.#lines.set(name, line);
     return line;
   }
@@ -190,7 +199,8 @@ class Round {
     for (let next = lane.rest.next(); next.done !== true; next = lane.rest.next()) {
       const task = next.value;
       if (inFlight.has(task.id) || (task.deadlineTs !== undefined && task.deadlineTs <= ts)) continue;
-      heads.push({ task, urgency: hasOutage(queue) ? trialUrgencyOf(task, turns) : urgencyOf(task, ts), lane });
+      const urgency = hasOutage(queue) ? trialUrgencyOf(task, turns) : turns.aging.urgencyOf(task, ts, queue.settings.agingMs);
+      heads.push({ task, urgency, lane });
       return;
     }
   }
@@ -216,7 +226,7 @@ class Round {
     const chosen = this.#take(line, task, group, (worker) => {
       const { agent, byType } = worker;
       if (byType !== undefined && !hasSlot(byType, task.type)) return false;
-      const isAvoided = mayAvoid && isPassedOver(task, agent, ts, takers);
+      const isAvoided = (mayAvoid && isPassedOver(task, agent, ts, takers)) || waitsForOther(this.#facts, task, agent, takers);
       wasAvoided ||= isAvoided;
       if (isAvoided || !needsSlot || worker.load < agent.concurrency) return !isAvoided;
       busy.push(worker);
@@ -244,6 +254,7 @@ class Round {
       if (byType !== undefined) takeSlot(byType, task.type);
       const given = memory.ofAgent(agent.id);
       given.turn = ++memory.choices;
+      given.activeTs = this.#facts.ts;
       if (name === 'weighted') {
         // An agent that is new, or was busy, starts level with the others that get such tasks.
         given.share = memory.levelled(task.signature, given.share) + 1 / agent.weight;
@@ -253,6 +264,8 @@ class Round {
       turns.pass = given.level + 1 / weight;
       if (strategy.learns === true) memory.onGuardedChoice(turns, task.id);
       if (hasOutage(queue)) memory.onTrial(turns, task.type);
+      turns.aging.onStarted(task);
+      line.highest = Math.max(line.highest, task.priority);
       line.room--;
       this.#workers.onChosen(worker, task);
       this.#noteTaken(task, agent.id);
@@ -302,36 +315,24 @@ export function hasWork({ registry, tasks }: Pick<GateTables, 'registry' | 'task
 
 const canBeDone = (registry: Registry, { requires, swarm }: PendingGroup): boolean => registry.rarest(requires, swarm)?.size !== 0;
 
-/** Priority raised by waiting time, from 0 to 9. */
-const urgencyOf = (task: StoredTask, nowTs: number): number =>
-  Math.min(maxPriority, task.priority + Math.max(0, Math.floor((nowTs - task.notBeforeTs) / agingMs)));
+/** Its attempts, and the trials that cost it none. */
+const triesOf = ({ attempt, extras }: Task): number => attempt + (extras?.trials ?? 0);
 
 /** Trials go through the types in turn, and then by the fewest attempts, so that one good task soon ends the outage. */
-const trialUrgencyOf = ({ type, attempt }: Task, { trials }: QueueTurns): number => -(trials.get(type) ?? 0) - attempt / (attempt + 1);
+const trialUrgencyOf = (task: Task, { trials }: QueueTurns): number => -(trials.get(task.type) ?? 0) - triesOf(task) / (triesOf(task) + 1);
 
 /** A lane in the order of trials. It ends after `maxTried` tasks that have had an attempt. */
 function* leastTriedFirst(tasks: Iterable<StoredTask>): Generator<StoredTask, void> {
   const tried: StoredTask[] = [];
   for (const task of tasks) {
-    if (task.attempt === 0) yield task;
+    if (triesOf(task) === 0) yield task;
     else if (tried.push(task) === maxTried) break;
   }
-  yield* tried.toSorted((a, b) => a.attempt - b.attempt);
+  yield* tried.toSorted((a, b) => triesOf(a) - triesOf(b));
 }
 
 /** The order within a lane is the same: the task that has been due longest comes first. */
 const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? byTurn(a.task, b.task) < 0 : a.urgency > b.urgency);
-
-/**
- * True if the task avoids this agent because it lost the task before. That holds for a limited time, and only while
- * another agent that is up could take the task. Without the time limit, a task could wait forever for an agent that
- * never claims work. A task that was passed to this agent can go to no other.
- */
-export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers: () => Iterable<AgentId>): boolean {
-  if (ts >= task.exclusionEndsTs || !task.excluded.includes(agent.id) || namedAgentOf(task) === agent.id) return false;
-  for (const id of takers()) if (!task.excluded.includes(id)) return true;
-  return false;
-}
 
 /**
  * Whether an assignment is valid when it is applied, whatever the leader knew when it proposed it. Only the leader

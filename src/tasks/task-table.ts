@@ -15,6 +15,8 @@ import { QueueTally } from './queue-tally.ts';
 import { taskMemory } from './task-memory.ts';
 import {
   byCreation,
+  errorLength,
+  isFailure,
   isHeld,
   isSuspect,
   isTerminal,
@@ -25,6 +27,7 @@ import {
   type Task,
   type TaskState,
   taskStates,
+  timeoutTsOf,
 } from './task.ts';
 
 /**
@@ -88,9 +91,13 @@ export class TaskTable {
   /** Queues without tasks are absent. */
   readonly #byQueue = new Map<string, QueueTally>();
   readonly graph = new TaskGraph();
-  /** Finished tasks except dead ones. Neither list has those that an unfinished task names: they can't be removed. */
+  /** Each finished task is in one of three lists, unless an unfinished task names it: then it can't be removed. */
   readonly ended = new EndedTasks();
   readonly dead = new EndedTasks();
+  /** Succeeded tasks that a failed one names. Its retry needs their results. */
+  readonly needed = new EndedTasks();
+  /** How many failed tasks name each task. */
+  readonly #failedNames = new SteadyMap<TaskId, number>();
   readonly #purged = new AgingMap<TaskId, PurgedTask>();
   readonly #orphans: Orphan[] = [];
   readonly #pending = new PendingTasks();
@@ -133,6 +140,12 @@ export class TaskTable {
 
   get(id: TaskId): Task | undefined {
     return this.#tasks.get(id);
+  }
+
+  /** The task that this one names in `after`, unless it was removed. A later task may have its id. */
+  predecessor(task: Task, id: TaskId): StoredTask | undefined {
+    const before = this.#tasks.get(id);
+    return before !== undefined && byCreation(before, task) < 0 ? before : undefined;
   }
 
   counts(): Record<TaskState, number> {
@@ -310,6 +323,7 @@ export class TaskTable {
     this.#all.delete(task);
     this.#tasks.delete(task.id);
     this.graph.forget(task);
+    this.#failedNames.delete(task.id);
     if (task.extras?.correlation !== undefined) this.#correlated.delete(task);
     if (this.of(task.queue).isEmpty) this.#byQueue.delete(task.queue);
     this.restorePurged(task.id, { digest: task.digest, state: task.state, ts });
@@ -365,10 +379,25 @@ export class TaskTable {
   /** Adds an ended task to the lists from which tasks are removed in time, or takes it out. */
   #keepEnded(task: StoredTask, change: 1 | -1): void {
     if (this.graph.isNamed(task)) this.#liveText += change * (task.payload.length + (task.result?.length ?? 0));
-    else
-      for (const list of task.state === 'dead' ? [this.dead, this.of(task.queue).dead] : [this.ended])
-        list[change > 0 ? 'add' : 'delete'](task);
+    else for (const list of this.#listsOf(task)) list[change > 0 ? 'add' : 'delete'](task);
     if (this.graph.isNamed(task)) this.#countOtherText(task, change);
+  }
+
+  #listsOf({ id, state, queue }: Task): readonly EndedTasks[] {
+    if (state === 'dead') return [this.dead, this.of(queue).dead];
+    return state === 'succeeded' && this.#failedNames.has(id) ? [this.needed] : [this.ended, this.of(queue).ended];
+  }
+
+  #countFailedNames(task: Task, change: 1 | -1): void {
+    for (const id of task.extras?.after ?? []) {
+      const before = this.predecessor(task, id);
+      if (before === undefined) continue;
+      const isListed = before.state === 'succeeded' && !this.graph.isNamed(before);
+      const isMoved = isListed && (this.#failedNames.get(id) ?? 0) === (change > 0 ? 0 : 1);
+      if (isMoved) this.#keepEnded(before, -1);
+      addToCount(this.#failedNames, id, change);
+      if (isMoved) this.#keepEnded(before, 1);
+    }
   }
 
   #link(task: StoredTask): void {
@@ -387,6 +416,7 @@ export class TaskTable {
     }
     if (isTerminal(task.state)) {
       this.#keepEnded(task, 1);
+      if (isFailure(task.state)) this.#countFailedNames(task, 1);
     } else {
       this.#liveText += task.payload.length;
       this.#countOtherText(task, 1);
@@ -410,6 +440,7 @@ export class TaskTable {
     }
     if (isTerminal(task.state)) {
       this.#keepEnded(task, -1);
+      if (isFailure(task.state)) this.#countFailedNames(task, -1);
     } else {
       this.#liveText -= task.payload.length;
       this.#countOtherText(task, -1);
@@ -419,7 +450,7 @@ export class TaskTable {
 
   #countOtherText(task: Task, change: 1 | -1): void {
     this.#liveOtherText += change * otherTextOf(task);
-    this.#liveErrorText += change * (task.error?.length ?? 0);
+    this.#liveErrorText += change * errorLength(task);
   }
 
   #countHeld(task: Task, agent: AgentId, change: 1 | -1): void {
@@ -427,7 +458,7 @@ export class TaskTable {
     if (task.extras?.after !== undefined) addToCount(this.#names, agent, change * task.extras.after.length);
   }
 
-  /** When the task's timer is due: its retry or its deadline; Infinity if it has none. */
+  /** When the task's timer is due: its retry, its deadline or its attempt's timeout; Infinity if it has none. */
   #timerOf(task: Task): number {
     const deadlineTs = task.deadlineTs ?? Infinity;
     switch (task.state) {
@@ -437,8 +468,9 @@ export class TaskTable {
       case 'retry_wait':
         return Math.min(task.notBeforeTs, deadlineTs);
       case 'assigned':
-      case 'running':
         return deadlineTs + this.#deadlineGraceMs;
+      case 'running':
+        return Math.min(deadlineTs + this.#deadlineGraceMs, timeoutTsOf(task));
       case 'cancelling':
       case 'succeeded':
       case 'dead':

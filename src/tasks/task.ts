@@ -23,6 +23,9 @@ export type TaskState = (typeof taskStates)[number];
 export const isTerminal = (state: TaskState): boolean =>
   state === 'succeeded' || state === 'dead' || state === 'cancelled' || state === 'expired';
 
+/** True for a task that has ended without success, so that a person may retry it. */
+export const isFailure = (state: TaskState): boolean => isTerminal(state) && state !== 'succeeded';
+
 /** True for an unfinished task that no agent holds. */
 export const isWaiting = (state: TaskState): boolean => state === 'pending' || state === 'blocked' || state === 'retry_wait';
 
@@ -46,6 +49,7 @@ export interface TaskOptions {
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
   readonly baggage?: string | undefined;
+  readonly attemptTimeoutMs?: number | undefined;
 }
 
 /** All that few tasks have, in one object, so that the others stay small. It is replaced, and never changes. */
@@ -60,6 +64,10 @@ export interface TaskExtras extends TaskOptions {
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
   /** How often an agent was lost while it ran the task. */
   readonly losses?: number | undefined;
+  /** How often it failed during an outage of its queue, which cost no attempt. */
+  readonly trials?: number | undefined;
+  /** The stack and the causes of its `error`. */
+  readonly stack?: string | undefined;
   /** Index of the last `RetryTask`, which its history may have dropped. */
   readonly retriedIndex?: LogIndex | undefined;
   /** The capability that a release has added to what it requires, or the one agent to which a release has passed it. */
@@ -142,7 +150,7 @@ export interface Task {
   readonly endedTs: number | undefined;
   /** Why the task is being cancelled. If by its deadline, it ends as `expired`. */
   readonly cancelReason: 'client' | 'deadline' | undefined;
-  /** The last three agents that lost the task; other agents are preferred. */
+  /** The last three agents that lost or failed the task; other agents are preferred. */
   readonly excluded: readonly AgentId[];
   readonly history: readonly HistoryItem[];
 }
@@ -200,8 +208,21 @@ export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extra
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 
-/** The same with its error. */
-export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number => needsLength(task) + (task.error?.length ?? 0);
+/** Length of its error and of that one's stack. */
+export const errorLength = ({ error, extras }: Pick<Task, 'extras' | 'error'>): number =>
+  (error?.length ?? 0) + (extras?.stack?.length ?? 0);
+
+/** The changes that replace the error of a task. */
+export const withError = ({ extras }: Task, error: string | undefined, stack?: string): Pick<Task, 'extras' | 'error'> => ({
+  error,
+  extras: stack === extras?.stack ? extras : { ...extras, stack },
+});
+
+/** When the attempt of a held task times out; Infinity if it never does. */
+export const timeoutTsOf = ({ assignedTs = Infinity, extras }: Task): number => assignedTs + (extras?.attemptTimeoutMs ?? Infinity);
+
+/** Length of all its text besides payload and result. */
+export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number => needsLength(task) + errorLength(task);
 
 /** Appends a step to the history, and drops the oldest one if it is full. */
 export function extended(history: readonly HistoryItem[], item: HistoryItem): readonly HistoryItem[] {

@@ -170,10 +170,11 @@ export function giveBack(
   task: StoredTask,
   { isSpared, charge = 1, ...changes }: Changes & { readonly isSpared: boolean; readonly charge?: number },
   reason: string,
+  note?: string,
 ): void {
   if (isSpared) {
     const spared = { ...changes, agent: undefined, attempt: task.attempt - 1, releases: task.releases + charge };
-    become(machine, task, 'pending', spared, reason);
+    become(machine, task, 'pending', spared, reason, note);
   } else if (task.attempt < task.maxAttempts) {
     become(machine, task, 'pending', { ...changes, agent: undefined }, reason);
   } else {

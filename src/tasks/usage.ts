@@ -1,11 +1,21 @@
 import { byText } from '../core/text-order.ts';
 import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
+import type { Queue } from './queues.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
-import { millionthsOf, type StoredTask } from './task.ts';
+import { type Amounts, millionthsOf, type StoredTask } from './task.ts';
 
 /** The totals of an attempt so far, by unit, as an agent reports them. */
 export type UsageReport = Readonly<Record<string, number>>;
+
+export const isSameUnit = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
+
+/** The amounts that count as this unit of a budget. */
+const reportedAs = ({ version }: Pick<TaskMachine, 'version'>, amounts: Amounts | undefined, unit: string): readonly number[] =>
+  [...(amounts ?? [])].flatMap(([name, amount]) => ((version < 6 ? name === unit : isSameUnit(name, unit)) ? amount : []));
+
+const amountOf = (machine: TaskMachine, amounts: Amounts | undefined, unit: string): number =>
+  Math.max(0, ...reportedAs(machine, amounts, unit));
 
 /**
  * Records what an attempt has used. Only the difference to the last report is spent, so a repeat costs nothing.
@@ -19,13 +29,13 @@ export function recordUsage(machine: TaskMachine, task: StoredTask, report: Usag
     if (all.has(unit) || all.size < maxUnits) all.set(unit, Math.max(all.get(unit) ?? 0, millionthsOf(amount)));
   const amounts = new Map([...all].toSorted(([a], [b]) => byText(a, b)));
   machine.tasks.move(task, { extras: { ...task.extras, usage: { amounts, isLast } } });
-  charge(machine, task, ({ unit }) => (amounts.get(unit) ?? 0) - (before.get(unit) ?? 0));
+  charge(machine, task, ({ unit }) => amountOf(machine, amounts, unit) - amountOf(machine, before, unit));
 }
 
 /** An attempt that began and ends without a last report costs at least its reserve. */
 export function settleUsage(machine: TaskMachine, task: StoredTask): void {
   const usage = task.extras?.usage;
-  if (usage?.isLast !== true) charge(machine, task, ({ unit, reserve }) => reserve - (usage?.amounts.get(unit) ?? 0));
+  if (usage?.isLast !== true) charge(machine, task, ({ unit, reserve }) => reserve - amountOf(machine, usage?.amounts, unit));
 }
 
 function charge(machine: TaskMachine, task: StoredTask, costOf: Parameters<typeof spend>[2]): void {
@@ -34,4 +44,21 @@ function charge(machine: TaskMachine, task: StoredTask, costOf: Parameters<typeo
   const wasExhausted = isExhausted(queue, machine.ts);
   spend(queue, machine.ts, costOf);
   if (!wasExhausted && isExhausted(queue, machine.ts)) emitQueue(machine, queue.name, 'exhausted');
+}
+
+/** Ended tasks by which `budgetWarnings` judges. */
+const maxSampled = 20;
+
+/** A sentence for each unit of the queue's budget that none of its newest successes has reported. */
+export function budgetWarnings(tables: Pick<TaskMachine, 'version' | 'tasks'>, { name, settings: { budget } }: Queue): readonly string[] {
+  if (budget === undefined) return [];
+  const sample: StoredTask[] = [];
+  for (const task of tables.tasks.of(name).ended.newestFirst()) if (sample.push(task) === maxSampled) break;
+  const successes = sample.filter(({ state }) => state === 'succeeded');
+  const reported = new Map(successes.flatMap(({ extras }) => [...(extras?.usage?.amounts ?? [])]));
+  const instead =
+    reported.size === 0 ? 'so each task costs the reserve' : `only ${[...reported.keys()].join(', ')}, so the budget doesn't hold`;
+  return Object.keys(budget.units)
+    .filter((unit) => successes.length > 0 && reportedAs(tables, reported, unit).length === 0)
+    .map((unit) => `the workers of queue ${name} never report ${unit}, ${instead}`);
 }

@@ -1,6 +1,6 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
-import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt } from './gates/agent.ts';
+import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt, servesQueue } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
 import { handedLength, textsOf } from './handed-texts.ts';
 import { maxExcluded, maxTakerLookups } from './limits.ts';
@@ -135,7 +135,7 @@ export class Workers {
    * thousands of lanes would ask thousands of agents without success.
    */
   poolsFor(group: PendingGroup, task: Task, strategy: StrategyName): readonly Pool[] {
-    const { type, requires, swarm } = group;
+    const { type, requires, swarm, queue } = group;
     const stays = isSuspect(task) ? this.#takesSuspect : undefined;
     const awaited = awaitedFor(this.#facts.work, task);
     if (awaited !== undefined) {
@@ -144,8 +144,10 @@ export class Workers {
       return [pool];
     }
     if ((this.#asked !== undefined || this.#crowds.size >= manyCrowds) && !this.accept(type)) return [];
-    const name = `${isSuspect(task)} ${needsOf(group)}`;
-    const admit = (worker: Asking): boolean => mayWorkIn(this.#facts.work, swarm, worker.agent) && stays?.(worker) !== false;
+    // Queues that no agent names have the same agents.
+    const name = `${isSuspect(task)} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${needsOf(group)}`;
+    const admit = (worker: Asking): boolean =>
+      servesQueue(worker.agent, queue) && mayWorkIn(this.#facts.work, swarm, worker.agent) && stays?.(worker) !== false;
     const crowd = this.#crowds.get(name) ?? { members: this.#membersOf(requires, swarm, admit), pools: new Map() };
     this.#crowds.set(name, crowd);
     return [type, undefined].flatMap((each) => this.#poolOf(crowd, each, strategy, stays) ?? []);
@@ -208,7 +210,11 @@ export class Workers {
     const { work, demand } = this.#facts;
     // An agent that has never asked for tasks may be there for votes alone. A soft one asks only once it is woken.
     const asked = demand.get(agent.id);
-    const isAsking = (asked !== undefined || agent.soft === true) && asked?.types?.has(group.type) !== false && !isBackup(work, agent);
+    // A busy one has had no reason to ask a new leader.
+    const isAsking =
+      (asked !== undefined || agent.soft === true || agent.load > 0 || agent.rest !== undefined) &&
+      asked?.types?.has(group.type) !== false &&
+      !isBackup(work, agent);
     return isAsking && isAble(work, group, agent);
   }
 

@@ -90,8 +90,10 @@ describe('state: the gate after', () => {
     expect(log.refusal({ op: 'PurgeTask', task: taskId('dead') })).to.equal('wrong_state');
     log.must({ op: 'CancelTask', task: taskId('b') });
     log.tick();
-    expect([log.stateOf('a'), log.state.tasks.liveText, log.state.tasks.graph.size]).to.deep.equal([undefined, 0, 0]);
-    expect(log.refusal({ op: 'RetryTask', task: taskId('b') })).to.equal('unknown_task');
+    expect([log.stateOf('a'), log.state.tasks.liveText, log.state.tasks.graph.size]).to.deep.equal(['succeeded', 0, 0]);
+    log.later(1000);
+    log.tick();
+    expect([log.stateOf('a'), log.stateOf('b')]).to.deep.equal([undefined, undefined]);
   });
 
   it('is opened by a person, and bounds the names of all tasks', () => {

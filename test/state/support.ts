@@ -59,8 +59,8 @@ export class Log {
   ts = startTs;
   events: StateEvent[] = [];
 
-  constructor(limits: Partial<StateLimits> = {}) {
-    this.state = new ClusterState(limits);
+  constructor(limits: Partial<StateLimits> = {}, version?: number) {
+    this.state = new ClusterState(limits, version);
   }
 
   /** Applies a command that a token gave. */

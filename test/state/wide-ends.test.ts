@@ -91,7 +91,7 @@ describe('an ended task that many others name', () => {
     for (let k = 0; k < 10; k++) log.failNew(`s${k}`, 'a1', { after: ['root'] });
     expect([reads, log.state.tasks.ended.size]).to.deep.equal([0, 0]);
     log.must({ op: 'CancelTask', task: taskId('first') });
-    expect([log.state.tasks.ended.size, log.state.tasks.liveOtherText]).to.deep.equal([2, 0]);
+    expect([log.state.tasks.ended.size, log.state.tasks.needed.size, log.state.tasks.liveOtherText]).to.deep.equal([1, 1, 0]);
   });
 });
 

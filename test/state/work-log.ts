@@ -8,8 +8,11 @@ import { a1, Log, registration, submission } from './support.ts';
 
 type Fields = Omit<Partial<CommandOf<'SubmitTask'>>, 'options'> & Omit<TaskOptions, 'after'> & { readonly after?: readonly string[] };
 
-export function work(id: string, { after, afterFailure, approval, key, inOrder, labels, correlation, ...fields }: Fields = {}) {
-  const options = { after: after?.map(taskId), afterFailure, approval, key, inOrder, labels, correlation };
+export function work(
+  id: string,
+  { after, afterFailure, approval, key, inOrder, labels, correlation, attemptTimeoutMs, ...fields }: Fields = {},
+) {
+  const options = { after: after?.map(taskId), afterFailure, approval, key, inOrder, labels, correlation, attemptTimeoutMs };
   const hasOptions = Object.values(options).some((value) => value !== undefined);
   return submission({ task: taskId(id), priority: 0, ...fields, options: hasOptions ? options : undefined });
 }

@@ -89,7 +89,7 @@ describe('tasks: scheduler', () => {
     expect(choose(log, demand([a1, 9]))).to.deep.equal(['t3→a1']);
   });
 
-  it('raises a waiting task by one for each 30 seconds, up to 9', () => {
+  it('raises no task that has only waited', () => {
     const log = new Log();
     log.must(registration());
     log.must(submission({ task: t1, priority: 3 }));
@@ -101,8 +101,8 @@ describe('tasks: scheduler', () => {
 
     const muchLater = choose(log, demand([a1, 9]));
 
-    expect(atSixty).to.deep.equal(['t3→a1', 't1→a1', 't2→a1']);
-    expect(muchLater).to.deep.equal(['t1→a1', 't2→a1', 't3→a1']);
+    expect(atSixty).to.deep.equal(['t3→a1', 't2→a1', 't1→a1']);
+    expect(muchLater).to.deep.equal(atSixty);
   });
 
   it('skips agents that can take none of the waiting tasks', () => {

@@ -86,10 +86,12 @@ describe('tasks: shares of queues', () => {
     expect(after.filter((queue) => queue === 'a').length).to.be.within(5, 7);
   });
 
-  it('lets only tasks that were due earlier go first after (9 - priority) × 30 s', () => {
+  it('lets only tasks that were due earlier go first, (9 - priority) × 30 s after a task was overtaken', () => {
     const leader = new BareLeader();
     leader.register('w');
     const old = leader.submit({ priority: 2 });
+    leader.submit({ priority: 9 });
+    run(leader, 1);
     leader.ts += 7 * 30_000 - 1;
     const urgent = leader.submit({ priority: 9 });
 

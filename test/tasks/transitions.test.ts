@@ -714,13 +714,13 @@ describe('tasks: loss and time (protocols 5.3)', () => {
     const log = taskIn('succeeded');
     const endedTs = log.ts;
 
-    log.later(3_600_000);
+    log.later(7 * 86_400_000);
     log.tick();
     const repeated = log.must(submission());
     const other = log.refusal(submission({ digest: 'another' }));
     const unknown = log.refusal({ op: 'CancelTask', task: t1 });
 
-    expect(log.ts).to.equal(endedTs + 3_600_000);
+    expect(log.ts).to.equal(endedTs + 7 * 86_400_000);
     expect(log.state.tasks.get(t1)).to.equal(undefined);
     expect(repeated).to.deep.equal({ kind: 'task', task: t1, state: 'succeeded', created: false });
     expect([other, unknown]).to.deep.equal(['id_conflict', 'unknown_task']);
@@ -728,7 +728,7 @@ describe('tasks: loss and time (protocols 5.3)', () => {
 
   it('row 22: ids of purged tasks are forgotten in the end', () => {
     const log = taskIn('succeeded');
-    log.later(3_600_000);
+    log.later(7 * 86_400_000);
     log.tick();
     log.later(7 * 86_400_000);
     log.tick();
@@ -761,7 +761,7 @@ describe('tasks: loss and time (protocols 5.3)', () => {
   });
 
   it('row 22: dead tasks are kept for 7 days, with room of their own', () => {
-    const log = new Log({ maxTerminal: 1, maxDead: 2 });
+    const log = new Log({ maxTerminal: 1, maxDead: 2, retentionMs: 3_600_000 });
     log.must(registration());
     for (const task of ['d1', 'd2', 'd3'].map(taskId)) {
       log.must(submission({ task }));

@@ -11,7 +11,11 @@ export const heldStates = ['running', 'assigned', 'cancelling'] as const;
 
 export const status = new Reading(() => get<Status>('/v1/status'), { on: ['member', 'links', 'divergence'], againMs: () => 30_000 });
 
-export const waiting = new Reading(() => get<WaitingList>('/v1/waiting'), { on: ['task', 'queue'] });
+export const waiting = new Reading(() => get<WaitingList>('/v1/waiting'), {
+  on: ['task', 'queue', 'agent'],
+  // The end of a rest has no event.
+  againMs: ({ items }) => (items.some(({ gate }) => gate === 'rest') ? 10_000 : undefined),
+});
 
 export const queues = new Reading(() => get<Page<Queue>>('/v1/queues', { limit: 1000 }), { on: ['task', 'queue'] });
 

@@ -8,12 +8,14 @@ import { get } from '../data/request.ts';
 import { nowMs } from '../data/stream.ts';
 import { AgentLink, Card, Facts, Heading, Loaded, NoAgents, Pager, Pill, Table } from '../parts/basics.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
-import { clock, counted, duration, elapsed } from '../words.ts';
+import { clock, counted, date, duration, elapsed } from '../words.ts';
 import { TaskTable } from './tasks.tsx';
 
 const maxLanes = 40;
 /** Suspicions come from gossip, and have no events. */
 const occasions = { on: ['agent', 'task', 'breaker', 'links'], gapMs: 1000, againMs: () => 5000 } as const;
+
+const statusOf = ({ status, rest }: Agent): string => (status === 'available' && rest !== undefined ? 'resting' : status);
 
 export function Agents() {
   const { cursor = '' } = place.value.query;
@@ -41,7 +43,7 @@ export function Agents() {
                       <a href={linkTo('agents', agent.id)}>{agent.id}</a>
                       <span class="quiet">{doubtsAbout(agent)}</span>
                     </div>,
-                    <Pill state={agent.status} />,
+                    <Pill state={statusOf(agent)} />,
                     `${agent.load ?? 0} of ${agent.concurrency}`,
                     agent.capabilities.join(', '),
                     nameOf(agent.node),
@@ -62,7 +64,7 @@ export function AgentPage({ id }: { readonly id: string }) {
   const read = useRead(id, () => get<Agent>(`/v1/agents/${encodeURIComponent(id)}`), occasions);
   const lead = read.data && (
     <>
-      <Pill state={read.data.status} /> {doubtsAbout(read.data)}
+      <Pill state={statusOf(read.data)} /> {doubtsAbout(read.data)}
     </>
   );
   return (
@@ -84,6 +86,7 @@ export function AgentPage({ id }: { readonly id: string }) {
                   Holds: `${agent.load ?? 0} of ${agent.concurrency}`,
                   Capabilities: agent.capabilities.join(', '),
                   Swarms: agent.swarms.join(', '),
+                  Queues: agent.queues?.join(', '),
                   Group: agent.group && `${agent.group} (${agent.role ?? 'member'})`,
                   Node: nameOf(agent.node),
                   'Last heard': heardOf(agent),
@@ -132,13 +135,14 @@ function Reservations({ agent }: { readonly agent?: string }) {
 const heardOf = ({ lastSeenMs }: Agent): string => (lastSeenMs === null ? '' : `${elapsed(lastSeenMs)} ago`);
 
 /** The evidence for a suspicion, and the state of a breaker. */
-function doubtsAbout({ evidence, breaker }: Agent): string {
+function doubtsAbout({ evidence, breaker, rest }: Agent): string {
   const { noticedBy = null, silenceMs = null, boundMs = 0, measure } = evidence ?? {};
   const silence = silenceMs === null ? 'silence' : `${duration(silenceMs)} of silence`;
   // With `log`, the silence is that of the node which serves this page, and may count only from its start.
   const found = measure === 'log' ? 'marked it down' : `noticed ${silence}`;
   return [
     evidence && `${noticedBy === null ? 'A node' : nameOf(noticedBy)} ${found}; the bound is ${duration(boundMs)} (${measure}).`,
+    rest && `It rests until ${date(Date.parse(rest.until))}: ${rest.reason}`,
     breaker && breaker.state !== 'closed' && `Its breaker is ${breaker.state} after ${counted(breaker.failures, 'failure')}.`,
   ]
     .filter(Boolean)

@@ -1,9 +1,10 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { pageText } from '../../src/core/unseen.ts';
 import type { Task, Vote } from '../data/answers.ts';
 import { change, get, isReadOnly, Refusal, refusalOf, taskPath } from '../data/request.ts';
-import { sentence } from '../words.ts';
+import { listed } from '../words.ts';
 import { textIn } from './basics.tsx';
 
 /** The result of the last action. Its form is often gone by then, so the page shows it. */
@@ -26,7 +27,7 @@ function Action({ label, run, done, field, asks, isMain }: ActionProps) {
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState('');
   const act = async (text: string): Promise<void> => {
-    if (isBusy || (asks !== undefined && !confirm(asks))) return;
+    if (isBusy || (asks !== undefined && !confirm(pageText(asks)))) return;
     setBusy(true);
     setProblem('');
     try {
@@ -34,7 +35,7 @@ function Action({ label, run, done, field, asks, isMain }: ActionProps) {
       notice.value = done;
     } catch (error) {
       const { status, message } = refusalOf(error);
-      setProblem(status === 0 ? 'The node did not answer, so this may or may not have happened.' : sentence(message));
+      setProblem(status === 0 ? 'The node did not answer, so this may or may not have happened.' : message);
     }
     setBusy(false);
   };
@@ -57,7 +58,7 @@ function Action({ label, run, done, field, asks, isMain }: ActionProps) {
 
 const Actions = ({ children }: { readonly children: ComponentChildren }) => (isReadOnly ? null : <div class="actions">{children}</div>);
 
-export function GateActions({ id, gate }: { readonly id: string; readonly gate: string }) {
+export function GateActions({ task: { id, failedBefore = [] }, gate }: { readonly task: Task; readonly gate: string }) {
   const open = (isOpen: boolean) => () => change('POST', `${taskPath(id)}/gates/${gate}`, { open: isOpen });
   if (gate === 'agent')
     return (
@@ -70,9 +71,14 @@ export function GateActions({ id, gate }: { readonly id: string; readonly gate: 
       <Action label="Approve" run={open(true)} done={`${id} is approved.`} isMain />
       <Action label="Reject" run={open(false)} done={`${id} is rejected.`} />
     </Actions>
-  ) : (
+  ) : failedBefore.length === 0 ? null : (
     <Actions>
-      <Action label="Go on without" run={open(true)} asks={`Run ${id} without the tasks that it waits for?`} done={`${id} goes on.`} />
+      <Action
+        label="Go on without"
+        run={open(true)}
+        asks={`Let ${id} go on without ${failedBefore.join(', ')}? It still waits for its other predecessors.`}
+        done={`${id} goes on without ${listed(failedBefore)}.`}
+      />
     </Actions>
   );
 }

@@ -4,7 +4,7 @@ import type { Page, Task } from '../data/answers.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
 import type { Read } from '../data/reading.ts';
 import { connection, nowMs } from '../data/stream.ts';
-import { ago, elapsed, sentence, shortId, spaced } from '../words.ts';
+import { ago, elapsed, shortId, spaced } from '../words.ts';
 
 interface Parent {
   readonly children?: ComponentChildren;
@@ -15,7 +15,7 @@ export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
 const statesByTone = {
   good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve'],
   busy: ['assigned', 'running', 'busy', 'healing'],
-  warn: ['retry_wait', 'cancelling', 'draining', 'suspect', 'open', 'no_consensus', 'reject'],
+  warn: ['retry_wait', 'cancelling', 'draining', 'resting', 'suspect', 'open', 'no_consensus', 'reject'],
   bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed'],
 };
 
@@ -107,11 +107,7 @@ export function Loaded<T>({
   if (data !== undefined) return <>{children(data)}</>;
   return (
     <p class="empty quiet">
-      {error !== undefined
-        ? sentence(error.message)
-        : connection.value.state === 'lost'
-          ? 'This is shown when the node is back.'
-          : 'Loading…'}
+      {error !== undefined ? error.message : connection.value.state === 'lost' ? 'This is shown when the node is back.' : 'Loading…'}
     </p>
   );
 }
@@ -253,7 +249,7 @@ export function Progress({ task: { progress, note } }: { readonly task: Task }) 
 export const firstTask = `quorate task submit greet --payload '"hello"'`;
 
 export const NoAgents = () => (
-  <Empty title="No agent has joined yet" command="quorate agent run --id worker-1 --capabilities demo --exec cat">
+  <Empty title="No agent has joined yet" command="quorate agent run --id worker-1 --exec cat">
     An agent claims tasks and works on them. Start one in a terminal.
   </Empty>
 );

@@ -8,7 +8,15 @@ import { number, sentence } from '../words.ts';
 import { GateActions } from './actions.tsx';
 import { Command, shownTitle } from './basics.tsx';
 
-const labels = { approval: 'Approval', agent: 'Question', after: 'Stuck', budget: 'Budget', outage: 'Outage', paused: 'Paused' };
+const labels = {
+  approval: 'Approval',
+  agent: 'Question',
+  after: 'Stuck',
+  budget: 'Budget',
+  outage: 'Outage',
+  paused: 'Paused',
+  rest: 'Resting',
+};
 
 /** Most characters of a payload in a list. */
 const maxShown = 400;
@@ -49,7 +57,8 @@ export const Need = (props: {
 );
 
 export function WaitingNeed({ item }: { readonly item: Waiting }) {
-  const { gate, queue, task, detail, next } = item;
+  const { gate, queue, task, agent, detail, next } = item;
+  if (agent !== undefined) return <Need label={labels[gate]} title={agent} href={linkTo('agents', agent)} about={sentence(detail)} />;
   if (task !== undefined) return <TaskNeed item={item} id={task} />;
   return (
     <Need label={labels[gate]} title={`Queue ${queue}`} href={`#/tasks?queue=${encodeURIComponent(queue)}`} about={sentence(detail)}>
@@ -69,7 +78,7 @@ function questionIn(payload: unknown, title: string | undefined): string | undef
 
 /** Shows the payload too, because that is the question, or the thing that is approved. */
 function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: Waiting; readonly id: string }) {
-  const task = useRead(id, () => get<Task>(taskPath(id)), { on: [] }).data;
+  const task = useRead(id, () => get<Task>(taskPath(id)), { on: gate === 'after' ? ['task'] : [], gapMs: 1000 }).data;
   const isVote = gate === 'approval' && task?.approval === 'vote';
   const payload = task?.payload ?? '';
   const question = gate === 'agent' ? questionIn(payload, title) : undefined;
@@ -88,7 +97,7 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
         Read all {number(text.length)} characters
       </a>
     ) : (
-      <GateActions id={id} gate={gate} />
+      task && <GateActions task={task} gate={gate} />
     );
   return (
     <Need label={labels[gate]} title={shownTitle(title) ?? id} href={linkTo('tasks', id)} about={about}>
@@ -113,4 +122,4 @@ export function VoteNeed({ vote: { id, subject, kind, ballots, n } }: { readonly
   );
 }
 
-export const keyOfWaiting = ({ gate, queue, task }: Waiting): string => `${gate} ${queue} ${task}`;
+export const keyOfWaiting = ({ gate, queue, task, agent }: Waiting): string => `${gate} ${queue} ${task ?? agent}`;

@@ -4,6 +4,7 @@ import { matrixStyle } from '../../sim/picture/matrix.ts';
 import { splitStyle } from '../../sim/picture/split.ts';
 import { styleSheet } from '../../sim/picture/style.ts';
 import { workStyle } from '../../sim/picture/timeline.ts';
+import { pageText } from '../../src/core/unseen.ts';
 import { linkTo } from '../data/place.ts';
 
 /** The policy forbids style elements, so the styles of the pictures come as objects. The page's own rules go first. */
@@ -29,7 +30,9 @@ export function Picture({ draw }: { readonly draw: (width: number) => string }) 
     measure();
     return () => observer.disconnect();
   }, []);
-  return <div class="picture" ref={frame} onClick={openTask} dangerouslySetInnerHTML={{ __html: width === 0 ? '' : draw(width) }} />;
+  return (
+    <div class="picture" ref={frame} onClick={openTask} dangerouslySetInnerHTML={{ __html: width === 0 ? '' : pageText(draw(width)) }} />
+  );
 }
 
 function openTask({ target }: MouseEvent): void {

@@ -3,6 +3,7 @@ import { agentSchema, pageOf, registeredSchema } from '../../cli/answers.ts';
 import { type PageFlags, pairs, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { restText, statusOf } from '../explain/explanations.ts';
 import { addWatch } from '../events.ts';
 import { drain, withinFlag } from './drain.ts';
 import { addMailboxCommand, addMessageCommand } from './messages.ts';
@@ -122,10 +123,26 @@ export async function listAgents(session: Session, filter: AgentFilter): Promise
 }
 
 function showAgents({ printer }: Session, whole: unknown, items: readonly unknown[]): void {
-  printer.rows(whole, items, ['AGENT', 'STATUS', 'NODE', 'LOAD', 'CAPABILITIES', 'SWARMS', 'SEEN'], (item) => {
-    const one = agentSchema.parse(item);
-    const where = typeof one.heardBy === 'string' ? ` at ${one.heardBy}` : '';
-    const seen = typeof one.lastSeenMs === 'number' ? `${(one.lastSeenMs / 1000).toFixed(1)}s ago${where}` : '-';
-    return [one.id, one.status, one.node ?? '-', String(one.load ?? '-'), one.capabilities.join(','), one.swarms.join(',') || '-', seen];
-  });
+  const hasRests = items.some((item) => agentSchema.parse(item).rest !== undefined);
+  printer.rows(
+    whole,
+    items,
+    ['AGENT', 'STATUS', 'NODE', 'LOAD', 'CAPABILITIES', 'SWARMS', 'SEEN', ...(hasRests ? ['RESTS'] : [])],
+    (item) => {
+      const one = agentSchema.parse(item);
+      const where = typeof one.heardBy === 'string' ? ` at ${one.heardBy}` : '';
+      const seen = typeof one.lastSeenMs === 'number' ? `${(one.lastSeenMs / 1000).toFixed(1)}s ago${where}` : '-';
+      const rest = hasRests ? [one.rest === undefined ? '-' : restText(one.rest)] : [];
+      return [
+        one.id,
+        statusOf(one),
+        one.node ?? '-',
+        String(one.load ?? '-'),
+        one.capabilities.join(','),
+        one.swarms.join(',') || '-',
+        seen,
+        ...rest,
+      ];
+    },
+  );
 }

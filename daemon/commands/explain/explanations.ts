@@ -23,16 +23,24 @@ export const count = (n: number, what: string): string => `${n} ${what}${n === 1
 
 export const listed = (names: readonly string[]): string => (names.length === 0 ? 'no one' : names.join(', '));
 
+/** The status for people: an agent that rests is not available to them. */
+export const statusOf = ({ status, rest }: AgentAnswer): string => (status === 'available' && rest !== undefined ? 'resting' : status);
+
+export const restText = ({ until, reason }: NonNullable<AgentAnswer['rest']>): string =>
+  `until ${until.replace(/\.\d+/, '')}: ${visible(reason)}`;
+
 /** Explains the status of an agent with its evidence and its tasks. */
 export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], group?: GroupAnswer): Explanation {
-  const { id, status, node, capabilities, breaker, role } = agent;
-  const isHindered = breaker?.state === 'open' || (role !== undefined && group !== undefined && group.holder !== id);
+  const { id, status, node, capabilities, breaker, role, rest, queues } = agent;
+  const isHindered = rest !== undefined || breaker?.state === 'open' || (role !== undefined && group !== undefined && group.holder !== id);
   return {
-    verdict: `agent ${id} is ${status}`,
+    verdict: `agent ${id} is ${statusOf(agent)}`,
     reasons: [
       ...(status === 'suspect' || status === 'down' ? [accusation(agent)] : []),
       lastHeard(agent),
       ...(status === 'available' && isHindered ? [] : [meaning(agent)]),
+      ...(rest === undefined ? [] : [`it gets no task ${restText(rest)}`, 'a restart of its worker ends the rest at once']),
+      ...(queues === undefined ? [] : [`it gets only tasks of the queues ${queues.join(', ')}`]),
       ...breakerOf(agent),
       ...(group === undefined ? [] : [seatOf(agent, group)]),
       `registered at ${node ?? 'no node'}, generation ${agent.generation}, for ${capabilities.join(', ') || 'tasks that require nothing'}`,
@@ -166,7 +174,7 @@ function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
     case 'retry_wait':
       return [`it failed and waits for its next attempt${waitMs > 0 ? `, in ${ms(waitMs)}` : ''}`, ...lastError(error)];
     case 'dead':
-      return [`${endOf(task)}; \`quorate task retry\` requeues it`, ...lastError(error)];
+      return [`${endOf(task)}; \`quorate task retry ${taskArgument(task.id)}\` requeues it`, ...lastError(error), ...causesOf(task)];
     case 'expired':
       return ['its deadline has passed'];
     case 'cancelled':
@@ -199,6 +207,8 @@ function endOf({ history }: TaskAnswer): string {
   return `its last attempt was lost, perhaps after it had effects: ${loss}`;
 }
 
+const causesOf = ({ stack = '' }: TaskAnswer): string[] => stack.split('\n').filter((line) => line.startsWith('Caused by: '));
+
 const lastError = (error: unknown): string[] => (typeof error === 'string' ? [`the last error: ${error}`] : []);
 
 /** Explains why no agent has a pending task yet, with the agents that could take it. */
@@ -207,10 +217,10 @@ function waiting({ type, requires, swarm, waitsFor = [] }: TaskAnswer, { able, o
   if (waitsFor.length > 0 && able.length === 0 && (others.length === 0 || requires.includes('person'))) return [];
   const wanted = `an agent${requires.length === 0 ? '' : ` with ${requires.join(', ')}`}${typeof swarm === 'string' ? ` of the swarm ${swarm}` : ''}`;
   if (able.length === 0) return [`it needs ${wanted}, and none is registered`, ...offers(others, swarm)];
-  const statuses = [...new Set(able.map(({ status }) => status))].toSorted();
+  const statuses = [...new Set(able.map(statusOf))].toSorted();
   return [
     `it needs ${wanted}; registered:`,
-    ...statuses.map((status) => `  ${status}: ${few(able.filter((agent) => agent.status === status).map(nameWithLoad))}`),
+    ...statuses.map((status) => `  ${status}: ${few(able.filter((agent) => statusOf(agent) === status).map(nameWithLoad))}`),
     // An available agent may be a backup, or have an open breaker. Then the closed gate has said so.
     ...(waitsFor.length > 0 && statuses.includes('available')
       ? []
@@ -239,6 +249,7 @@ function nextChance(type: string, statuses: readonly string[]): string {
   if (statuses.includes('available'))
     return `the next agent that claims tasks of type ${type} gets it; for that, it needs a running worker with a handler for them`;
   if (statuses.includes('busy')) return 'it waits until a busy agent has finished a task';
+  if (statuses.includes('resting')) return 'it waits until an agent has rested, which costs it no attempt';
   if (statuses.includes('suspect')) return 'it waits for the next heartbeat of a suspect agent';
   return 'none of them takes new tasks: `quorate agent run` starts another one';
 }

@@ -9,7 +9,12 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import { castCommand } from '../vote/vote-text.ts';
 
-const itemSchema = closedGateSchema.extend({ queue: z.string(), task: z.string().optional(), title: z.string().optional() });
+const itemSchema = closedGateSchema.extend({
+  queue: z.string(),
+  agent: z.string().optional(),
+  task: z.string().optional(),
+  title: z.string().optional(),
+});
 const waitingSchema = z.object({ items: z.array(itemSchema), isCut: z.boolean() });
 
 function itemText(item: z.infer<typeof itemSchema>): string {

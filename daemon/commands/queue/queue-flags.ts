@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { isObject } from '../../../src/core/object-of.ts';
 import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
-import { backoff } from '../task/task-flags.ts';
+import { attemptTimeout, backoff } from '../task/task-flags.ts';
 
 const factors: Readonly<Record<string, number>> = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
 
@@ -51,10 +51,13 @@ const settings: readonly Setting[] = [
   ['priority <n>', 'task.priority', 'default of its tasks (default 0)', wholeNumber(0, 9)],
   ['max-attempts <n>', 'task.maxAttempts', 'default of its tasks (default 3)', wholeNumber(1, 1000)],
   ['lease <duration>', 'task.leaseMs', 'default of its tasks (default 10s)', durationFrom('100ms', '1d')],
+  ['attempt-timeout <duration>', 'task.attemptTimeoutMs', 'default of its tasks (default none)', attemptTimeout],
   ['backoff <times>', 'task.backoff', 'default of its tasks: first delay, factor, maximum (default 1s,2,1m)', backoff],
   ['breaker-failures <n>', 'breaker.failures', "failures in a row that open an agent's breaker (default 5)", wholeNumber(1, 1000)],
   ['breaker-open <duration>', 'breaker.openMs', 'time in which that agent gets nothing (default 30s)', upToHour],
   ['breaker-trial <duration>', 'breaker.trialMs', 'time between trials after that, and in an outage (default 10s)', upToHour],
+  ['aging <duration>', 'agingMs', 'time in which an overtaken task gains 1 priority; 0 for never (default 30s)', durationFrom('0', '400d')],
+  ['keep <duration>', 'keepMs', 'time for which ended tasks are kept, other than dead ones (default 7d)', durationFrom('0', '400d')],
   ['dead-keep <n>', 'dead.keep', 'dead tasks that are kept (default 1000)', wholeNumber(0, 100_000)],
   ['dead-for <duration>', 'dead.forMs', 'time for which they are kept (default 7d)', durationFrom('0', '400d')],
 ];

@@ -18,6 +18,7 @@ export const queueSchema = z.looseObject({
     priority: number,
     maxAttempts: number,
     leaseMs: number,
+    attemptTimeoutMs: number.optional(),
     backoff: z.object({ baseMs: number, factor: number, maxMs: number }),
   }),
   maxWaiting: number,
@@ -28,6 +29,9 @@ export const queueSchema = z.looseObject({
   budget: z.record(text, z.union([number, z.object({ limit: number, reserve: number })])).optional(),
   breaker: z.object({ failures: number, openMs: number, trialMs: number }),
   dead: z.object({ keep: number, forMs: number }),
+  keepMs: number.optional(),
+  agingMs: number.optional(),
+  warnings: z.array(text).optional(),
   spent: z.record(text, number).optional(),
   periodEndsAt: text.optional(),
   waiting: number,
@@ -67,10 +71,11 @@ export const queueRow = (queue: Queue): readonly string[] => [
 
 /** Describes a queue: its tasks, its settings and its closed gates. */
 export function queueText(queue: Queue): string {
-  const { name, rate, intake, strategy, task, breaker, dead, level, periodEndsAt } = queue;
+  const { name, rate, intake, strategy, task, breaker, dead, level, periodEndsAt, keepMs, agingMs, warnings = [] } = queue;
   const limit = (given: Rate | undefined): string | undefined => given && `${rateText(given)}, burst ${given.burst}`;
   const perMs = queue.budget?.['perMs'];
   const backoff = `${durationText(task.backoff.baseMs)},${task.backoff.factor},${durationText(task.backoff.maxMs)}`;
+  const timeout = task.attemptTimeoutMs === undefined ? '' : `, attempt timeout ${durationText(task.attemptTimeoutMs)}`;
   const states = Object.entries(queue.tasks).map(([state, tasks]) => `${tasks} ${state}`);
   const facts: readonly Fact[] = [
     ['queue', name],
@@ -87,13 +92,16 @@ export function queueText(queue: Queue): string {
     ['swarm', queue.swarm],
     [
       'defaults',
-      `priority ${task.priority}, ${count(task.maxAttempts, 'attempt')}, lease ${durationText(task.leaseMs)}, backoff ${backoff}`,
+      `priority ${task.priority}, ${count(task.maxAttempts, 'attempt')}, lease ${durationText(task.leaseMs)}, backoff ${backoff}${timeout}`,
     ],
     [
       'breaker',
       `${count(breaker.failures, 'failure')}, open ${durationText(breaker.openMs)}, a trial each ${durationText(breaker.trialMs)}`,
     ],
+    ['aging', agingMs === undefined ? undefined : agingMs === 0 ? 'never' : durationText(agingMs)],
+    ['ended', keepMs === undefined ? undefined : `kept for ${durationText(keepMs)}`],
     ['dead', `keeps ${dead.keep} for ${durationText(dead.forMs)}`],
+    ...warnings.map((warning): Fact => ['warning', warning]),
   ];
   return [...factLines(facts), ...gateLines(queue.closed)].join('\n');
 }

@@ -20,6 +20,7 @@ export function addQueueCommands(program: Command, context: Context): void {
     const answer = await http.request('GET', '/v1/queues', { query: { ...flags, consistency: settings.consistency } });
     const { items, cursor } = pageOf(queueSchema).parse(answer);
     printer.rows(answer, items, queueHead, queueRow);
+    for (const { warnings = [] } of items) for (const warning of warnings) printer.note(`warning: ${warning}`);
     printer.more(cursor);
   });
   queue

@@ -8,6 +8,7 @@ export interface TaskFlags {
   readonly payload?: string;
   readonly lease?: number;
   readonly deadline?: number;
+  readonly attemptTimeout?: number;
   readonly delay?: number;
 }
 
@@ -20,6 +21,9 @@ export function backoff(text: string): { readonly baseMs: number; readonly facto
   return { baseMs, factor: Number(factor), maxMs };
 }
 
+/** For commander. */
+export const attemptTimeout = durationFrom('100ms', '365d');
+
 /** Adds the flags that describe a task, for `task submit` and `schedule set`. */
 export const withTaskFlags = (command: Command): Command =>
   command
@@ -31,7 +35,7 @@ export const withTaskFlags = (command: Command): Command =>
     .option('--labels <pairs>', 'comma-separated name=value pairs, by which rules choose the queue', pairs)
     .option(
       '--priority <n>',
-      "0 to 9, highest first; a waiting task gains 1 every 30 s, up to 9 (default: the queue's, or 0)",
+      "0 to 9, highest first; an overtaken task gains by its queue's --aging (default: the queue's, or 0)",
       wholeNumber(0, 9),
     )
     .option('--max-attempts <n>', "failed attempts until the task is dead (default: the queue's, or 3)", wholeNumber(1, 1000))
@@ -41,7 +45,12 @@ export const withTaskFlags = (command: Command): Command =>
       "requeue the task after this long without a heartbeat of its agent (default: the queue's, or 10s)",
       durationFrom('100ms', '1d'),
     )
-    .option('--deadline <duration>', 'expire the task after this long', durationFrom('1ms', '365d'))
+    .option(
+      '--attempt-timeout <duration>',
+      "fail and stop an attempt that runs for this long (default: the queue's, or none)",
+      attemptTimeout,
+    )
+    .option('--deadline <duration>', 'expire the task this long after its submission', durationFrom('1ms', '365d'))
     .option('--delay <duration>', 'wait this long before the first attempt', durationFrom('0', '365d'))
     .addOption(new Option('--approval <by>', 'start only after `quorate approve`').choices(['person', 'vote']))
     .option('--key <key>', 'of the tasks of a queue with this key, one runs at a time')
@@ -61,9 +70,9 @@ export const traceHeaders = ({ env }: Pick<Context, 'env'>): Record<string, stri
 
 /** The fields of a task, as HTTP has them. */
 export async function taskFieldsOf(
-  { payload, lease: leaseMs, deadline: deadlineMs, delay: delayMs, ...rest }: TaskFlags,
+  { payload, lease: leaseMs, deadline: deadlineMs, attemptTimeout: attemptTimeoutMs, delay: delayMs, ...rest }: TaskFlags,
   context: Pick<Context, 'readStdin'>,
 ): Promise<object> {
   const given = payload === undefined ? {} : { payload: jsonOf(await textOf(payload, context), '--payload') };
-  return { ...rest, leaseMs, deadlineMs, delayMs, ...given };
+  return { ...rest, leaseMs, deadlineMs, attemptTimeoutMs, delayMs, ...given };
 }

@@ -77,7 +77,7 @@ function addGraphCommands(task: Command, context: Context): void {
     });
   task
     .command('open')
-    .description('let a blocked task go on without the predecessors that it waits for')
+    .description('let a blocked task go on without its failed predecessors, or without all if none has failed')
     .argument('<id>')
     .addOption(new Option('--gate <gate>', 'the gate to open; for approval see `quorate approve`').choices(['after']).makeOptionMandatory())
     .option('--reason <text>', "kept in the task's history")
@@ -241,13 +241,14 @@ async function ended(id: string, { http, settings: { consistency } }: Pick<Sessi
   return answer;
 }
 
-function describe({ id, type, state, attempt, agent, progress, note, result, error }: TaskAnswer): string {
+function describe({ id, type, state, attempt, agent, progress, note, result, error, stack }: TaskAnswer): string {
   const facts = [
     `task ${id}  ${type}  ${state}  attempt ${attempt}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
     ...(typeof progress === 'number' ? [`progress ${progress}`] : []),
     ...(typeof note === 'string' ? [`note    ${JSON.stringify(note)}`] : []),
     ...(result === undefined || result === null ? [] : [`result  ${JSON.stringify(result)}`]),
     ...(error === undefined || error === null ? [] : [`error   ${typeof error === 'string' ? error : JSON.stringify(error)}`]),
+    ...(stack === undefined ? [] : [`stack   ${stack.replaceAll('\n', '\n        ')}`]),
   ];
   return facts.join('\n');
 }

@@ -14,7 +14,16 @@ const nodeSchema = z.looseObject({
 });
 type Node = z.infer<typeof nodeSchema>;
 
-export const treeSchema = z.object({ task: nodeSchema, after: z.array(nodeSchema), blocks: z.array(nodeSchema), isCut: z.boolean() });
+const edgeSchema = z.object({ from: z.string(), to: z.string() });
+type Edge = z.infer<typeof edgeSchema>;
+
+export const treeSchema = z.object({
+  task: nodeSchema,
+  after: z.array(nodeSchema),
+  blocks: z.array(nodeSchema),
+  edges: z.array(edgeSchema).default([]),
+  isCut: z.boolean(),
+});
 
 /** Levels that are drawn. Deeper lines would be mostly indentation. */
 const maxDepth = 8;
@@ -24,15 +33,21 @@ const maxFailed = 10;
 const failedStates: ReadonlySet<string> = new Set(['dead', 'cancelled', 'expired']);
 
 /** Draws the nearest `limit` tasks on each side of a task, and counts the rest by state. */
-export function treeText({ task, after, blocks, isCut }: z.infer<typeof treeSchema>, limit: number): string {
-  const side = (heading: string, nodes: readonly Node[]): string[] =>
-    nodes.length === 0 ? [] : ['', `${heading} ${count(nodes.length, 'task')}: ${statesOf(nodes)}`, ...branches(task, nodes, limit)];
+export function treeText({ task, after, blocks, edges, isCut }: z.infer<typeof treeSchema>, limit: number): string {
+  const side = (heading: string, nodes: readonly Node[], outward: readonly Edge[]): string[] =>
+    nodes.length === 0
+      ? []
+      : ['', `${heading} ${count(nodes.length, 'task')}: ${statesOf(nodes)}`, ...branches(task, nodes, outward, limit)];
   const failed = [task, ...after].filter(({ state }) => failedStates.has(state));
   const front = after.filter(({ state }) => state !== 'succeeded' && state !== 'blocked' && !failedStates.has(state));
   return [
     nodeText(task),
-    ...side('it runs after', after),
-    ...side('it blocks', blocks),
+    ...side(
+      'it runs after',
+      after,
+      edges.map(({ from, to }) => ({ from: to, to: from })),
+    ),
+    ...side('it blocks', blocks, edges),
     ...(after.length + blocks.length === 0 ? ['it has no predecessors, and no task waits for it'] : []),
     ...(failed.length + front.length === 0 ? [] : ['']),
     ...(front.length === 0 ? [] : [`under way before it: ${few(front.map(({ id, state }) => `${id} (${state})`))}`]),
@@ -47,11 +62,14 @@ const statesOf = (nodes: readonly Node[]): string => tallyText(nodes.map(({ stat
 const nodeText = ({ id, type, state, agent, title }: Node): string =>
   visible(`${id}  ${type}  ${state}${agent === undefined ? '' : ` at ${agent}`}${title === undefined ? '' : `  ${title}`}`);
 
-/** `nodes` has the nearest first. Each names the one through which it was reached. */
-function branches(root: Node, nodes: readonly Node[], limit: number): string[] {
+/**
+ * `nodes` has the nearest first. Each stands with its own branches below the one through which it was reached, and
+ * without them below every other that has an edge to it. `outward` are the edges as seen from the root.
+ */
+function branches(root: Node, nodes: readonly Node[], outward: readonly Edge[], limit: number): string[] {
   const children = new Map<string | undefined, Node[]>();
   for (const node of nodes) children.set(node.via, [...(children.get(node.via) ?? []), node]);
-  const drawn = new Set(nodes.slice(0, limit));
+  const drawn = new Map(nodes.slice(0, limit).map((node) => [node.id, node]));
   const withAllBelow = (tops: readonly Node[]): readonly Node[] => {
     const all = [...tops];
     for (const { id } of all) all.push(...(children.get(id) ?? []));
@@ -59,11 +77,13 @@ function branches(root: Node, nodes: readonly Node[], limit: number): string[] {
   };
   const below = ({ id }: Node, indent: string, depth: number): string[] => {
     const own = children.get(id) ?? [];
-    const shown = depth < maxDepth ? own.filter((node) => drawn.has(node)) : [];
+    const shown = depth < maxDepth ? own.filter((node) => drawn.has(node.id)) : [];
     const rest = withAllBelow(own.slice(shown.length));
-    const lines = shown.flatMap((node, at) => {
-      const [corner, edge] = at === own.length - 1 ? ['└─', '   '] : ['├─', '│  '];
-      return [`${indent}${corner} ${nodeText(node)}`, ...below(node, indent + edge, depth + 1)];
+    const shared = outward.flatMap(({ from, to }) => (from === id ? (drawn.get(to) ?? []) : [])).filter(({ via }) => via !== id);
+    const lines = [...shown, ...shared].flatMap((node, at, { length }) => {
+      const [corner, edge] = at === length - 1 && rest.length === 0 ? ['└─', '   '] : ['├─', '│  '];
+      const line = `${indent}${corner} ${nodeText(node)}`;
+      return node.via === id ? [line, ...below(node, indent + edge, depth + 1)] : [`${line}  (also under ${node.via})`];
     });
     return rest.length === 0 ? lines : [...lines, `${indent}└─ … ${rest.length} more: ${statesOf(rest)}`];
   };

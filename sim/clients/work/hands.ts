@@ -240,6 +240,8 @@ class Hand {
     else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
       this.#report(fence, { op: 'CompleteTask', ...end, result: JSON.stringify(task) });
     else if (office.oneIn(4)) this.#report(fence, { op: 'ReleaseTask', ...end, ...this.#heirOf(task) });
+    else if (office.isUpgraded && office.oneIn(12))
+      this.#report(fence, { op: 'ReleaseTask', ...end, rest: { reason: 'limit', forMs: 1000 } });
     else if (office.below(6) === 0) this.#report(fence);
     else fail(!office.oneIn(4));
   }

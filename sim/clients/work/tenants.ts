@@ -67,6 +67,7 @@ export class Tenant {
       after: after.length === 0 ? undefined : after,
       afterFailure: after.length === 0 ? undefined : oneIn(1 + office.below(2), office.pick(['wait', 'cancel', 'run'])),
       approval: oneIn(8, 'person' as const),
+      attemptTimeoutMs: office.isUpgraded ? oneIn(6, 100 + office.below(600)) : undefined,
       key,
       inOrder: key === undefined ? undefined : oneIn(2, true),
     });
@@ -94,9 +95,9 @@ export class Tenant {
     this.#submit(tasks);
   }
 
-  /** The first task expires before it is due, which cancels the others. */
+  /** The first task waits for an approval until it expires, which cancels the others. */
   #submitFan(): void {
-    const first = job(this.#newId(), { type: 'job-a', queue: 'default', delayMs: 2000, deadlineMs: 1000 });
+    const first = job(this.#newId(), { type: 'job-a', queue: 'default', approval: 'person', deadlineMs: 1000 });
     const body = { type: 'job-a', queue: 'default', after: [first.task], afterFailure: 'cancel' } as const;
     this.#submit([first, ...Array.from({ length: fanOut }, () => job(this.#newId(), body))]);
     this.#office.after(500, () => this.#office.send({ op: 'CancelTask', task: first.task }));

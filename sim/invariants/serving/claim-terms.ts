@@ -16,7 +16,7 @@ export function isTrueTo(task: Task, handed: HandedTask, { queues, ts }: Cluster
     (['type', 'payload', 'attempt', 'fence', 'leaseMs'] as const).every((field) => handed[field] === task[field]) &&
     (['correlation', 'traceparent', 'baggage'] as const).every((field) => handed[field] === task.extras?.[field]) &&
     queue === task.queue &&
-    handed.mustBegin === (hasBudget || task.attempt === task.maxAttempts || wasLost(task)) &&
+    handed.mustBegin === (task.extras?.attemptTimeoutMs !== undefined || hasBudget || task.attempt === task.maxAttempts || wasLost(task)) &&
     // The log's time may have stood still.
     (leftMs === Infinity ? deadlineMs === leftMs : deadlineMs >= 0 && deadlineMs <= leftMs)
   );

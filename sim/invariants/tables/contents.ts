@@ -50,7 +50,7 @@ function tasksOf({ tasks, registry }: ClusterState): unknown {
     purged: tasks.purgedIds(),
     orphans: tasks.orphans(),
     counts: { ...tasks.counts(), live, liveText, liveOtherText, liveErrorText, names: graph.size },
-    ended: [tasks.ended, tasks.dead].map(({ size, text, otherText, first }) => ({ size, text, otherText, first: first?.id })),
+    ended: [tasks.ended, tasks.needed, tasks.dead].map(({ size, text, otherText, first }) => ({ size, text, otherText, first: first?.id })),
     next: { timerTs: tasks.nextTimerTs(), dueTs: pending.nextDueTs(), successor: graph.due?.task.id },
     byAgent: [...registry.all()].map(({ id }) => ({
       held: idsOf(tasks.assignedTo(id)),

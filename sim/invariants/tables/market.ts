@@ -61,9 +61,14 @@ export class Market {
     return task.extras?.key !== undefined || task.releases >= maxReturns / 2 || roomIn(state, state.queues.of(task), state.ts) < Infinity;
   }
 
+  /** The same, and the scheduler has no leeway: only it knows whether another agent is between two tasks. */
+  isOwed(task: StoredTask, agent: Agent): boolean {
+    return this.suits(task, agent) && !(isDistrusted(task, agent) && this.#othersFor(task).length > 0);
+  }
+
   /** The agents beside which the task must not wait. */
   freeFor(task: StoredTask): readonly Agent[] {
-    return this.agents.filter((agent) => !this.#awaited.has(agent) && this.suits(task, agent));
+    return this.agents.filter((agent) => !this.#awaited.has(agent) && this.isOwed(task, agent));
   }
 
   /** Takes the task off the agent's claim. A drawn claim has one slot for each type that it counts. */
@@ -75,17 +80,28 @@ export class Market {
     this.claims.set(agent, { slots: (textLeft ?? 1) > 0 ? slots - 1 : 0, types, byType: rest, maxText: textLeft });
   }
 
-  #avoids(task: StoredTask, { id }: Agent): boolean {
+  #avoids(task: StoredTask, agent: Agent): boolean {
+    const { ts } = this.#state;
+    const others = task.excluded.includes(agent.id) ? this.#othersFor(task) : [];
+    const isAtWork = ({ id, load, rest }: Agent): boolean => load > 0 || ts < (rest?.untilTs ?? 0) || (this.claims.get(id)?.slots ?? 0) > 0;
+    return others.length > 0 && (ts < task.exclusionEndsTs || (isDistrusted(task, agent) && others.every(isAtWork)));
+  }
+
+  /** The agents that could take the task, and have neither lost nor failed it. */
+  #othersFor(task: StoredTask): readonly Agent[] {
     const state = this.#state;
-    if (!task.excluded.includes(id) || state.ts >= task.exclusionEndsTs) return false;
-    return this.agents.some((other) => {
+    return this.agents.filter((other) => {
       const claim = this.claims.get(other.id);
-      const asks = claim === undefined ? other.soft === true : claim.types?.has(task.type) !== false;
+      const asks =
+        claim === undefined ? other.soft === true || other.load > 0 || other.rest !== undefined : claim.types?.has(task.type) !== false;
       const mayTake = other.state === 'up' && !isBackup(state, other) && isAble(state, task, other) && !isForOther(state, task, other);
       return asks && mayTake && !task.excluded.includes(other.id);
     });
   }
 }
+
+const isDistrusted = ({ excluded, attempt, maxAttempts }: Task, { id, breaker }: Agent): boolean =>
+  excluded.includes(id) && breaker !== undefined && (breaker.trialTs !== undefined || attempt === maxAttempts - 1);
 
 /** The tasks with open gates, longest due first. Of those with one key and of one kind, only the first counts. */
 export function readyTasks(state: ClusterState): readonly StoredTask[] {

@@ -11,7 +11,8 @@ import { type Assignment, hasWork, schedule } from '../../../src/tasks/scheduler
 import { SchedulerMemory } from '../../../src/tasks/scheduler-memory.ts';
 import type { StoredTask, Task } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
-import { drawClaims, Market } from './market.ts';
+import { drawClaims, Market, readyTasks } from './market.ts';
+import { Overtakings } from './overtakings.ts';
 
 /** Up to so many unfinished tasks, no limit on the cost of a round changes its choices. */
 export const maxJudged = 60;
@@ -28,6 +29,9 @@ const reportOf = ({ generation }: Agent) => ({
 
 const taskOf = ({ tasks }: ClusterState, id: TaskId): StoredTask => defined(tasks.record(id), 'the scheduler chooses tasks that exist');
 
+const isFirstOfLane = (task: StoredTask, ready: readonly StoredTask[]): boolean =>
+  ready.find(({ signature, priority }) => signature === task.signature && priority === task.priority) === task;
+
 /**
  * Runs the scheduler with drawn claims, and judges each choice by docs/work.md, "Which task is next" and "Strategies".
  * A world's log can't show a wrong choice, because claims and assignments in flight are not in it.
@@ -41,6 +45,7 @@ export class Rounds {
   readonly #levels = new Map<string, number>();
   /** The number of the last trial, by queue and type. */
   readonly #trials = new Map<string, Map<string, number>>();
+  readonly #overtakings = new Overtakings();
   #starts = 0;
 
   constructor(random: Random) {
@@ -62,6 +67,11 @@ export class Rounds {
       const flaw = this.#flawOf(state, market, task, agent);
       hold(flaw === undefined, right, () => `${task.id} goes to ${agent.id}, but ${flaw}`);
       this.#count(state, task, agent);
+      this.#overtakings.onStart(
+        task,
+        readyTasks(state).filter((other, _, all) => isFirstOfLane(other, all) && market.suits(other, agent)),
+        state.ts,
+      );
       market.give(task, agent.id);
       apply({ op: 'AssignTasks', assignments: [assignment], nodes: ['n1'] });
       hold(task.state === 'assigned', right, () => `the state refuses to give ${task.id} to ${agent.id}`);
@@ -89,19 +99,30 @@ export class Rounds {
     const line = market.ready().filter(({ queue }) => queue === task.queue);
     if (!line.includes(task)) return 'it is not ready';
     if (!market.suits(task, agent) || market.lacksSlot(task, agent)) return 'that agent may not get it';
-    const order = line.toSorted((a, b) => this.#byUrgency(state, a, b));
-    const earlier = order.slice(0, order.indexOf(task)).find((other) => market.suits(other, agent) || market.freeFor(other).length > 0);
+    const isEarlier = (other: StoredTask, at: number): boolean =>
+      other !== task && (this.#byUrgency(state, other, task) || at - line.indexOf(task)) < 0;
+    const earlier = line.filter(isEarlier).find((other) => market.isOwed(other, agent) || market.freeFor(other).length > 0);
     if (earlier !== undefined) return `${earlier.id} comes first`;
     if (market.agents.length > maxScored) return undefined;
     const { settings } = state.queues.of(task);
     const better = market.freeFor(task).find((other) => this.#figureOf(other, settings) < this.#figureOf(agent, settings) - 1e-9);
-    return better && `${settings.strategy} prefers ${better.id}`;
+    if (better !== undefined) return `${settings.strategy} prefers ${better.id}`;
+    const turnOf = ({ id }: Agent): number => this.#given.get(id)?.turn ?? 0;
+    const isTied = (other: Agent): boolean =>
+      other.weight === agent.weight && this.#figureOf(other, settings) === this.#figureOf(agent, settings);
+    const idler = market
+      .freeFor(task)
+      .find((other) => settings.strategy.startsWith('least-') && isTied(other) && turnOf(other) < turnOf(agent));
+    return idler && `it is the turn of ${idler.id}`;
   }
 
-  #byUrgency({ queues, ts }: ClusterState, a: Task, b: Task): number {
-    const urgencyOf = ({ priority, notBeforeTs }: Task): number => Math.min(9, priority + Math.floor((ts - notBeforeTs) / 30_000));
+  /** Negative only if `a` is certainly more urgent. */
+  #byUrgency(state: ClusterState, a: StoredTask, b: StoredTask): number {
     const trialOf = ({ queue, type }: Task): number => this.#trials.get(queue)?.get(type) ?? 0;
-    return hasOutage(queues.of(a)) ? trialOf(a) - trialOf(b) || a.attempt - b.attempt : urgencyOf(b) - urgencyOf(a);
+    const triesOf = ({ attempt, extras }: Task): number => attempt + (extras?.trials ?? 0);
+    if (hasOutage(state.queues.of(a))) return trialOf(a) - trialOf(b) || triesOf(a) - triesOf(b);
+    if (a.signature === b.signature && a.priority === b.priority) return 0;
+    return this.#overtakings.urgencyOf(state, b).most - this.#overtakings.urgencyOf(state, a).least;
   }
 
   /** The lowest wins. The strategies that learn may choose any agent. */

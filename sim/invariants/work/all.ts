@@ -7,6 +7,7 @@ import { type Deed, type Invariant, isRealState, type NodeView } from '../invari
 import * as attempts from './attempts.ts';
 import { Book } from './book.ts';
 import * as choices from './choices.ts';
+import * as faults from './faults.ts';
 import * as gates from './gates.ts';
 import * as handover from './handover.ts';
 import * as records from './records.ts';
@@ -31,6 +32,11 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   attempts.dueOnTime(),
   attempts.attemptsEndRightly,
   attempts.suspectsRunApart(),
+  faults.onlyOwnFaultsCount,
+  faults.restsHold(),
+  faults.timeoutsHold(),
+  faults.failuresAreRemembered,
+  faults.retriesHaveTheirResults,
   records.withinIntake(),
   records.withinWaiting,
   records.oneHolderPerSeat,
@@ -100,7 +106,7 @@ export class WorkIsInOrder implements Invariant {
   }
 
   compareCopy(state: ClusterState): void {
-    const copy = ClusterState.restore(state.snapshot(), {}, true);
+    const copy = ClusterState.restore(state.snapshot(), state.limits, true);
     this.compare(copy);
     this.#check('onCopy', (each) => each.onCopy?.(this.#book, copy));
   }

@@ -1,5 +1,5 @@
 import { isHeld, isTerminal } from '../../../src/tasks/task.ts';
-import type { BookedTask, EventOf } from './book.ts';
+import { type BookedTask, type EventOf, isRest } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of a task's attempts, each from the section of docs/work.md that it names.
@@ -9,14 +9,15 @@ export function dueOnTime(): WorkInvariant {
   const spans = new WeakMap<BookedTask, readonly [fromTs: number, toTs: number]>();
   return {
     name: 'due-on-time',
-    onEvent({ tasks }, event, { op }) {
+    onEvent({ tasks }, event, command) {
       const task = event.kind === 'task' ? tasks.get(event.task) : undefined;
       if (event.kind !== 'task' || task === undefined) return undefined;
-      const { ts, state, attempt, waitedMs = 0 } = event;
+      const { ts, state, waitedMs = 0 } = event;
       const { baseMs, factor, maxMs } = task.terms.backoff;
       const [fromTs, toTs] = spans.get(task) ?? [task.terms.dueTs, task.terms.dueTs];
-      const waitMs = Math.min(maxMs, baseMs * factor ** (attempt - 1));
-      if (op === 'RetryTask' && isTerminal(task.last.state)) spans.set(task, [ts, ts]);
+      const waitMs = Math.min(maxMs, baseMs * factor ** (task.last.attempt - 1));
+      if (command.op === 'RetryTask' && isTerminal(task.last.state)) spans.set(task, [ts, ts]);
+      else if (isRest(command) && isHeld(task.last.state)) spans.set(task, [fromTs, ts]);
       else if (state === 'retry_wait') spans.set(task, [ts + Math.floor(0.75 * waitMs), ts + waitMs]);
       else if (state === 'pending' && task.last.state === 'blocked') spans.set(task, [Math.max(fromTs, ts), Math.max(toTs, ts)]);
       const isRight = state !== 'assigned' || (waitedMs >= 0 && ts - waitedMs >= fromTs && ts - waitedMs <= toTs);

@@ -2,19 +2,21 @@ import { defined } from '../../../src/core/assert.ts';
 import { type AgentId, type LogIndex, type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { AgentState, Registration } from '../../../src/registry/agent.ts';
 import type { Heir } from '../../../src/registry/seats.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { defaultSettings, type QueueSettings } from '../../../src/tasks/queues.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
-import { indexOfFence, isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
+import { indexOfFence, isFailure, isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 
 /** The settings of a task as of its submission: its own, or else its queue's. */
 interface Terms extends Pick<Submission, 'requires' | 'swarm' | 'priority' | 'maxAttempts' | 'backoff'> {
+  readonly queue: string;
   readonly dueTs: number;
+  readonly attemptTimeoutMs: number | undefined;
 }
 
 export interface BookedTask {
@@ -22,7 +24,7 @@ export interface BookedTask {
   readonly queue: string;
   /** Rises with every task. */
   readonly number: number;
-  readonly options: TaskOptions;
+  options: TaskOptions;
   readonly terms: Terms;
   readonly waitsFor: Set<TaskId>;
   isApproved: boolean;
@@ -58,20 +60,24 @@ interface Streak {
   count: number;
   lastTask: TaskId | undefined;
   trialTs: number | undefined;
+  /** When the outage of a queue began to spare attempts. */
+  sinceTs: number | undefined;
 }
 
-const noStreak = (): Streak => ({ count: 0, lastTask: undefined, trialTs: undefined });
+const noStreak = (): Streak => ({ count: 0, lastTask: undefined, trialTs: undefined, sinceTs: undefined });
 const newAttempt = (): BookedTask['attempt'] => ({ isReceived: false, hasBegun: false, hasLastReport: false, used: new Map() });
 const millionths = (amount: number): number => Math.round(amount * 1e6);
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_replaced']);
 
 /**
  * The simulator's own account of tasks, queues, agents and seats, by the rules of docs/work.md. It is kept from
- * commands and events, and uses no code of the gates. From the state it takes only the version and the settings of
- * queues.
+ * commands and events, and uses no code of the gates. From the state it takes only the version, the settings of
+ * queues, and which tasks were removed.
  */
 export class Book {
   version = 0;
+  /** Index of the first command at state version 6. */
+  upgradedAt = Infinity;
   rules: readonly Rule[] = [];
   /** Without those that were dropped. */
   readonly tasks = new Map<TaskId, BookedTask>();
@@ -125,8 +131,9 @@ export class Book {
   }
 
   /** Books an accepted command, before its events. */
-  onCommand(command: Command, { version, queues, ts }: Pick<ClusterState, 'version' | 'queues' | 'ts'>): void {
+  onCommand(command: Command, { version, queues, tasks: kept, ts, index }: ClusterState): void {
     this.version = version;
+    if (version >= 6) this.upgradedAt = Math.min(this.upgradedAt, index);
     if (command.op === 'PutQueue') {
       const queue = this.queue(command.queue);
       const { settings } = queues.of(command);
@@ -139,6 +146,7 @@ export class Book {
     } else if (command.op === 'DeleteQueue') this.#queues.delete(command.queue);
     // Before version 3, no event tells of it.
     else if (command.op === 'PurgeTask' && version < 3) this.tasks.delete(command.task);
+    else if (command.op === 'RetryTask') this.#onRetried(this.#task(command.task), kept);
     else if (command.op === 'NameHeirs') this.heirs.set(command.group, command.heirs);
     else if (command.op === 'PutRoutes') this.rules = command.rules;
     else if (command.op === 'PutSchedule') {
@@ -150,11 +158,12 @@ export class Book {
       );
     } else if (command.op === 'OpenGate' && command.open) {
       const task = this.#task(command.task);
-      if (command.gate === 'after') task.waitsFor.clear();
+      if (command.gate === 'after') this.#passOver(task);
       else task.isApproved = true;
     } else if (command.op === 'ReceiveTasks') for (const { task } of command.tasks) this.#task(task).attempt.isReceived = true;
     else if ('usage' in command && command.usage !== undefined)
       this.#onUsage(this.#task(command.task), command.usage, command.op !== 'ReportUsage', ts);
+    else if (isRest(command)) this.#onUsage(this.#task(command.task), {}, true, ts);
   }
 
   onEvent(event: StateEvent, command: Command): void {
@@ -178,6 +187,11 @@ export class Book {
     }
   }
 
+  #passOver({ waitsFor }: BookedTask): void {
+    const failed = [...waitsFor].filter((id) => isFailure(this.tasks.get(id)?.last.state ?? 'blocked'));
+    for (const id of this.version >= 6 && failed.length > 0 ? failed : waitsFor) waitsFor.delete(id);
+  }
+
   #task(id: TaskId): BookedTask {
     return defined(this.tasks.get(id), 'a task that a command changes had an event');
   }
@@ -195,9 +209,16 @@ export class Book {
     if (isHeld(task.last.state) && !isHeld(event.state)) this.#onLeft(task, event, command);
     if (event.state === 'assigned') this.#onAssigned(task, event);
     if (event.state === 'running') task.attempt.hasBegun = true;
-    if (command.op === 'RetryTask' && isTerminal(task.last.state)) [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
     task.last = event;
     this.live[isTerminal(event.state) ? 'delete' : 'add'](task);
+  }
+
+  /** It forgets a failed predecessor that it has passed over, once that is removed. */
+  #onRetried(task: BookedTask, kept: ClusterState['tasks']): void {
+    const isNamed = (id: TaskId): boolean =>
+      this.version < 6 || task.waitsFor.has(id) || kept.get(id) !== undefined || this.tasks.get(id)?.last.state === 'succeeded';
+    task.options = { ...task.options, after: task.options.after?.filter(isNamed) };
+    [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
   }
 
   #add(event: EventOf<'task'>, command: Command): BookedTask {
@@ -213,7 +234,7 @@ export class Book {
       queue: event.queue,
       number: this.#created++,
       options,
-      terms: termsOf(submission, this.queue(event.queue).settings, event.ts),
+      terms: termsOf(submission, this.queue(event.queue).settings, event),
       waitsFor: new Set(options.after),
       isApproved: false,
       last: event,
@@ -235,26 +256,33 @@ export class Book {
 
   #onLeft(task: BookedTask, event: EventOf<'task'>, command: Command): void {
     const { last, attempt } = task;
-    if (event.attempt < last.attempt) task.returns[attempt.hasBegun ? 'begun' : 'unbegun']++;
+    if (event.attempt < last.attempt && event.state === 'pending' && !isRest(command))
+      task.returns[attempt.hasBegun ? 'begun' : 'unbegun']++;
     const agent = last.agent === undefined ? undefined : this.agents.get(last.agent);
     if (this.version < 3 || agent === undefined) return;
     if ((attempt.hasBegun || isAnswer(command)) && !attempt.hasLastReport)
       this.#spend(task.queue, event.ts, (unit, reserve) => reserve - (attempt.used.get(unit) ?? 0));
     const queue = this.queue(task.queue);
     if (event.state === 'succeeded') for (const streak of [agent.streak, queue.streak]) Object.assign(streak, noStreak());
-    const hasFailed = last.state !== 'cancelling' && (command.op === 'FailTask' ? command.retryable : losses.has(event.reason));
+    const hasFailed =
+      last.state !== 'cancelling' && (command.op === 'FailTask' ? command.retryable : command.op === 'Tick' || losses.has(event.reason));
     if (!hasFailed || agent.failedAt === event.index) return;
-    if (command.op !== 'FailTask' && agent.streak.count > 0 && indexOfFence(last.fence) < agent.failedAt) return;
+    if (losses.has(event.reason) && agent.streak.count > 0 && indexOfFence(last.fence) < agent.failedAt) return;
     agent.failedAt = event.index;
     const { failures, openMs, trialMs } = queue.settings.breaker;
     extend(agent.streak, task.id, failures, event.ts + openMs);
+    const { count } = queue.streak;
     extend(queue.streak, task.id, 100, event.ts + trialMs);
+    if (this.version >= 6 && queue.streak.count > Math.max(count, 99)) queue.streak.sinceTs ??= event.ts;
   }
 
   #onUsage({ queue, last, attempt }: BookedTask, usage: Readonly<Record<string, number>>, isLast: boolean, ts: number): void {
     if (!isHeld(last.state)) return;
     const before = new Map(attempt.used);
-    for (const [unit, amount] of Object.entries(usage)) attempt.used.set(unit, Math.max(before.get(unit) ?? 0, millionths(amount)));
+    for (const [given, amount] of Object.entries(usage)) {
+      const unit = this.version < 6 ? given : given.toLowerCase();
+      attempt.used.set(unit, Math.max(before.get(unit) ?? 0, millionths(amount)));
+    }
     attempt.hasLastReport = isLast;
     this.#spend(queue, ts, (unit) => (attempt.used.get(unit) ?? 0) - (before.get(unit) ?? 0));
   }
@@ -265,7 +293,7 @@ export class Book {
   }
 }
 
-function termsOf(submission: Submission, { task, requires, swarm }: QueueSettings, ts: number): Terms {
+function termsOf(submission: Submission, { task, requires, swarm }: QueueSettings, { queue, ts }: EventOf<'task'>): Terms {
   const sourceOf = (field: 'priority' | 'maxAttempts' | 'backoff') =>
     submission.own?.includes(field) === true || JSON.stringify(submission[field]) !== JSON.stringify(defaultSettings.task[field])
       ? submission
@@ -276,7 +304,9 @@ function termsOf(submission: Submission, { task, requires, swarm }: QueueSetting
     priority: sourceOf('priority').priority,
     maxAttempts: sourceOf('maxAttempts').maxAttempts,
     backoff: sourceOf('backoff').backoff,
+    queue,
     dueTs: ts + submission.delayMs,
+    attemptTimeoutMs: submission.options?.attemptTimeoutMs ?? task.attemptTimeoutMs,
   };
 }
 
@@ -289,6 +319,10 @@ function extend(streak: Streak, task: TaskId, limit: number, trialTs: number): v
 
 /** True for a command with which an agent reports the end of its work. */
 export const isAnswer = ({ op }: Command): boolean => op === 'CompleteTask' || op === 'FailTask';
+
+/** True for the release of an agent that can't work. */
+export const isRest = (command: Command): command is CommandOf<'ReleaseTask'> & { readonly rest: object } =>
+  command.op === 'ReleaseTask' && command.rest !== undefined;
 
 export const submissionsIn = (command: Command): readonly Submission[] =>
   command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' ? command.tasks : [];

@@ -28,14 +28,13 @@ const isFree = (state: ClusterState, task: Task, agent: Agent): boolean =>
   closedGates(state, task, agent, state.ts).length === 0;
 
 /**
- * Within a queue, priority decides, raised by 1 for each 30 s of waiting, and then the time since which a task is due
- * (docs/work.md, "Which task is next").
+ * Within a queue, priority decides, and then the time since which a task is due (docs/work.md, "Which task is next").
+ * A scheduler without a memory has seen no task overtaken, so none has gained priority.
  */
 export const urgentWorkFirst: WorkInvariant = {
   name: 'urgent-work-first',
   onCopy(book, state) {
-    const urgencyOf = ({ id, notBeforeTs }: Task): number =>
-      Math.min(9, (book.tasks.get(id)?.terms.priority ?? 0) + Math.floor((state.ts - notBeforeTs) / 30_000));
+    const urgencyOf = ({ id }: Task): number => book.tasks.get(id)?.terms.priority ?? 0;
     const ready = readyTasks(state);
     return firstFlaw(state.registry.all(), (agent) => {
       const task = choiceAmong(state, [agent])?.task;

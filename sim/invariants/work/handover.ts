@@ -7,11 +7,13 @@ import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of work that changes hands, each from the section of docs/work.md that it names.
 
-const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires, swarm }: BookedTask['terms']): boolean =>
-  requires.every((need) => registration.capabilities.includes(need)) && (swarm === undefined || registration.swarms.includes(swarm));
+const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires, swarm, queue }: BookedTask['terms']): boolean =>
+  (registration.queues?.includes(queue) ?? true) &&
+  requires.every((need) => registration.capabilities.includes(need)) &&
+  (swarm === undefined || registration.swarms.includes(swarm));
 
 /**
- * A task starts only at an agent of its swarm with all that it requires, also the capability to which it was passed.
+ * A task starts only at an agent of its swarm and queue with all that it requires, also what a release has added.
  * If it was passed to an agent that could take it, it starts there ("Which task is next").
  */
 export function onlyAbleAgents(): WorkInvariant {

@@ -324,8 +324,8 @@ export const deadLettersStay: WorkInvariant = {
 };
 
 /**
- * A task leaves its agent only by the agent's word, or because its lease or its agent is lost. Only a task that has not
- * arrived is taken back (docs/decisions/0018-tasks-ahead.md).
+ * A task leaves its agent only by the agent's word, by its timeout, or because its lease or its agent is lost. Only a
+ * task that has not arrived is taken back (docs/decisions/0018-tasks-ahead.md).
  */
 export const onlyHoldersGiveBack: WorkInvariant = {
   name: 'only-holders-give-back',
@@ -335,6 +335,7 @@ export const onlyHoldersGiveBack: WorkInvariant = {
     const { last, attempt } = task;
     const isRight =
       ('fence' in command && command.fence === last.fence) ||
+      (command.op === 'Tick' && task.terms.attemptTimeoutMs !== undefined) ||
       (command.op === 'ExpireLeases' && command.leases.some(({ fence }) => fence === last.fence)) ||
       (command.op === 'AgentsDown' && command.agents.some(({ agent }) => agent === last.agent)) ||
       ((command.op === 'RegisterAgent' || command.op === 'DeregisterAgent') && command.agent === last.agent) ||

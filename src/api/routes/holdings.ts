@@ -8,7 +8,7 @@ import { closedGates } from '../../tasks/gates/all.ts';
 import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
 import { maxTakerLookups } from '../../tasks/limits.ts';
 import { ownNeedsOf, unnamed } from '../../tasks/passing.ts';
-import { isPassedOver } from '../../tasks/scheduler.ts';
+import { isPassedOver } from '../../tasks/avoidance.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
 import { claimedAnswer } from '../answers.ts';

@@ -2,11 +2,14 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { waitingIn } from '../../node/waiting.ts';
 import { routeOf } from '../../state/admission.ts';
+import { defaultAgingMs } from '../../tasks/aging.ts';
 import { burstOf, type Rate } from '../../tasks/bucket.ts';
 import { accountsOf, periodEndTs } from '../../tasks/gates/budget.ts';
 import { queueReasonsOf } from '../../tasks/gates/explain.ts';
 import type { Queue } from '../../tasks/queues.ts';
+import { keepMsOf } from '../../tasks/retention.ts';
 import { excessOf } from '../../tasks/rule.ts';
+import { budgetWarnings } from '../../tasks/usage.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery, readQuery } from '../schemas.ts';
@@ -120,7 +123,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
     method: 'GET',
     path: '/v1/waiting',
     needs: 'read',
-    summary: 'What waits for a person: pauses, empty budgets, outages, approvals, questions, and failed tasks that others wait for',
+    summary: 'What waits for a person: pauses, empty budgets, outages, rests, approvals, questions, and failed tasks that others wait for',
     query: readQuery,
     answers: { 200: waitingAnswer },
     handle: async ({ query: { consistency }, read }) => {
@@ -143,6 +146,7 @@ function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
   const { name, settings, pause, level } = queue;
   const { budget } = settings;
   const { waiting, held, byState } = state.tasks.of(name);
+  const warnings = budgetWarnings(state, queue);
   const accounts = accountsOf(queue, ts);
   const units = Object.fromEntries(accounts.map(({ unit, limit, reserve }) => [unit, { limit: limit / 1e6, reserve: reserve / 1e6 }]));
   return {
@@ -150,6 +154,9 @@ function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
     paused: pause !== undefined,
     pause: pause && { by: pause.by, reason: pause.reason, at: dateOf(pause.ts) },
     ...settings,
+    keepMs: keepMsOf(state, name),
+    agingMs: settings.agingMs ?? defaultAgingMs,
+    warnings: warnings.length === 0 ? undefined : warnings,
     rate: rateView(settings.rate),
     intake: rateView(settings.intake),
     budget: budget && { ...units, perMs: budget.perMs },

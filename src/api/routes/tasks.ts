@@ -4,6 +4,7 @@ import { weightOfJson } from '../../core/json-text.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { maxResultLength } from '../../state/bounds.ts';
+import { awaitedBy } from '../../tasks/gates/after.ts';
 import { agentReasonOf, reasonsOf } from '../../tasks/gates/explain.ts';
 import { purgedAnswer, submittedAnswer, taskAnswer, taskChangeAnswer, taskHeartbeatAnswer, tasksAnswer } from '../answers.ts';
 import { lacksAssignment } from '../callers.ts';
@@ -24,9 +25,9 @@ import {
   tasksBody,
   tasksQuery,
 } from '../schemas.ts';
-import { isWaiting, needsLength, ordinalOf, type Task } from '../../tasks/task.ts';
+import { isFailure, isWaiting, ordinalOf, otherTextOf, type Task } from '../../tasks/task.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
-import { fitting, taskView } from '../views.ts';
+import { dateOf, fitting, taskView } from '../views.ts';
 import { taskOutputRoute } from './task-output.ts';
 
 /** Approximate memory of the command and the result of a task, without its payload. */
@@ -93,7 +94,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
         await read(consistency);
       }
       const task = node.state().tasks.get(taskId(id));
-      if (task === undefined) throw new QuorateError(failure('unknown_task', `there is no task ${id}`));
+      if (task === undefined) throw new QuorateError(failure('unknown_task', absenceOf(node, id)));
       return { body: wholeTaskView(node, task) };
     },
   }),
@@ -136,8 +137,16 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: failBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, error, retryable, usage }, idempotencyKey, submit }) => {
-      const command = { op: 'FailTask', task: taskId(id), fence, error, retryable, usage: ifKnown(node, usage) } as const;
+    handle: async ({ params: { id }, body: { fence, error, stack, retryable, usage }, idempotencyKey, submit }) => {
+      const command = {
+        op: 'FailTask',
+        task: taskId(id),
+        fence,
+        error,
+        retryable,
+        usage: ifKnown(node, usage),
+        stack: ifKnown(node, stack, 6),
+      } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
     },
   }),
@@ -150,13 +159,14 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: releaseBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, usage, to, begun }, idempotencyKey, submit }) => {
+    handle: async ({ params: { id }, body: { fence, usage, to, begun, rest }, idempotencyKey, submit }) => {
       const command = {
         op: 'ReleaseTask',
         task: taskId(id),
         fence,
         usage: ifKnown(node, usage),
         to,
+        rest,
         begun: begun ? undefined : false,
       } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
@@ -193,11 +203,18 @@ export const taskRoutes = (node: NodeService): Route[] => [
   }),
   taskOutputRoute(node),
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
-  gateRoute('after', 'submit', 'Let a task go on without the predecessors that it waits for, or cancel it'),
+  gateRoute('after', 'submit', 'Let a task go on without its failed predecessors, or without all if none has failed; or cancel it'),
 ];
 
-/** Usage counts from state version 3. Before, a refusal would make the worker drop its result. */
-const ifKnown = <T>(node: NodeService, usage: T): T | undefined => (node.state().version < 3 ? undefined : usage);
+function absenceOf(node: NodeService, id: string): string {
+  const purged = node.state().tasks.purged(taskId(id));
+  if (purged === undefined) return `there is no task ${id}`;
+  const setting = purged.state === 'dead' ? 'dead' : 'keepMs';
+  return `there is no task ${id} any more: it ended as ${purged.state}, and was removed at ${dateOf(purged.ts)}; see its queue's setting ${setting}`;
+}
+
+/** Drops a part of a report that the state version doesn't know: a refusal would make the worker drop all of it. */
+const ifKnown = <T>(node: NodeService, part: T, since = 3): T | undefined => (node.state().version < since ? undefined : part);
 
 /** A repeat renews the lease too, because its agent counts from then. Its output was taken the first time. */
 function renewedAnswer(node: NodeService, task: TaskId, fence: number, body: unknown): RouteAnswer {
@@ -233,18 +250,20 @@ function liveTaskView(node: NodeService, task: Task): Record<string, unknown> {
 /** A task with all that would take too long for a list. */
 function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
   const [state, ts] = [node.state(), node.logTs()];
+  const failed = awaitedBy(state, task).flatMap((before) => (isFailure(before.state) ? before.id : []));
   const blocks: string[] = [];
   for (const edge of state.tasks.graph.after(task)) if (blocks.push(edge.task.id) === maxBlocked) break;
   return {
     ...liveTaskView(node, task),
     waitsFor: isWaiting(task.state) ? [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)] : undefined,
     blocks: blocks.length === 0 ? undefined : blocks,
+    failedBefore: failed.length === 0 ? undefined : failed,
     behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,
   };
 }
 
 const textIn = (task: Task): number =>
-  weightOfJson(task.payload) + weightOfJson(task.result) + (task.extras === undefined ? 0 : needsLength(task));
+  weightOfJson(task.payload) + weightOfJson(task.result) + (task.extras === undefined ? 0 : otherTextOf(task));
 
 function stateAnswer(id: string, result: CommandResult): RouteAnswer {
   const { index, value } = resultOf(result);

@@ -6,7 +6,7 @@ import type { Sizes } from '../../core/sizes.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
-import { defaultQueue, type Task, wasLost } from '../../tasks/task.ts';
+import { defaultQueue, type Task, timeoutTsOf, wasLost } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Context } from '../context.ts';
@@ -41,6 +41,8 @@ export interface HandedTask extends HandedTexts {
   readonly queue?: string;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  /** The time that is left until the attempt times out. */
+  readonly attemptTimeoutMs?: number;
 }
 
 /** Its size for the limit of an answer. */
@@ -411,6 +413,8 @@ export function claimed(task: Task, ts: number, { tasks, queues }: Pick<ClusterS
   };
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
-  const { correlation, traceparent } = task.extras;
+  const { correlation, traceparent, attemptTimeoutMs } = task.extras;
+  // Only an attempt that has begun in the log times out.
+  if (attemptTimeoutMs !== undefined) Object.assign(handed, { mustBegin: true, attemptTimeoutMs: Math.max(0, timeoutTsOf(task) - ts) });
   return { ...handed, correlation, traceparent, ...textsOf(task, tasks) };
 }

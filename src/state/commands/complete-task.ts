@@ -1,5 +1,5 @@
 import { type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
-import type { StoredTask } from '../../tasks/task.ts';
+import { type StoredTask, withError } from '../../tasks/task.ts';
 import { end } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxResultLength } from '../bounds.ts';
@@ -29,7 +29,7 @@ export const completeTask = command({
         if (!mayEndWith(machine, task, result.length))
           return refused('overloaded', 'the results that unfinished tasks wait for fill the room they have');
         recordUsage(machine, task, usage, true);
-        end(machine, task, 'succeeded', { result, error: undefined }, undefined);
+        end(machine, task, 'succeeded', { result, ...withError(task, undefined) }, undefined);
         return taskAccepted(task);
       case 'succeeded':
         if (isResultHidden(machine, task)) return wrongState(task);

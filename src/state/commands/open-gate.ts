@@ -1,3 +1,5 @@
+import { awaitedBy } from '../../tasks/gates/after.ts';
+import { isFailure } from '../../tasks/task.ts';
 import { end } from '../../tasks/transitions.ts';
 import { approve, onGateOpened } from '../../tasks/unblocking.ts';
 import { maxNameLength, maxNoteLength } from '../bounds.ts';
@@ -5,7 +7,10 @@ import { command } from '../command.ts';
 import { flag, taskName, oneOf, optional, text } from '../field.ts';
 import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 
-/** A person opens a gate of a blocked task, or refuses to, which cancels the task. */
+/**
+ * A person opens a gate of a blocked task, or refuses to, which cancels the task. If some predecessors have failed, the
+ * task still waits for the others.
+ */
 export const openGate = command({
   op: 'OpenGate',
   number: 45,
@@ -31,7 +36,9 @@ export const openGate = command({
     if (!open) end(machine, task, 'cancelled', { cancelReason: 'client' }, 'rejected', note);
     else if (gate === 'approval') approve(machine, task, note);
     else {
-      for (const before of waitsFor.flatMap((each) => tasks.record(each) ?? [])) tasks.open({ before, task });
+      const awaited = awaitedBy(machine, task);
+      const failed = awaited.filter(({ state }) => isFailure(state));
+      for (const before of machine.version >= 6 && failed.length > 0 ? failed : awaited) tasks.open({ before, task });
       onGateOpened(machine, task, 'opened', note);
     }
     return taskAccepted(task);

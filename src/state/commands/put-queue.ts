@@ -1,9 +1,10 @@
-import { isObject } from '../../core/object-of.ts';
+import { isObject, objectOf } from '../../core/object-of.ts';
 import { isSameRate, underRate } from '../../tasks/bucket.ts';
 import { periodEndTs } from '../../tasks/gates/budget.ts';
 import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
 import { emitQueue } from '../../tasks/task-machine.ts';
 import { noteFill } from '../../tasks/transitions.ts';
+import { isSameUnit } from '../../tasks/usage.ts';
 import { maxNameLength, maxNoteLength, queueBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, Flaw, name, optional, plain, text } from '../field.ts';
@@ -18,7 +19,7 @@ export const putQueue = command({
   since: 3,
   fields: {
     queue: name(),
-    patch: text(2, 32 * 1024),
+    patch: { ...text(2, 32 * 1024), versionOf: versionOfPatch },
     paused: optional(flag),
     /** The person who pauses it, and why. */
     who: optional(text(1, maxNameLength)),
@@ -29,7 +30,7 @@ export const putQueue = command({
     const queue = queues.get(id) ?? newQueue(id);
     if (!queues.has(id) && queues.size >= limits.maxQueues)
       return refused('overloaded', `there are ${limits.maxQueues} queues; delete some`);
-    const settings = settingsAfter(queue.settings, patch);
+    const settings = settingsAfter(queue.settings, patch, machine.version);
     if (settings instanceof Flaw) return refused('invalid_argument', settings.detail);
     const wasPaused = queue.pause !== undefined;
     // Tasks that came together beyond the burst are still being paid off.
@@ -50,9 +51,30 @@ export const putQueue = command({
 
 const patchField = json(Infinity, plain(isObject, 'an object'));
 
-function settingsAfter(before: QueueSettings, patch: string): QueueSettings | Flaw {
+function versionOfPatch(patch: string): number {
   const changes = patchField.read([patch], 0);
-  const settings = changes instanceof Flaw ? changes : settingsField.read([patched(before, changes, 5)], 0);
+  if (changes instanceof Flaw) return 3;
+  const { keepMs, agingMs, task } = changes;
+  return [keepMs, agingMs, isObject(task) ? task['attemptTimeoutMs'] : undefined].some((value) => (value ?? null) !== null) ? 6 : 3;
+}
+
+/** The changes with each unit spelled as the budget has it. Otherwise `usd` would be a second limit beside `USD`. */
+function inKnownUnits(changes: Readonly<Record<string, unknown>>, before: QueueSettings): unknown {
+  const { budget } = changes;
+  if (!isObject(budget) || !isObject(budget['units'])) return changes;
+  const known = Object.keys(before.budget?.units ?? {});
+  const units = new Map<string, unknown>();
+  for (const [given, change] of Object.entries(budget['units'])) {
+    const unit = known.includes(given) ? given : ([...known, ...units.keys()].find((each) => isSameUnit(each, given)) ?? given);
+    units.set(unit, units.has(unit) ? patched(units.get(unit), change, 1) : change);
+  }
+  return { ...changes, budget: { ...budget, units: objectOf([...units]) } };
+}
+
+function settingsAfter(before: QueueSettings, patch: string, version: number): QueueSettings | Flaw {
+  const changes = patchField.read([patch], 0);
+  if (changes instanceof Flaw) return changes;
+  const settings = settingsField.read([patched(before, version < 6 ? changes : inKnownUnits(changes, before), 5)], 0);
   if (settings instanceof Flaw) return settings;
   const { intake, budget } = settings;
   return {

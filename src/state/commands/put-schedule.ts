@@ -1,6 +1,6 @@
 import { ruleTargets } from '../../tasks/rule.ts';
 import { defaultQueue } from '../../tasks/task.ts';
-import { swarmConflict } from '../admission.ts';
+import { swarmConflict, timeConflict } from '../admission.ts';
 import { command } from '../command.ts';
 import { type CommandOutcome, done, type Machine, refused, unknownQueue } from '../machine.ts';
 import { scheduleFields } from '../schedules.ts';
@@ -20,7 +20,7 @@ export const putSchedule = command({
     const [task] = schedule.tasks;
     const queue = task?.queue;
     if (queue !== undefined && !queues.has(queue)) return unknownQueue(queue);
-    const conflict = version < 5 || task === undefined ? undefined : conflictOf(machine, task);
+    const conflict = version < 5 || task === undefined ? undefined : (conflictOf(machine, task) ?? timeConflict(machine, task));
     if (conflict !== undefined) return conflict;
     // A script that sets the same dates again and again must not skip one that is due.
     const nextTs = before?.cron === schedule.cron && before.tz === schedule.tz ? before.nextTs : schedule.nextTs;

@@ -19,6 +19,7 @@ import {
 } from '../bounds.ts';
 import { command } from '../command.ts';
 import { type Field, flag, labels, name, oneOf, optional, since, text, texts, whole } from '../field.ts';
+import { arrayOf } from '../json-field.ts';
 
 const timeToLive: Field<number> = { ...whole(ttlMs.min, maxSoftTtlMs), versionOf: (ms) => (ms > ttlMs.max ? 4 : 1) };
 
@@ -43,8 +44,9 @@ export const registerAgent = command({
     node: text(0, maxNameLength),
     ahead: since(2, whole(0, maxAhead)),
     soft: since(3, flag),
-    /** The generation of a process that registers again. It yields to a later process, and keeps its drain. */
+    /** The generation of a process that registers again. It yields to a later process, and keeps drain and rest. */
     resumes: since(4, whole(0)),
+    queues: since(6, arrayOf(1, maxTags, name())),
   },
   // Without `node`, because a repeat may go through another node.
   essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group }) => [
@@ -86,6 +88,7 @@ export const registerAgent = command({
     emitAgent(machine, agent, 'up', before === undefined ? undefined : 'replaced');
     if (before !== undefined && before.generation === resumes && (before.state === 'draining' || before.drainEndsTs !== undefined))
       emitAgent(machine, registry.setState(agent.id, 'draining'), 'draining', undefined);
+    if (before?.rest !== undefined && before.generation === resumes) registry.setRest(agent.id, before.rest);
     for (const group of new Set([before?.group, agent.group])) fillSeat(machine, group);
     while (registry.text.all > maxText) forget(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
     return accepted({ kind: 'agent', generation: agent.generation });

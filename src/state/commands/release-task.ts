@@ -1,15 +1,23 @@
 import { isName } from '../../core/ids.ts';
+import { type Agent, restAt } from '../../registry/agent.ts';
 import { handOverMs, maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
 import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
-import { hasBegun, isHeld } from '../../tasks/task.ts';
+import { beginRest, type RestRequest } from '../../tasks/resting.ts';
+import { hasBegun, isHeld, type StoredTask } from '../../tasks/task.ts';
 import { endCancelling, giveBack, remembered } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
-import { maxNameLength } from '../bounds.ts';
+import { maxNameLength, maxNoteLength, maxRestMs } from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, since, text, where } from '../field.ts';
+import { type Field, flag, optional, since, text, where, whole } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { taskAccepted, wrongState } from '../machine.ts';
+import { json, shape } from '../json-field.ts';
+import { type Machine, taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
+
+const restField: Field<RestRequest> = json(
+  8 * maxNoteLength,
+  shape({ reason: text(1, maxNoteLength), forMs: optional(whole(0, maxRestMs)) }),
+);
 
 /**
  * Returns a task to the queue without counting the attempt, for example when the agent is draining. Only a limited
@@ -31,6 +39,8 @@ export const releaseTask = command({
     ),
     /** False if the agent says that it has not touched the task, which the log may have as running. */
     begun: since(3, flag),
+    /** The agent can't work, through no fault of the task. */
+    rest: since(6, restField),
   },
   apply(machine, release) {
     const task = heldTask(machine, release);
@@ -38,21 +48,26 @@ export const releaseTask = command({
     // The agent has learned of the task in another way, and relies on its lease.
     if (machine.version >= 5 && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
     const isUntouched = release.begun === false;
-    if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched ? {} : undefined), true);
+    if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched || release.rest !== undefined ? {} : undefined), true);
     const isCounted = machine.version >= 2;
     if (task.state === 'cancelling' && isCounted) {
       endCancelling(machine, task, 'released');
       return taskAccepted(task);
     }
     if (task.state !== 'assigned' && task.state !== 'running') return wrongState(task);
-    // A draining agent gets no other task, so this can't repeat.
-    const isDraining = machine.version >= 3 && task.agent !== undefined && machine.registry.get(task.agent)?.state === 'draining';
-    const isFree = isDraining || (release.unsent === true && task.state === 'assigned');
+    const giver = task.agent === undefined ? undefined : machine.registry.get(task.agent);
+    if (giver !== undefined && release.rest !== undefined) {
+      releaseToRest(machine, task, giver, release.rest, release.to);
+      return taskAccepted(task);
+    }
+    // An agent that drains or rests gets no other task, so this can't repeat.
+    const isDraining = machine.version >= 3 && giver?.state === 'draining';
+    const isResting = giver !== undefined && restAt(giver, machine.ts) !== undefined;
+    const isFree = isDraining || isResting || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     const isGivenUp = task.state === 'running' && !isUntouched;
     const needs = release.to === undefined ? (isGivenUp ? unnamed(task, machine.version) : {}) : passedOn(task, release.to);
-    const giver = task.agent === undefined ? undefined : machine.registry.get(task.agent);
     // It asks for work again at once, and would get the same task until that has no attempt left.
     const avoided =
       machine.version >= 4 && giver?.soft === true && isGivenUp && release.to === undefined
@@ -62,3 +77,14 @@ export const releaseTask = command({
     return taskAccepted(task);
   },
 });
+
+/**
+ * Costs the task nothing, however often it happens. From the agent's second rest in a row, the task loses its place in
+ * the queue: if it causes the fault after all, it must not hold up the others.
+ */
+function releaseToRest(machine: Machine, task: StoredTask, giver: Agent, request: RestRequest, to: string | undefined): void {
+  const { count } = beginRest(machine, giver, task.queue, request);
+  const needs = to === undefined ? unnamed(task, machine.version) : passedOn(task, to);
+  const notBeforeTs = count > 1 ? machine.ts : task.notBeforeTs;
+  giveBack(machine, task, { isSpared: true, charge: 0, notBeforeTs, ...needs }, 'released', request.reason);
+}

@@ -1,6 +1,7 @@
+import type { TaskId } from '../../core/ids.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { signatureWith } from '../../tasks/signature.ts';
-import { byCreation, type StoredTask } from '../../tasks/task.ts';
+import { isFailure, type StoredTask } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
@@ -22,7 +23,15 @@ export const retryTask = command({
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
     const refusal = machine.version < 3 ? lackOfRoom(machine, [task]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
-    const kept = task.extras && { ...task.extras, losses: undefined, asked: task.extras.approval && { index, ts } };
+    const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
+    const kept = task.extras && {
+      ...task.extras,
+      after: after?.length === 0 ? undefined : after,
+      losses: undefined,
+      trials: undefined,
+      stack: undefined,
+      asked: task.extras.approval && { index, ts },
+    };
     const extras = machine.version < 5 ? kept : { ...kept, retriedIndex: index };
     const changes = {
       ...passedOn({ ...task, extras, signature: signatureWith(task, extras) }, undefined),
@@ -54,7 +63,9 @@ function obstacleOf({ tasks, queues, limits, version }: Machine, task: StoredTas
   const names = task.extras?.after?.length ?? 0;
   if (version >= 5 && names > 0 && tasks.graph.size + names > retriedEdges * limits.maxEdges)
     return refused('overloaded', 'unfinished tasks name as many predecessors as this cluster keeps');
-  // A later task may have the id of one that was removed.
-  const gone = task.extras?.after?.find((id) => byCreation(tasks.get(id) ?? task, task) >= 0);
+  // A failed predecessor that the task has passed over had no result for it.
+  const isPassed = (id: TaskId): boolean =>
+    version >= 6 && isFailure(tasks.purged(id)?.state ?? 'succeeded') && task.extras?.waitsFor?.includes(id) !== true;
+  const gone = task.extras?.after?.find((id) => tasks.predecessor(task, id) === undefined && !isPassed(id));
   return gone === undefined ? undefined : refused('unknown_task', `the task is to run after ${gone}, which was removed`);
 }

@@ -39,6 +39,8 @@ export const setStateVersion = command({
     }
     machine.raiseVersion(version);
     if (machine.version < 3 && version >= 3) beginQueues({ ...machine, version });
+    // Their prefixes are spelled otherwise from here on.
+    if (machine.version < 6 && version >= 6) for (const reservation of machine.reservations.all()) machine.reservations.put(reservation);
     return done;
   },
 });

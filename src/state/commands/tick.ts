@@ -1,14 +1,15 @@
 import { assert } from '../../core/assert.ts';
-import { deadDue, nextForgotten } from '../../tasks/retention.ts';
+import { dueForRemoval, nextForgotten } from '../../tasks/retention.ts';
 import { done, type Machine } from '../machine.ts';
-import type { StoredTask } from '../../tasks/task.ts';
+import { type StoredTask, timeoutTsOf } from '../../tasks/task.ts';
 import { become, end, purge, purgeExcess } from '../../tasks/transitions.ts';
 import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
+import { timeOut } from '../failing.ts';
 import { expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
 
 /**
- * Lets time pass: deadlines, retries, and the removal of expired data. The command makes no decision of its own. It
+ * Lets time pass: deadlines, timeouts, retries, and the removal of expired data. It makes no decision of its own. It
  * processes everything that is due at the entry's time, in the order in which it became due, up to a limit of each
  * kind. If some is left, the leader proposes another Tick.
  */
@@ -28,7 +29,7 @@ export const tick = command({
     passOnEnds(machine, limits.maxMovesPerTick);
     if (machine.version >= 5) purgeExcess(machine, limits.maxMovesPerTick);
     let dropped = 0;
-    for (const task of deadDue(machine, ts)) {
+    for (const task of dueForRemoval(machine, ts)) {
       if (dropped++ === limits.maxMovesPerTick) break;
       purge(machine, task);
     }
@@ -65,7 +66,8 @@ function moveDue(machine: Machine, task: StoredTask): void {
       break;
     case 'assigned':
     case 'running':
-      become(machine, task, 'cancelling', { cancelReason: 'deadline' }, 'deadline');
+      if (task.state === 'running' && timeoutTsOf(task) < (task.deadlineTs ?? Infinity)) timeOut(machine, task);
+      else become(machine, task, 'cancelling', { cancelReason: 'deadline' }, 'deadline');
       break;
     case 'cancelling':
     case 'succeeded':

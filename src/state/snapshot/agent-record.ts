@@ -24,6 +24,8 @@ export function writeAgent(agent: Agent): SnapshotRecord {
       agent.breaker === undefined ? null : writeBreaker(agent.breaker),
       agent.drainEndsTs ?? null,
       agent.soft ?? null,
+      agent.queues ?? null,
+      agent.rest === undefined ? null : [agent.rest.reason, agent.rest.untilTs, agent.rest.queue, agent.rest.count],
     ]),
   ];
 }
@@ -49,6 +51,8 @@ export function readAgent(fields: RecordFields): Agent {
     breaker: fields.within(readBreaker),
     drainEndsTs: fields.maybe(asNumber),
     soft: fields.maybe((each) => each.boolean()),
+    queues: fields.maybe((each) => each.texts()),
+    rest: fields.within((rest) => ({ reason: rest.text(), untilTs: rest.number(), queue: rest.text(), count: rest.number() })),
     load: 0,
   };
 }

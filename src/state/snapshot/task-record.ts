@@ -104,17 +104,17 @@ export function readTask(fields: RecordFields): StoredTask {
 
 function writeExtras(extras: TaskExtras): SnapshotRecord {
   // In a fixed order, because the text enters the hash of the state.
-  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage } = extras;
-  const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex } = extras;
+  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = extras;
+  const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex, trials, stack } = extras;
   return [
-    JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage }),
+    JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs }),
     place,
     waitsFor,
     asked === undefined ? null : [asked.index, asked.ts],
     usage === undefined ? null : [[...usage.amounts], usage.isLast],
     losses,
     passedTo === undefined ? null : Object.entries(passedTo).flat(),
-    ...trimmed([retriedIndex ?? null]),
+    ...trimmed([retriedIndex ?? null, trials ?? null, stack ?? null]),
   ];
 }
 
@@ -127,6 +127,8 @@ const readExtras = (fields: RecordFields): TaskExtras => ({
   losses: fields.number(),
   passedTo: fields.within((to) => (to.word(['agent', 'capability']) === 'agent' ? { agent: to.text() } : { capability: to.text() })),
   retriedIndex: fields.maybe(asNumber),
+  trials: fields.maybe(asNumber),
+  stack: fields.maybe(asText),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

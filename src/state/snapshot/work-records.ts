@@ -7,7 +7,7 @@ import { json } from '../json-field.ts';
 import type { Machine } from '../machine.ts';
 import { type Schedule, scheduleFields } from '../schedules.ts';
 import { rulesShape, settingsField } from '../work-fields.ts';
-import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
+import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
 
@@ -63,7 +63,9 @@ const writeQueue = ({ pause, failures, ...queue }: Queue): SnapshotRecord => [
   queue.intakeUs,
   [...queue.spent],
   queue.spentTs,
-  failures === undefined ? null : [failures.count, failures.lastTask, failures.lastError, failures.trialTs],
+  failures === undefined
+    ? null
+    : [failures.count, failures.lastTask, failures.lastError, failures.trialTs, ...trimmed([failures.sinceTs ?? null])],
   queue.level,
 ];
 
@@ -75,7 +77,13 @@ const readQueue = (fields: RecordFields): Queue => ({
   intakeUs: fields.number(),
   spent: asAmounts(fields),
   spentTs: fields.number(),
-  failures: fields.within((row) => ({ count: row.number(), lastTask: taskId(row.text()), lastError: row.text(), trialTs: row.number() })),
+  failures: fields.within((row) => ({
+    count: row.number(),
+    lastTask: taskId(row.text()),
+    lastError: row.text(),
+    trialTs: row.number(),
+    sinceTs: row.maybe(asNumber),
+  })),
   level: fields.word(fillLevels),
 });
 

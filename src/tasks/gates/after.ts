@@ -1,25 +1,41 @@
 import { taskArgument } from '../../core/ids.ts';
-import { isTerminal } from '../task.ts';
-import { quoted, spanText, type TaskGate, whereText } from './gate.ts';
+import { isFailure, type StoredTask, type Task } from '../task.ts';
+import { type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
 
 /** Predecessors that an explanation names. */
 const maxNamed = 3;
+/** Failed tasks in a row that it follows back. */
+const maxChain = 16;
 
 /** Closed while a predecessor has not succeeded. */
 export const afterGate: TaskGate = {
   name: 'after',
   isClosed: (_tables, { extras }) => (extras?.waitsFor?.length ?? 0) > 0,
-  why({ tasks }, { id, extras }, ts) {
-    const all = (extras?.waitsFor ?? []).flatMap((each) => tasks.get(each) ?? []);
-    const failed = all.find(({ state }) => isTerminal(state) && state !== 'succeeded');
+  why(tables, task, ts) {
+    const all = awaitedBy(tables, task);
+    const [failed, ...others] = all.filter(({ state }) => isFailure(state));
     if (failed !== undefined) {
       const ended = failed.state === 'dead' ? 'died' : failed.state === 'expired' ? 'expired' : 'was cancelled';
+      const too = others.length === 0 ? '' : `; ${firstOf(others, ({ id }) => id)} failed too`;
       return {
-        detail: `${failed.id} ${ended} ${spanText(ts - (failed.endedTs ?? ts))} ago${quoted(': ', failed.error)}`,
-        next: `quorate task retry ${taskArgument(failed.id)}, or quorate task open ${taskArgument(id)} --gate after`,
+        detail: `task ${failed.id} ${ended} ${spanText(ts - (failed.endedTs ?? ts))} ago${quoted(': ', failed.error)}${too}`,
+        next: `quorate task retry ${taskArgument(causeOf(tables, failed).id)}`,
+        or: `quorate task open ${taskArgument(task.id)} --gate after`,
       };
     }
-    const named = all.slice(0, maxNamed).map((each) => `${each.id} (${whereText(each, ts)})`);
-    return { detail: `waits for ${named.join(', ')}${all.length > maxNamed ? ` and ${all.length - maxNamed} more` : ''}` };
+    return { detail: `waits for ${firstOf(all, (each) => `${each.id} (${whereText(each, ts)})`)}` };
   },
 };
+
+/** The predecessors for which the task still waits. */
+export const awaitedBy = ({ tasks }: Pick<GateTables, 'tasks'>, task: Task): readonly StoredTask[] =>
+  (task.extras?.waitsFor ?? []).flatMap((id) => tasks.predecessor(task, id) ?? []);
+
+/** The first failure of a chain. A retry of a later one would be cancelled again, or only wait. */
+function causeOf(tables: GateTables, failed: Task, steps = maxChain): Task {
+  const before = steps === 0 ? undefined : awaitedBy(tables, failed).find(({ state }) => isFailure(state));
+  return before === undefined ? failed : causeOf(tables, before, steps - 1);
+}
+
+const firstOf = (tasks: readonly Task[], textOf: (task: Task) => string): string =>
+  tasks.slice(0, maxNamed).map(textOf).join(', ') + (tasks.length > maxNamed ? ` and ${tasks.length - maxNamed} more` : '');

@@ -1,5 +1,5 @@
 import { type AgentId, agentId } from '../../core/ids.ts';
-import { type Agent, capacityOf } from '../../registry/agent.ts';
+import { type Agent, capacityOf, restAt } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
 import type { GateTables } from './gate.ts';
@@ -23,6 +23,7 @@ export const holdsManyNames = ({ version, tasks }: Tables, { id }: Agent): boole
 export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolean): number {
   // Before version 3, only the leader keeps tasks from a backup.
   if (agent.state !== 'up' || (tables.version >= 3 && isBackup(tables, agent)) || holdsManyNames(tables, agent)) return 0;
+  if (restAt(agent, ts) !== undefined) return 0;
   const trialTs = trialTsOf(tables, agent);
   if (trialTs !== undefined) return Math.min(Number(ts >= trialTs), agent.concurrency - agent.load);
   return (isPlain && agent.soft !== true ? capacityOf(agent) : agent.concurrency) - agent.load;
@@ -35,9 +36,11 @@ export const holdsSuspect = ({ tasks }: Pick<GateTables, 'tasks'>, { id }: Agent
 export const mayWorkIn = ({ tokens }: Pick<GateTables, 'tokens'>, swarm: string | undefined, { by }: Agent): boolean =>
   swarm !== undefined || by === undefined || tokens.get(by)?.swarm === undefined;
 
-/** Whether the agent's capabilities, swarms and token suit the task. */
-export const isAble = (tables: GateTables, { requires, swarm }: Pick<Task, 'requires' | 'swarm'>, agent: Agent): boolean =>
-  mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
+export const servesQueue = ({ queues }: Agent, queue: string): boolean => queues?.includes(queue) ?? true;
+
+/** Whether the agent's capabilities, swarms, queues and token suit the task. */
+export const isAble = (tables: GateTables, { requires, swarm, queue }: Pick<Task, 'requires' | 'swarm' | 'queue'>, agent: Agent): boolean =>
+  servesQueue(agent, queue) && mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
 
 /** The agent to which the task was passed. It waits only for one that can take it: others may never do so. */
 export function awaitedFor(tables: GateTables, task: Task): AgentId | undefined {
@@ -55,6 +58,7 @@ export const isForOther = (tables: GateTables, task: Task, { id }: Agent): boole
 export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
   roomAt(tables, agent, ts, isPlain) < 1 ||
   isForOther(tables, task, agent) ||
+  !servesQueue(agent, task.queue) ||
   // The leader may have chosen the agent for another submission of this id, which was then rejected.
   (tables.version >= 5 && !mayWorkIn(tables, task.swarm, agent)) ||
   !tables.registry.satisfies(agent.id, task.requires, task.swarm) ||

@@ -1,11 +1,13 @@
+import { dateAt } from '../../core/dates.ts';
 import { taskArgument } from '../../core/ids.ts';
-import type { Agent } from '../../registry/agent.ts';
+import { type Agent, type Rest, restAt } from '../../registry/agent.ts';
+import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
-import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, mayWorkIn, trialTsOf } from './agent.ts';
+import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, mayWorkIn, servesQueue, trialTsOf } from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
-import { type GateReason, type GateTables, spanText } from './gate.ts';
+import { type GateReason, type GateTables, quoted, spanText } from './gate.ts';
 
 export interface ClosedGate extends GateReason {
   readonly gate: GateName;
@@ -41,14 +43,14 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
     const agent = tables.registry.get(id);
     if (agent === undefined || ++able > maxLooked) return [];
     // A worker asks for work ahead only while its handlers are quick, so only a free slot counts.
-    if (!isAgentClosed(tables, task, agent, ts, false))
+    if (!isAgentClosed(tables, task, agent, ts, false) && !distrusts(task, agent))
       return id === namedAgentOf(task) ? [{ gate: 'agent', detail: `was passed to ${id}, and waits until it claims such a task` }] : [];
     const why = hindranceOf(tables, task, agent, ts);
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
   if (able === 0 && task.requires.includes('person'))
     return [{ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` }];
-  if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run' }];
+  if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run --help' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
 }
@@ -58,10 +60,18 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): 
   if (!mayWorkIn(tables, task.swarm, agent)) return 'with a token for one swarm, and the task has none';
   if (isForOther(tables, task, agent)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';
+  if (!servesQueue(agent, task.queue)) return `for other queues than ${task.queue}`;
+  const rest = restAt(agent, ts);
+  if (rest !== undefined) return `resting ${restText(rest, ts)}`;
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
+  if (distrusts(task, agent)) return 'at which it has failed, and which it avoids while another is at work';
   if (holdsManyNames(tables, agent)) return `with tasks that name ${maxHeldNames} predecessors or more`;
   return isSuspect(task) && holdsSuspect(tables, agent) ? 'with another task that was lost twice' : 'full';
 }
+
+/** Returns for example `until 2027-01-02T03:00:00Z (5 h more): "usage limit"`. */
+export const restText = ({ untilTs, reason }: Rest, ts: number): string =>
+  `until ${dateAt(untilTs).toISOString().replace(/\.\d+/, '')} (${spanText(untilTs - ts)} more)${quoted(': ', reason)}`;
 
 function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
   const [away] = registry.query({ all: requires, any: [], none: [], swarm }, undefined);

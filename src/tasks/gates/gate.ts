@@ -17,9 +17,12 @@ export interface GateTables {
 
 /** Why a gate is closed, for people. */
 export interface GateReason {
+  /** It begins with a word of ours and never with a name, so that a page may write it as a sentence. */
   readonly detail: string;
   /** The command that opens it. */
   readonly next?: string | undefined;
+  /** Another command that would. */
+  readonly or?: string | undefined;
 }
 
 /** A condition of a task's own. */

@@ -1,0 +1,90 @@
+import type { AgentId } from '../../../src/core/ids.ts';
+import { isFailure, isHeld } from '../../../src/tasks/task.ts';
+import { type BookedTask, isRest } from './book.ts';
+import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
+
+// The invariants of faults that are not a task's own, each from the section of docs/work.md that it names.
+
+/** A rest costs no attempt, nor does a failure on the first day of an outage. Any other does ("Failing well"). */
+export const onlyOwnFaultsCount: WorkInvariant = {
+  name: 'only-own-faults-count',
+  onEvent(book, event, command) {
+    const last = event.kind === 'task' && !isHeld(event.state) ? book.tasks.get(event.task)?.last : undefined;
+    if (event.kind !== 'task' || (last?.state !== 'assigned' && last?.state !== 'running')) return undefined;
+    const isCounted = event.attempt === last.attempt;
+    if (isRest(command)) return unless(!isCounted, () => `${event.task} lost an attempt to the rest of ${last.agent}`);
+    if (event.reason !== 'failed' && event.reason !== 'attempts_exhausted') return undefined;
+    const { sinceTs = -Infinity } = book.queue(event.queue).streak;
+    const isTrial = event.ts < sinceTs + 86_400_000;
+    return unless(isCounted !== isTrial, () => `the failure of ${event.task} ${isTrial ? 'counts in an outage' : 'does not count'}`);
+  },
+};
+
+/** An agent gets nothing for as long as it has asked to rest, unless a new process registers it ("Rests"). */
+export function restsHold(): WorkInvariant {
+  const untilTs = new Map<AgentId, number>();
+  return {
+    name: 'rests-hold',
+    onCommand({ agents }, command) {
+      if (command.op !== 'RegisterAgent') return undefined;
+      if (command.resumes === undefined || command.resumes !== agents.get(command.agent)?.generation) untilTs.delete(command.agent);
+      return undefined;
+    },
+    onEvent(_book, event, command) {
+      if (!isRest(command) || event.kind !== 'task' || event.ran === undefined || event.state !== 'pending') return undefined;
+      const { agent } = event.ran;
+      untilTs.set(agent, Math.max(untilTs.get(agent) ?? 0, event.ts + (command.rest.forMs ?? 5000)));
+      return undefined;
+    },
+    onStart(_book, { ts }, { registration: { agent } }) {
+      const leftMs = (untilTs.get(agent) ?? 0) - ts;
+      return unless(leftMs <= 0, () => `it rests for ${leftMs} ms more`);
+    },
+  };
+}
+
+/** An attempt has all of its `attemptTimeoutMs`, and no `Tick` leaves it running for longer ("Attempts that hang"). */
+export function timeoutsHold(): WorkInvariant {
+  const endTs = new WeakMap<BookedTask, number>();
+  const leftMs = (task: BookedTask, ts: number): number => (endTs.get(task) ?? Infinity) - ts;
+  let isIdleTick = false;
+  return {
+    name: 'timeouts-hold',
+    onCommand(_book, { op }, effects) {
+      isIdleTick = op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+      return undefined;
+    },
+    onStart: (_book, { task, ts }) => void endTs.set(task, ts + (task.terms.attemptTimeoutMs ?? Infinity)),
+    onEvent({ tasks }, event, { op }) {
+      const task = op === 'Tick' && event.kind === 'task' && event.ran !== undefined ? tasks.get(event.task) : undefined;
+      return task && unless(leftMs(task, event.ts) <= 0, () => `${task.id} times out ${leftMs(task, event.ts)} ms early`);
+    },
+    afterCommand: ({ live }, { ts }) =>
+      firstFlaw(isIdleTick ? live : [], (task) =>
+        unless(task.last.state !== 'running' || leftMs(task, ts) > 0, () => `${task.id} runs ${-leftMs(task, ts)} ms after its timeout`),
+      ),
+  };
+}
+
+/** After a failure, a task knows at which agent that was, so that its retry can avoid it ("Retries"). */
+export const failuresAreRemembered: WorkInvariant = {
+  name: 'failures-are-remembered',
+  afterCommand: ({ live, upgradedAt }, { tasks }) =>
+    firstFlaw(live, ({ id, last: { state, ran, index } }) =>
+      unless(
+        state !== 'retry_wait' || index < upgradedAt || tasks.get(id)?.excluded.at(-1) === ran?.agent,
+        () => `${id} has forgotten its failure at ${ran?.agent}`,
+      ),
+    ),
+};
+
+/** A failed task keeps the results of its predecessors, unless room is short ("Ended tasks"). */
+export const retriesHaveTheirResults: WorkInvariant = {
+  name: 'retries-have-their-results',
+  onState: ({ tasks: booked, upgradedAt }, { tasks, limits }) =>
+    firstFlaw(booked.size < limits.maxTerminal ? booked.values() : [], ({ id, last, options: { after = [] } }) =>
+      firstFlaw(isFailure(last.state) && last.index > upgradedAt && tasks.get(id) !== undefined ? after : [], (before) =>
+        unless(booked.get(before)?.last.state !== 'succeeded' || tasks.get(before) !== undefined, () => `${id} is kept without ${before}`),
+      ),
+    ),
+};

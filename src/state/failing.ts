@@ -1,0 +1,61 @@
+import { spanText } from '../tasks/gates/gate.ts';
+import { sparesAttempts } from '../tasks/gates/outage.ts';
+import { backoffMs, type StoredTask, withError } from '../tasks/task.ts';
+import { become, end, endCancelling, remembered } from '../tasks/transitions.ts';
+import { hasRoomFor, type Machine, mayEndWith } from './machine.ts';
+
+// How an attempt fails: by the word of its agent, or by its timeout.
+
+interface FailedAttempt {
+  readonly error: string;
+  readonly stack?: string | undefined;
+  readonly retryable: boolean;
+}
+
+/** Ends the attempt of a held task. If it may have another one, it waits for that; otherwise it is dead. */
+export function failAttempt(machine: Machine, task: StoredTask, failure: FailedAttempt): void {
+  const { retryable } = failure;
+  const isTrial = sparesAttempts(machine.queues.of(task), machine.ts);
+  const last = keptOf(
+    task,
+    failure,
+    (length) => mayEndWith(machine, task, length) && (!machine.tasks.graph.isNamed(task) || mayStay(machine, length)),
+  );
+  if (task.state === 'cancelling') {
+    machine.tasks.move(task, last);
+    endCancelling(machine, task, 'failed');
+  } else if (retryable && (isTrial || task.attempt < task.maxAttempts)) {
+    const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
+    const kept = keptOf(task, failure, (length) => machine.version < 2 || (hasRoomFor(machine, length) && mayStay(machine, length)));
+    const spared = isTrial && { attempt: task.attempt - 1, extras: { ...kept.extras, trials: (task.extras?.trials ?? 0) + 1 } };
+    const avoided = machine.version >= 6 &&
+      task.agent !== undefined && {
+        excluded: remembered(task.excluded, task.agent),
+        exclusionEndsTs: notBeforeTs + machine.limits.exclusionMs,
+      };
+    become(machine, task, 'retry_wait', { agent: undefined, notBeforeTs, ...kept, ...spared, ...avoided }, 'failed');
+  } else {
+    end(machine, task, 'dead', last, retryable ? 'attempts_exhausted' : 'not_retryable');
+  }
+}
+
+/** Fails an attempt that has run for its `attemptTimeoutMs`. It needs no answer of the agent, which may hang. */
+export function timeOut(machine: Machine, task: StoredTask): void {
+  const error = `the attempt timed out after ${spanText(task.extras?.attemptTimeoutMs ?? 0)} (attemptTimeoutMs)`;
+  failAttempt(machine, task, { error, retryable: true });
+}
+
+/** As much of the failure's text as fits. The stack is the first to go. */
+function keptOf(task: StoredTask, { error, stack }: FailedAttempt, fits: (length: number) => boolean): ReturnType<typeof withError> {
+  if (stack !== undefined && fits(error.length + stack.length)) return withError(task, error, stack);
+  return withError(task, fits(error.length) ? error : undefined);
+}
+
+const maxShortError = 200;
+
+/**
+ * Whether there is room for the error of a task that can't be removed, because it waits for its retry or others name
+ * it. A million may fail together, and no node refuses a failure. So long errors get only a small part of the room.
+ */
+const mayStay = ({ version, tasks, limits }: Machine, length: number): boolean =>
+  version < 5 || length <= maxShortError || tasks.liveErrorText + length <= limits.maxTaskText / 16;

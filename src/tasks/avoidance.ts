@@ -1,0 +1,41 @@
+import type { AgentId } from '../core/ids.ts';
+import { type Agent, restAt } from '../registry/agent.ts';
+import { isBroken } from './seating.ts';
+import { namedAgentOf, type StoredTask, type Task } from './task.ts';
+import type { RoundFacts } from './workers.ts';
+
+// A task avoids the agents that lost or failed it, so that one broken agent can't use up its attempts. `takers` are the
+// agents that could take the task, now or once they have less to do.
+
+type Takers = () => Iterable<AgentId>;
+
+/** An agent claims again within this time after an attempt, or has stopped asking. */
+const nextClaimMs = 5000;
+
+/** A task that was passed to an agent can go to no other. */
+const hasLeft = (task: Task, { id }: Agent): boolean => task.excluded.includes(id) && namedAgentOf(task) !== id;
+
+/** True for some seconds, if another agent could take the task. Not for longer, because that one may never claim. */
+export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers: Takers): boolean {
+  if (ts >= task.exclusionEndsTs || !hasLeft(task, agent)) return false;
+  for (const id of takers()) if (!task.excluded.includes(id)) return true;
+  return false;
+}
+
+/** Whether the agent has had no success since, and either its breaker is open or the task has one attempt left. */
+export const distrusts = (task: Task, agent: Agent): boolean =>
+  agent.breaker !== undefined && hasLeft(task, agent) && (isBroken(agent) || task.attempt + 1 >= task.maxAttempts);
+
+/** True if the task distrusts this agent, for as long as another one is at work and so will come to it. */
+export function waitsForOther(facts: RoundFacts, task: StoredTask, agent: Agent, takers: Takers): boolean {
+  if (!distrusts(task, agent)) return false;
+  for (const id of takers()) if (!task.excluded.includes(id) && isAtWork(facts, id)) return true;
+  return false;
+}
+
+function isAtWork({ work, demand, memory, ts }: RoundFacts, id: AgentId): boolean {
+  const agent = work.registry.get(id);
+  if (agent === undefined) return false;
+  const isBetweenTasks = ts < memory.ofAgent(id).activeTs + nextClaimMs;
+  return agent.load > 0 || isBetweenTasks || restAt(agent, ts - nextClaimMs) !== undefined || (demand.get(id)?.slots ?? 0) > 0;
+}
