@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { wholeNumber } from './cli/arguments.ts';
+import { readAsTyped } from './cli/flag-reading.ts';
 import { failIfMissing } from './cli/missing-cells.ts';
 import type { Context } from './cli/context.ts';
+import { noteTo } from './cli/output.ts';
 import { examples } from './commands/examples.ts';
 
 type Add = (program: Command, context: Context) => void;
@@ -59,6 +61,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
   }
   program.addHelpText('after', firstSteps);
   addExamples(program);
+  readAsTyped(program, (text) => noteTo(context, text));
   return program;
 }
 

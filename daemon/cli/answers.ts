@@ -57,7 +57,7 @@ export const statusSchema = z.object({
 });
 export type Status = z.infer<typeof statusSchema>;
 
-export const keySchema = z.object({ key: z.string(), value: z.string(), version: z.number() });
+export const keySchema = z.looseObject({ key: z.string(), value: z.string(), version: z.number() });
 export const writtenSchema = z.object({ version: z.number().optional(), index: z.number() });
 
 export const agentSchema = z.looseObject({

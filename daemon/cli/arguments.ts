@@ -1,13 +1,23 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import { countIn, isBareNumber, mayBeMonths, millisecondsIn, secondsIn, wholeIn } from './quantities.ts';
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Parses `500ms`, `5s`, `2m`, `1h`, `7d` or a plain number of milliseconds; undefined for any other text. */
+/** Parses a duration such as `500ms` or `1h30m`, or a bare number of milliseconds; undefined for any other text. */
 export function durationMs(text: string): number | undefined {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text);
-  if (match === null) return undefined;
-  const ms = Math.round(Number(match[1]) * (unitMs[match[2] ?? 'ms'] ?? 1));
+  const ms = Math.round(millisecondsIn(text) ?? Number.NaN);
   return Number.isSafeInteger(ms) ? ms : undefined;
+}
+
+/** Remarks on a duration without a unit, which people often mean as seconds. Also takes a backoff. */
+export function unitRemarks(text: string): readonly string[] {
+  const [first = '', _factor, most = ''] = text.split(',');
+  return [first, most].filter(isBareNumber).flatMap((bare) => {
+    const ms = countIn(bare) ?? 0;
+    const meant = new Set([`${ms}s`, durationText(Math.round(1000 * ms))]);
+    const read = ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
+    return ms === 0 ? [] : `${bare} is read as ${read}; write ${[...meant].join(' or ')} if you mean seconds`;
+  });
 }
 
 /** Writes a duration in the largest unit that divides it, as `durationMs` reads it. */
@@ -19,6 +29,7 @@ export function durationText(ms: number): string {
 /** For commander: a duration in milliseconds. */
 export function duration(text: string): number {
   const ms = durationMs(text);
+  if (mayBeMonths(text)) throw new InvalidArgumentError('M may mean minutes or months; write min, or days such as 30d.');
   if (ms === undefined) throw new InvalidArgumentError('Expected a duration such as 500ms, 5s or 2m.');
   return ms;
 }
@@ -32,12 +43,12 @@ export const durationFrom =
     return ms;
   };
 
-/** For commander: a whole number within limits. */
+/** For commander: a whole number within limits. `read` knows its units. */
 export const wholeNumber =
-  (least: number, most: number) =>
+  (least: number, most: number, read = countIn) =>
   (text: string): number => {
-    const value = Number(text);
-    if (!/^\d+$/.test(text) || value < least || value > most)
+    const value = wholeIn(text, read);
+    if (value === undefined || value < least || value > most)
       throw new InvalidArgumentError(`Expected a whole number from ${least} to ${most}.`);
     return value;
   };
@@ -48,12 +59,21 @@ export const wholeNumbers =
   (text: string): number[] =>
     text.split(',').map(wholeNumber(least, most));
 
+/** A word of Quorate's own in its usual spelling: `Round_Robin` is `round-robin`. */
+export const keyword = (text: string): string => text.trim().toLowerCase().replaceAll(/[_ ]/g, '-');
+
+/** The choice that a text names: exactly, or else the only one in another spelling. */
+export function choiceIn<Name extends string>(text: string, choices: readonly Name[]): Name | undefined {
+  const alike = choices.filter((choice) => keyword(choice) === keyword(text));
+  return alike.length === 1 ? alike[0] : alike.find((choice) => choice === text);
+}
+
 /** For commander: comma-separated names, each one of `names`. */
 export const someOf =
   <Name extends string>(names: readonly Name[]) =>
   (text: string): Name[] =>
     text.split(',').map((part) => {
-      const name = names.find((each) => each === part);
+      const name = choiceIn(part, names);
       if (name === undefined) throw new InvalidArgumentError(`Expected one or more of ${names.join(', ')}.`);
       return name;
     });
@@ -63,7 +83,7 @@ export function pairs(text: string): Record<string, string> {
   const entries = list(text).map((pair): [string, string] => {
     const at = pair.indexOf('=');
     if (at < 1) throw new InvalidArgumentError('Expected comma-separated name=value pairs.');
-    return [pair.slice(0, at), pair.slice(at + 1)];
+    return [pair.slice(0, at).trim(), pair.slice(at + 1).trim()];
   });
   return Object.fromEntries(entries);
 }
@@ -109,9 +129,9 @@ export const processes = wholeNumber(1, 64);
 
 /** For commander: the duration of a job in seconds. A number without a unit is seconds, as in `bench --seconds 5`. */
 export function seconds(text: string): number {
-  const ms = /^\d+$/.test(text) ? Number(text) * 1000 : durationMs(text);
-  if (ms === undefined || ms < 1000 || ms > 86_400_000) throw new InvalidArgumentError('Expected a duration from 1s to 1d, or seconds.');
-  return Math.round(ms / 1000);
+  const value = secondsIn(text) ?? 0;
+  if (value < 1 || value > 86_400) throw new InvalidArgumentError('Expected a duration from 1s to 1d, or seconds.');
+  return Math.round(value);
 }
 
 export const port = wholeNumber(1, 65_535);

@@ -16,8 +16,8 @@ export interface Context {
   readonly out: (text: string) => void;
   /** Writes to stderr as given. */
   readonly err: (text: string) => void;
-  /** Reads stdin to its end. */
-  readonly readStdin: () => Promise<string>;
+  /** Reads stdin to its end. @throws CliError as soon as it passes the limit. */
+  readonly readStdin: (maxBytes: number) => Promise<Buffer | string>;
   /** Reads one line of stdin; empty at its end. */
   readonly readLine: () => Promise<string>;
   /** Calls back with each piece of stdin. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { codeOf } from '../../src/core/errors.ts';
@@ -6,6 +6,7 @@ import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
 import { makeDirectory } from './files.ts';
 import { type Environment, type GlobalFlags, nearest } from './settings.ts';
 import { writeDurably } from '../../src/storage/files.ts';
+import { readSettingsSync } from './user-file.ts';
 
 /** Name of the cluster of `dev up` in the working directory. It is always known. */
 export const devName = 'dev';
@@ -26,7 +27,7 @@ export type KnownClusters = z.infer<typeof fileSchema>;
 export function readClusters(env: Environment): KnownClusters {
   const path = pathIn(env);
   try {
-    return path === undefined ? none : fileSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return path === undefined ? none : fileSchema.parse(JSON.parse(readSettingsSync(path)));
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return none;
     const why = error instanceof z.ZodError ? `${error.issues[0]?.path.join('.')}: ${error.issues[0]?.message}` : messageOf(error);
@@ -80,7 +81,7 @@ const genesisSchema = z.object({ members: z.array(z.object({ http: z.string() })
 
 /** Reads the client URLs of the members from a genesis file. @throws if it isn't a genesis. */
 export const endpointsIn = (genesis: string): readonly string[] =>
-  genesisSchema.parse(JSON.parse(readFileSync(genesis, 'utf8'))).members.map(({ http }) => http);
+  genesisSchema.parse(JSON.parse(readSettingsSync(genesis))).members.map(({ http }) => http);
 
 /** Omits the genesis, because `vote verify` trusts it and anybody may have created this directory. */
 function devCluster(): ClusterInUse | undefined {

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { messageOf, usageError } from './errors.ts';
+import { readSettings, readSettingsSync } from './user-file.ts';
 
 /** File with the first administrator's token, beside the genesis. */
 export const adminTokenFile = 'admin.token';
@@ -16,7 +15,7 @@ const form = /^qo_[\w-]{43}$/;
 /** Returns the operator token of a node. The first start creates it, durably, before the client port opens. */
 export async function operatorToken(dataDir: string): Promise<string> {
   const path = join(dataDir, fileName);
-  const known = await readFile(path, 'utf8').catch(() => '');
+  const known = await readSettings(path).catch(() => '');
   if (form.test(known.trim())) return known.trim();
   const token = `qo_${randomBytes(32).toString('base64url')}`;
   // Imported here because client commands, which only read tokens, shouldn't load a whole node.
@@ -31,7 +30,7 @@ export const urlFile = 'operator.url';
 /** @throws CliError if the node has not written it. */
 export function urlIn(dataDir: string): string {
   try {
-    return readFileSync(join(dataDir, urlFile), 'utf8').trim();
+    return readSettingsSync(join(dataDir, urlFile)).trim();
   } catch (error) {
     throw usageError(`the node's address can't be read: ${messageOf(error)}`, 'give its URL with --endpoints, and no name of a member');
   }
@@ -53,7 +52,7 @@ const ofNode = 'name the data directory of a node that has been started, as its 
 /** @throws CliError if the file can't be read. */
 export function readToken(path: string, next = ofNode): string {
   try {
-    return readFileSync(path, 'utf8').trim();
+    return readSettingsSync(path).trim();
   } catch (error) {
     if (tokenLike.test(path))
       throw usageError("the token's file can't be read, and its name looks like a token", 'name a file that contains the token');

@@ -1,26 +1,34 @@
+import { randomInt } from 'node:crypto';
 import Table from 'cli-table3';
 import pc from 'picocolors';
+import { isObject } from '../../src/core/object-of.ts';
 import type { Format } from './settings.ts';
 import type { Context } from './context.ts';
 import { quoted } from './suggestions.ts';
 
-type Colors = ReturnType<typeof pc.createColors>;
+type Colors = Readonly<Record<'bold' | 'dim' | 'red' | 'green' | 'yellow', (text: string) => string>>;
 
-/** Uses colours only on a terminal, and not if NO_COLOR is set (no-color.org). */
-export const colorsFor = ({ env, stdoutIsTerminal }: Pick<Context, 'env' | 'stdoutIsTerminal'>): Colors =>
-  pc.createColors(stdoutIsTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb');
+const escape = '\u001b';
+/** Our own colours have this number in front until they are printed, so that no text of a user can pass for one. */
+const mark = randomInt(2 ** 47, 2 ** 48 - 1);
+const ownColour = `${escape}[${mark};`;
 
-/** Matches control and invisible characters. The first group matches our own colours. */
-const unseen = new RegExp(`(${String.fromCharCode(27)}\\[(?:1|2|22|31|32|39)m)|[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]`, 'gu');
+/** Uses colours only on a terminal, and not if NO_COLOR is set (no-color.org). Only a `Printer` can print them. */
+export function colorsFor({ env, stdoutIsTerminal }: Pick<Context, 'env' | 'stdoutIsTerminal'>): Colors {
+  const colors = pc.createColors(stdoutIsTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb');
+  const marked = (name: keyof Colors) => (text: string) => colors[name](visible(text, '\n\t')).replaceAll(`${escape}[`, ownColour);
+  return { bold: marked('bold'), dim: marked('dim'), red: marked('red'), green: marked('green'), yellow: marked('yellow') };
+}
 
-/**
- * Makes untrusted text safe for a terminal by escaping control and invisible characters as in JSON. Keeps the
- * characters in `kept` and, with `hasColours`, our own colours.
- */
-export const visible = (text: string, kept = '', hasColours = false): string =>
-  text.replaceAll(unseen, (found: string, colour: string | undefined) =>
-    kept.includes(found) || (hasColours && colour !== undefined) ? found : escaped(found),
-  );
+/** Matches control and invisible characters, except in our own colours. */
+const unseen = new RegExp(`[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}](?!\\[${mark};)`, 'gu');
+
+/** Makes untrusted text safe for a terminal: escapes control and invisible characters as in JSON, except `kept`. */
+export const visible = (text: string, kept = ''): string =>
+  text.replaceAll(unseen, (found) => (kept.includes(found) ? found : escaped(found)));
+
+/** Prints a remark for people to stderr, so that it never disturbs a pipe. */
+export const noteTo = ({ err }: Pick<Context, 'err'>, text: string): void => err(`${visible(text, '\n\t')}\n`);
 
 const escaped = (text: string): string =>
   text.replaceAll(/[^\x20-\x7e]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
@@ -52,7 +60,7 @@ export function tableText(head: readonly string[], rows: readonly (readonly stri
   const table = new Table({ chars: { ...chars, middle: '  ' }, style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0 } });
   table.push(
     head.map((title) => colors.bold(title)),
-    ...rows.map((row) => row.map((cell) => visible(cell, '', colors.isColorSupported))),
+    ...rows.map((row) => row.map((cell) => visible(cell))),
   );
   return `${table
     .toString()
@@ -60,6 +68,10 @@ export function tableText(head: readonly string[], rows: readonly (readonly stri
     .map((line) => line.trimEnd())
     .join('\n')}\n`;
 }
+
+/** The items of an answer with all their fields, also those that a table doesn't need. */
+export const itemsIn = (answer: unknown): readonly unknown[] | undefined =>
+  isObject(answer) && Array.isArray(answer['items']) ? answer['items'] : undefined;
 
 /** Prints answers to stdout: as the API's JSON, as one line for each item, or as a table. */
 export class Printer {
@@ -95,8 +107,8 @@ export class Printer {
   /** Prints a list. `whole` is the complete answer, for `-o json`. */
   rows<T>(whole: unknown, items: readonly T[], head: readonly string[], row: (item: T) => readonly string[]): void {
     if (this.format === 'json') this.line(JSON.stringify(whole, undefined, 2));
-    else if (this.format === 'ndjson') for (const item of items) this.line(JSON.stringify(item));
-    else this.#context.out(tableText(head, items.map(row), this.colors));
+    else if (this.format === 'ndjson') for (const item of itemsIn(whole) ?? items) this.line(JSON.stringify(item));
+    else this.line(tableText(head, items.map(row), this.colors));
   }
 
   /** Tells the user that a list has more pages, and how to get the next one. */
@@ -110,14 +122,19 @@ export class Printer {
     this.line(this.format === 'table' ? text() : JSON.stringify(value));
   }
 
-  /** Prints our own text. Untrusted parts that must not start a new line need `visible` first. */
-  line(text: string): void {
-    this.#write(visible(text, '\n\t', this.colors.isColorSupported));
+  /** The same for stored content, which is escaped only on a terminal. */
+  contentEvent(value: unknown, text: () => string): void {
+    if (this.format === 'table') this.content(value, text);
+    else this.event(value, text);
   }
 
-  /** Prints a remark for people to stderr, so that it never disturbs a pipe. */
+  /** Prints our own text. Untrusted parts that must not start a new line need `visible` first. */
+  line(text: string): void {
+    this.#write(visible(text, '\n\t').replaceAll(ownColour, `${escape}[`));
+  }
+
   note(text: string): void {
-    this.#context.err(`${visible(text, '\n\t')}\n`);
+    noteTo(this.#context, text);
   }
 
   #write(text: string): void {

@@ -1,48 +1,56 @@
-import { readFile } from 'node:fs/promises';
+import { isUtf8 } from 'node:buffer';
 import { parseJson } from '../../src/api/text.ts';
-import type { Context } from './context.ts';
 import { messageOf, usageError } from './errors.ts';
-import { utf8Of } from './utf8.ts';
+import { noteTo } from './output.ts';
+import { jsonAt } from './json-items.ts';
+import { exactTextIn, maxValueBytes, type Reader, readSettings, textIn, type UserFile, userFile } from './user-file.ts';
 
-/** Reads the text of an argument: the argument itself, `@file`, or `-` for stdin. */
-export async function textOf(argument: string, context: Pick<Context, 'readStdin'>): Promise<string> {
-  if (argument === '-') return await context.readStdin();
-  return argument.startsWith('@') ? utf8Of(await readBehindAt(argument), argument.slice(1)) : argument;
+// Values in arguments: the argument itself, `@file`, or `-` for stdin.
+
+async function fileOf(argument: string, reader: Reader): Promise<UserFile> {
+  if (argument !== '-' && !argument.startsWith('@')) return { name: 'the argument', bytes: Buffer.from(argument) };
+  const next = 'name a file that exists; use - and stdin for a text that starts with @';
+  return await userFile(argument === '@-' ? './-' : argument.replace(/^@/, ''), maxValueBytes, reader, next);
 }
 
-/** Reads the bytes of an argument, with the same rule. */
-export async function bytesOf(argument: string, context: Pick<Context, 'readStdin'>): Promise<Uint8Array> {
-  return argument.startsWith('@') ? await readBehindAt(argument) : Buffer.from(await textOf(argument, context));
+/** Reads a text in any encoding. */
+export const textOf = async (argument: string, reader: Reader): Promise<string> => textIn(await fileOf(argument, reader), reader);
+
+/** Reads a text that must keep its bytes. */
+export const exactTextOf = async (argument: string, reader: Reader): Promise<string> => exactTextIn(await fileOf(argument, reader));
+
+export const bytesOf = async (argument: string, reader: Reader): Promise<Uint8Array> => (await fileOf(argument, reader)).bytes;
+
+/** Reads the value of a key. UTF-8 keeps its bytes, so that the same file comes back. */
+export async function keyValueOf(argument: string, reader: Reader): Promise<string> {
+  const file = await fileOf(argument, reader);
+  const text = isUtf8(file.bytes) ? exactTextIn(file) : textIn(file, reader);
+  if (text.startsWith('\uFEFF')) noteTo(reader, `${file.name} begins with a byte-order mark, which stays in the value`);
+  return text;
 }
 
-const readBehindAt = (argument: string): Promise<Buffer> =>
-  readBytes(argument.slice(1), 'name a file that exists; use - and stdin for a text that starts with @');
+/** Reads a certificate or a genesis. @throws CliError */
+export const readText = (path: string): Promise<string> =>
+  readSettings(path).catch((error: unknown) => {
+    throw usageError(`${path} can't be read: ${messageOf(error)}`, 'name a file that exists');
+  });
 
-/** @throws CliError if the file can't be read, or isn't text. */
-export const readText = async (path: string): Promise<string> => utf8Of(await readBytes(path, 'name a file that exists'), path);
+/** @throws CliError if the text isn't JSON, or would change. `what` names the text in the message. */
+export const jsonOf = (text: string, what: string): unknown =>
+  jsonAt(text, (line) => (line === 1 ? what : `line ${line} of ${what}`), `quote it, for example '{"a":1}' or '"a text"'`);
 
-async function readBytes(path: string, next: string): Promise<Buffer> {
-  try {
-    return await readFile(path);
-  } catch (error) {
-    throw usageError(`${path} can't be read: ${messageOf(error)}`, next);
-  }
-}
-
-/** @throws CliError if the text isn't JSON, or has a number that would change. `what` names the text in the message. */
-export function jsonOf(text: string, what: string): unknown {
-  try {
-    return parseJson(text);
-  } catch (error) {
-    throw usageError(`${what} is not JSON: ${messageOf(error)}`, `quote it, for example '{"a":1}'`);
-  }
-}
-
-/** Parses JSON. Returns the text if it isn't JSON, or has a number that would change. */
+/** Parses JSON. Returns the text if it isn't JSON, or would change. */
 export function jsonOrText(text: string): unknown {
   try {
     return parseJson(text);
   } catch {
     return text;
   }
+}
+
+/** Reads words of a person, which may be JSON. `1.10` and `4021e17` stay texts, because as numbers they change. */
+export async function wordsOf(argument: string, reader: Reader): Promise<unknown> {
+  const text = await textOf(argument, reader);
+  const value = jsonOrText(text);
+  return typeof value === 'number' && String(value) !== text.trim() ? text : value;
 }

@@ -34,7 +34,8 @@ function reportUsage(error: CommanderError, what: string, tell: (why: string, ne
   if (error.code === 'commander.help') return exitCodes.usage;
   const [why = '', suggestion] = error.message.replace(/^error: /, '').split('\n');
   const next = suggestion?.replace(/^\((.*)\)$/, '$1').replace(/^Did/, 'did') ?? `see \`quorate ${what === '' ? '' : `${what} `}--help\``;
-  tell(why.replace(/\.$/, ''), next);
+  const mayBeText = error.code === 'commander.unknownOption' && !/^unknown option '--\w/.test(why);
+  tell(why.replace(/\.$/, ''), mayBeText ? `${next}; an argument that begins with - goes after --` : next);
   // At the code of a usage error, this hook would wake its session after every turn.
   return what === 'mcp wake' ? exitCodes.error : exitCodes.usage;
 }
@@ -44,7 +45,7 @@ function commandPath(program: Command, args: readonly string[]): string {
   const path: string[] = [];
   let at = program;
   for (const arg of args) {
-    const next = at.commands.find((command) => command.name() === arg);
+    const next = at.commands.find((command) => command.name() === arg || command.aliases().includes(arg));
     if (next === undefined) continue;
     path.push(next.name());
     at = next;

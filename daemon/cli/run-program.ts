@@ -4,10 +4,10 @@ import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { codeOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';
-import { type ExitCode, exitCodes, interrupted } from './errors.ts';
+import { type ExitCode, exitCodes, interrupted, usageError } from './errors.ts';
 import { reportFailure } from './report.ts';
 import { inSources } from './stack-traces.ts';
-import { utf8Of } from './utf8.ts';
+import { bytesWithin } from './user-file.ts';
 
 // The only file that handles signals and ends the process.
 
@@ -77,10 +77,9 @@ const stdout = fstatSync(1);
 const writeOut: (text: string) => void =
   stdout.isFIFO() || stdout.isSocket() || process.stdout.isTTY ? (text) => process.stdout.write(text) : (text) => writeFileSync(1, text);
 
-async function readAll(): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of process.stdin) chunks.push(Buffer.from(chunk));
-  return utf8Of(Buffer.concat(chunks), 'stdin');
+async function readAll(maxBytes: number): Promise<Buffer> {
+  if (process.stdin.readableEnded) throw usageError('- is given twice, but stdin has only one value', 'name a file with @');
+  return await bytesWithin(process.stdin, 'stdin', maxBytes);
 }
 
 const readLine = (): Promise<string> =>
@@ -126,7 +125,7 @@ const context: Context = {
   stderrIsTerminal: process.stderr.isTTY,
   out: writeOut,
   err: (text) => void process.stderr.write(text),
-  readStdin: () => Promise.race([stopped, readAll()]),
+  readStdin: (maxBytes) => Promise.race([stopped, readAll(maxBytes)]),
   readLine: () => Promise.race([stopped, readLine()]),
   onStdinText: (callback) => void process.stdin.setEncoding('utf8').on('data', callback),
   onKey: (callback) => {

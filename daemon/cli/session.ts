@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ClientTls } from '../../src/client/types.ts';
+import { unitRemarks } from './arguments.ts';
 import { clusterInUse } from './known-clusters.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import type { Context } from './context.ts';
@@ -10,6 +10,7 @@ import { noteMissing } from './missing-cells.ts';
 import { isOfThisMachine, readToken, tokenIn, urlIn } from './operator-token.ts';
 import { Printer } from './output.ts';
 import { clientSettings, type ClientSettings, type Environment, type GlobalFlags, misspelledVariables } from './settings.ts';
+import { readSettingsSync } from './user-file.ts';
 
 /** Everything that a client command needs. */
 export interface Session {
@@ -67,6 +68,7 @@ function sessionOf(command: Command, context: Context, ownToken?: string, only?:
   const { env, interrupt } = context;
   const flags = command.optsWithGlobals<GlobalFlags>();
   for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
+  for (const remark of unitRemarks(env['QUORATE_TIMEOUT'] ?? '')) context.err(`QUORATE_TIMEOUT=${remark}\n`);
   const cluster = clusterInUse(flags, env);
   const given = { ...clientSettings(flags, env, cluster), ...(only !== undefined && { endpoints: [only] }) };
   const { endpoints, timeoutMs, maxAgeMs, format } = given;
@@ -114,7 +116,7 @@ export function tlsIn({ ca }: GlobalFlags, env: Environment): ClientTls | undefi
 
 function readPem(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return readSettingsSync(path);
   } catch (error) {
     throw usageError(`${path} can't be read: ${messageOf(error)}`, 'name a PEM file with --ca, QUORATE_CLIENT_CERT and QUORATE_CLIENT_KEY');
   }

@@ -1,6 +1,6 @@
 import { endpointOf } from '../../src/client/http.ts';
 import type { ClientTls } from '../../src/client/types.ts';
-import { durationMs } from './arguments.ts';
+import { choiceIn, durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
 import { editDistance } from '../../src/core/edit-distance.ts';
 
@@ -120,7 +120,7 @@ export function checkedEndpoint(text: string, from: string): string {
 
 function oneOf<T extends string>(known: readonly T[], given: { readonly text: string; readonly from: string } | undefined): T | undefined {
   if (given === undefined) return undefined;
-  const found = known.find((word) => word === given.text);
+  const found = choiceIn(given.text, known);
   if (found === undefined)
     throw usageError(
       `${given.from}: ${given.text} is not one of ${known.join(', ')}`,

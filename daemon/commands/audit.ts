@@ -1,4 +1,4 @@
-import { open, readFile, rm } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { AgingMap } from '../../src/core/aging-map.ts';
@@ -13,6 +13,7 @@ import { alreadyExists } from '../cli/files.ts';
 import { type Http, pause } from '../cli/http.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, printerOf } from '../cli/session.ts';
+import { linesOf, readSettings } from '../cli/user-file.ts';
 
 // Loaded on demand, because `quorate --help` loads this file.
 const server = () => import('../../src/index.ts');
@@ -191,7 +192,7 @@ async function trustedBy({ genesis, chain, allowUncertified = false }: TrustFlag
   const voters = new Map(members.filter(({ voter }) => voter !== false).map(({ nodeId: id, name }) => [id, name]));
   if (chain === undefined) return { clusterId, members: voters };
   try {
-    const latest = latestMembers(await readFile(genesis), { chain: await readFile(chain), allowUncertified });
+    const latest = latestMembers(await readSettings(genesis), { chain: await readSettings(chain), allowUncertified });
     return { clusterId, members: new Map(latest.map((id) => [id, founders.get(id) ?? id])) };
   } catch (error) {
     throw error instanceof RangeError ? new CliError(exitCodes.unhealthy, `${chain}: ${error.message}`) : error;
@@ -222,8 +223,9 @@ async function verify(path: string, trusted: Trusted | undefined): Promise<Verif
   let check: ReturnType<typeof startLogCheck> | undefined;
   let [line, from] = [0, 0];
   try {
-    for await (const text of file.readLines()) {
+    for await (const text of linesOf(file, path)) {
       line++;
+      if (text.trim() === '') continue;
       if (check === undefined) {
         const { clusterId, after } = parsed(firstLine, text) ?? {};
         if (clusterId === undefined || after === undefined) throw wrong('this is not an exported log');

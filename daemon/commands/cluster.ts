@@ -59,7 +59,8 @@ export function addClusterCommands(program: Command, context: Context): void {
       const regions = regionPlanOf(flags);
       const nodes = regions === undefined ? flags.nodes : totalOf(regions.nodes);
       if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
-      if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags, nodes, regions));
+      if (command.optsWithGlobals<GlobalFlags>().output?.toLowerCase() === 'k8s-secret')
+        return context.out(await secretOf(flags, nodes, regions));
       const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: await recoveryOf(flags) };
       const printer = printerOf(command, context);
       if (dir === undefined) throw usageError('no directory is given', 'set --dir');

@@ -5,7 +5,7 @@ import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
-import { jsonOf, readText, textOf } from '../cli/payload.ts';
+import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
 const decisionSchema = z.object({
@@ -45,7 +45,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
     .option('--subject <subject>', 'item to carry out, if the vote had several')
     .action(async (file: string | undefined, { cert, payload: text, subject }: EnactFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const payload = text === undefined ? undefined : await textOf(text, context);
+      const payload = text === undefined ? undefined : await exactTextOf(text, context);
       const body = { subject, payload, certificate: await readCertificate(certificateFile(file, cert)) };
       const answer = await http.request('POST', '/v1/decisions', { body, isRepeatable: true });
       printer.value(answer, () => `carried out at index ${z.object({ index: z.number() }).parse(answer).index}`);

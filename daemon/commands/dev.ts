@@ -151,8 +151,8 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
   // Regions come with spares, and are made to watch the cluster heal.
   const { votesAutoApprove = flags.regions === undefined ? undefined : 'autopilot,spare:*' } = flags;
   const startFlags = [
-    ...(heartbeat === undefined ? [] : ['--heartbeat', String(heartbeat)]),
-    ...(electionTimeout === undefined ? [] : ['--election-timeout', String(electionTimeout)]),
+    ...(heartbeat === undefined ? [] : ['--heartbeat', `${heartbeat}ms`]),
+    ...(electionTimeout === undefined ? [] : ['--election-timeout', `${electionTimeout}ms`]),
     ...(votesAutoApprove === undefined ? [] : ['--votes-auto-approve', votesAutoApprove]),
     ...(flags.traceSample === undefined ? [] : ['--trace-sample', flags.traceSample]),
     ...(flags.notifyUrl === undefined ? [] : ['--notify-url', flags.notifyUrl]),

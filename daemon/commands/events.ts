@@ -5,6 +5,7 @@ import { eventsAfter } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
+import { wholeTaskId, wholeVoteId } from '../cli/short-ids.ts';
 
 const eventTypes = [
   'task',
@@ -25,9 +26,9 @@ const eventTypes = [
 
 /** For commander: comma-separated event types. */
 function types(text: string): string {
-  for (const type of list(text))
+  for (const type of list(text.toLowerCase()))
     if (!eventTypes.some((known) => known === type)) throw new InvalidArgumentError(`Expected some of ${eventTypes.join(',')}.`);
-  return list(text).join(',');
+  return list(text.toLowerCase()).join(',');
 }
 
 const fromFlag = ['--from <index>', 'start after this log index (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER)] as const;
@@ -47,6 +48,8 @@ export function addEventsCommand(program: Command, context: Context): void {
   );
 }
 
+const wholeIds: Readonly<Record<string, typeof wholeTaskId>> = { task: wholeTaskId, vote: wholeVoteId };
+
 /** `task watch`, `agent watch`, `group watch`, `vote watch`. */
 export function addWatch(parent: Command, context: Context, kind: 'task' | 'agent' | 'group' | 'vote'): void {
   const type = kind === 'group' ? 'seat' : kind;
@@ -55,9 +58,11 @@ export function addWatch(parent: Command, context: Context, kind: 'task' | 'agen
     .description(`print events of ${kind}s as they happen, until Ctrl-C`)
     .argument('[id]', `only this ${kind}`)
     .option(...fromFlag)
-    .action(async (id: string | undefined, { from }: { readonly from?: number }, command: Command) => {
+    .action(async (given: string | undefined, { from }: { readonly from?: number }, command: Command) => {
+      const session = openSession(command, context);
+      const id = given && ((await wholeIds[kind]?.(given, session)) ?? given);
       const isAbout = (event: Event): boolean => id === undefined || event.kind !== type || event[kind] === id;
-      await printEvents(openSession(command, context), { from, kinds: type }, isAbout);
+      await printEvents(session, { from, kinds: type }, isAbout);
     });
 }
 

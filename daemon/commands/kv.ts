@@ -8,7 +8,7 @@ import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { ApiError, everyItem, type Http } from '../cli/http.ts';
-import { textOf } from '../cli/payload.ts';
+import { keyValueOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
 function pathOf(key: string): string {
@@ -33,7 +33,9 @@ const keyed =
   (argument: string, before: Keyed<T> = []): Keyed<T> => {
     const at = argument.indexOf('=');
     if (at < 1) throw new InvalidArgumentError('Expected a key, = and a value.');
-    return [...before, [argument.slice(0, at), valueOf(argument.slice(at + 1))]];
+    const key = argument.slice(0, at);
+    if (before.some(([earlier]) => earlier === key)) throw new InvalidArgumentError(`The flag names ${key} twice.`);
+    return [...before, [key, valueOf(argument.slice(at + 1))]];
   };
 
 /** `kv get`, `put`, `delete`, `txn`, `list`, `watch`. */
@@ -43,13 +45,17 @@ export function addKvCommands(program: Command, context: Context): void {
   kv.command('get')
     .description('print the value of a key')
     .argument('<key>')
-    .action(async (key: string, _flags: unknown, command: Command) => {
-      const { http, printer, settings } = openSession(command, context);
+    .option('--prefix', 'list all keys that begin with it, with their values')
+    .action(async (key: string, { prefix = false }: { readonly prefix?: boolean }, command: Command) => {
+      const session = openSession(command, context);
+      if (prefix) return await listAll(key, session);
+      const { http, printer, settings } = session;
       const answer = await http.request('GET', pathOf(key), { query: { consistency: settings.consistency } });
       printer.content(answer, () => keySchema.parse(answer).value);
     });
 
   kv.command('put')
+    .alias('set')
     .description('set the value of a key')
     .argument('<key>')
     .argument('<value>', 'text, @file, or - for stdin')
@@ -58,13 +64,14 @@ export function addKvCommands(program: Command, context: Context): void {
     .action(
       async (key: string, value: string, { ifVersion, ttl }: { readonly ifVersion?: number; readonly ttl?: number }, command: Command) => {
         const { http, printer } = openSession(command, context);
-        const body = { value: await textOf(value, context), ifVersion, ttlMs: ttl };
+        const body = { value: await keyValueOf(value, context), ifVersion, ttlMs: ttl };
         const answer = await http.request('PUT', pathOf(key), { body, isRepeatable: true, idempotencyKey: randomUUID() });
         printer.value(answer, () => `${key} at version ${writtenSchema.parse(answer).version ?? ''}`);
       },
     );
 
   kv.command('delete')
+    .aliases(['del', 'rm'])
     .description('delete a key')
     .argument('<key>')
     .option('--if-version <version>', 'only if the key has this version', wholeVersion)
@@ -86,12 +93,16 @@ export function addKvCommands(program: Command, context: Context): void {
       printer.value(answer, () => `committed at version ${writtenSchema.parse(answer).index}`);
     });
 
-  withPages(kv.command('list').description('list keys').option('--prefix <prefix>', 'only keys with this prefix', '')).action(
+  addListings(kv, context);
+}
+
+function addListings(kv: Command, context: Context): void {
+  withPages(kv.command('list').alias('ls').description('list keys').option('--prefix <prefix>', 'only keys with this prefix', '')).action(
     async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/kv', { query: { ...flags, consistency: settings.consistency } });
       const page = pageOf(keySchema).parse(answer);
-      printer.rows(answer, page.items, ['KEY', 'VERSION', 'VALUE'], (item) => [item.key, String(item.version), item.value]);
+      printer.rows(answer, page.items, keyHead, keyRow);
       printer.more(page.cursor);
     },
   );
@@ -105,6 +116,17 @@ export function addKvCommands(program: Command, context: Context): void {
     );
 }
 
+type Key = z.infer<typeof keySchema>;
+
+const keyHead = ['KEY', 'VERSION', 'VALUE'];
+const keyRow = ({ key, version, value }: Key): readonly string[] => [key, String(version), value];
+
+async function listAll(prefix: string, { http, printer, settings: { consistency } }: Session): Promise<void> {
+  const items: Key[] = [];
+  for await (const item of everyItem(() => http, '/v1/kv', pageOf(keySchema), { prefix, consistency })) items.push(item);
+  printer.rows({ items }, items, keyHead, keyRow);
+}
+
 /** Joins what the flags say about each key. */
 async function changesOf(
   { if: versions = [], put = [], delete: deleted = [] }: TransactionFlags,
@@ -113,7 +135,7 @@ async function changesOf(
   const changes = new Map<string, object>();
   const add = (key: string, part: object): void => void changes.set(key, { key, ...changes.get(key), ...part });
   for (const [key, version] of versions) add(key, { ifVersion: version });
-  for (const [key, value] of put) add(key, { value: await textOf(value, context) });
+  for (const [key, value] of put) add(key, { value: await keyValueOf(value, context) });
   for (const key of deleted) add(key, { delete: true });
   if (changes.size === 0) throw usageError('nothing to do', 'set --put, --delete or --if');
   return [...changes.values()];
@@ -131,11 +153,11 @@ async function watch(name: string, isPrefix: boolean, { http, printer, settings:
   const show = (item: z.infer<typeof keySchema>): void => {
     if (item.version <= (versions.get(item.key) ?? 0)) return;
     versions.set(item.key, item.version);
-    printer.event(item, () => `${item.key}  version ${item.version}  ${item.value}`);
+    printer.contentEvent(item, () => `${item.key}  version ${item.version}  ${item.value}`);
   };
   const showMissing = (key: string): void => {
     versions.delete(key);
-    printer.event({ key, deleted: true }, () => `${key}  does not exist`);
+    printer.contentEvent({ key, deleted: true }, () => `${key}  does not exist`);
   };
   /** The first values fail at once, as those of `kv get` do. Later reads outlast a restart or an election. */
   let reader: Pick<Http, 'request'> = http;

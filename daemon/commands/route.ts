@@ -17,6 +17,8 @@ const ruleSchema = z.object({
 const routesSchema = z.object({ rules: z.array(ruleSchema), version: z.number() });
 const decisionSchema = z.object({ queue: z.string(), rule: z.string().nullable() });
 
+const ruleList = { field: 'rules', mark: 'to', example: '{"id":"gpu","when":{"type":"render"},"to":"gpu"}' };
+
 function ruleRow({ id, when, to, by }: z.infer<typeof ruleSchema>): readonly string[] {
   const conditions = Object.entries(when).map(([name, is]) => (typeof is === 'string' ? `${name}=${is}` : `${name}=~${is.re}`));
   const targets = typeof to === 'string' ? to : to.map(({ queue, weight }) => `${queue} (${weight})`).join(', ');
@@ -43,7 +45,7 @@ export function addRouteCommands(program: Command, context: Context): void {
     .option('--if-version <n>', 'only if the rules still have this version', wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .action(async (file: string, { ifVersion }: { readonly ifVersion?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const body = { rules: await readList(file, 'rules', context), ifVersion };
+      const body = { rules: (await readList(file, ruleList, context)).map(({ value }) => value), ifVersion };
       const answer = await http.request('PUT', '/v1/routes', { body }).catch((error: unknown) => {
         if (!(error instanceof ApiError) || error.code !== 'version_mismatch') throw error;
         throw new CliError(error.exitCode, error.message, 'read them again with `quorate route list`');

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { askForSecret, putSecret, readSecret, type SecretRequest } from '../../src/client/secrets.ts';
@@ -8,8 +8,9 @@ import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { forPeople, usageError } from '../cli/errors.ts';
 import type { Http } from '../cli/http.ts';
-import { jsonOf, readText, textOf } from '../cli/payload.ts';
+import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
+import { readSettings } from '../cli/user-file.ts';
 import { castCommand } from './vote/vote-text.ts';
 
 export const secretsSchema = z.object({
@@ -57,7 +58,7 @@ export function addSecretCommands(program: Command, context: Context): void {
         );
       const { http, at, settings, printer, genesis: known } = openSession(command, context);
       const genesis = flags.genesis ?? known;
-      const value = await textOf(source, context);
+      const value = await exactTextOf(source, context);
       const trust = genesis === undefined ? {} : { genesis: await readText(genesis), nodes: settings.endpoints.map((url) => at(url)) };
       const stored = await forPeople(putSecret(http, name, value, { ...trust, allowUnguarded: flags.allowUnguarded }));
       if (genesis === undefined)
@@ -139,7 +140,7 @@ function addReading(secret: Command, context: Context): void {
 async function requestOf(name: string): Promise<SecretRequest | undefined> {
   const file = requestFile(name);
   try {
-    return requestSchema.parse(jsonOf(await readFile(file, 'utf8'), file));
+    return requestSchema.parse(jsonOf(await readSettings(file), file));
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined;
     throw error;

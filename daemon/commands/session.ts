@@ -130,6 +130,6 @@ async function watch(id: string, { http, printer, settings: { consistency }, con
     if ((record?.version ?? 0) === version) continue;
     version = record?.version ?? 0;
     const text = record === undefined ? 'does not exist' : `version ${version}  ${JSON.stringify(record.data)}`;
-    printer.event(record ?? { id, deleted: true }, () => `${id}  ${text}`);
+    printer.contentEvent(record ?? { id, deleted: true }, () => `${id}  ${text}`);
   }
 }

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
-import { jsonOrText, textOf } from '../cli/payload.ts';
+import { wordsOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 import { type AgentFilter, listAgents, withAgentFilter } from './agent/agent.ts';
 import { drain, withinFlag } from './agent/drain.ts';
@@ -35,7 +35,7 @@ export function addSwarmCommands(program: Command, context: Context): void {
     .argument('<message>', 'text or JSON, @file, or - for stdin')
     .action(async (name: string, message: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const body = { message: jsonOrText(await textOf(message, context)) };
+      const body = { message: await wordsOf(message, context) };
       const answer = await http.request('POST', `/v1/swarms/${encodeURIComponent(name)}/broadcast`, { body });
       const { delivered, reachable } = deliverySchema.parse(answer);
       printer.value(answer, () => `delivered to ${delivered} of ${reachable} reachable agents`);

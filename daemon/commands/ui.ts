@@ -6,6 +6,7 @@ import type { Context } from '../cli/context.ts';
 import { ApiError, Http } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import type { Environment, GlobalFlags } from '../cli/settings.ts';
+import { wholeTaskId } from '../cli/short-ids.ts';
 
 /** Time in which a program that can't open a browser says so. One that is the browser goes on running. */
 const openMs = 1500;
@@ -21,7 +22,7 @@ export function addUiCommand(program: Command, context: Context): void {
       const session = openSession(command, context);
       const { printer, settings } = session;
       const base = await serving(session);
-      const page = id === undefined ? '/now' : await pageOf(id, base, session);
+      const page = id === undefined ? '/now' : await pageOf(await wholeTaskId(id, session), base, session);
       const plain = `${base}/ui/#${page}`;
       const isGiven = Boolean(
         command.optsWithGlobals<GlobalFlags>().token ?? (context.env['QUORATE_TOKEN'] || context.env['QUORATE_TOKEN_FILE']),

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { httpUrl } from '../../src/api/url-schema.ts';
@@ -6,6 +5,7 @@ import { maxCells } from '../../src/core/cell.ts';
 import { type CellBook, type CellRecord, type Genesis, type Logger, type SignedRoster, writeDurably } from '../../src/index.ts';
 import { messageOf } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
+import { readSettings } from '../cli/user-file.ts';
 
 /** File in the data directory with the last known voters of all cells. */
 export const cellsFile = 'cells.json';
@@ -75,7 +75,7 @@ export class CellKeeper {
   /** Without the file, the node still serves its own cell. It is read before each refresh, so it may be edited. */
   async read(): Promise<void> {
     try {
-      const { cells } = fileSchema.parse(JSON.parse(await readFile(join(this.#dataDir, cellsFile), 'utf8')));
+      const { cells } = fileSchema.parse(JSON.parse(await readSettings(join(this.#dataDir, cellsFile))));
       if (cells.length !== this.#book.of) throw new Error(`it has ${cells.length} cells, and the genesis ${this.#book.of}`);
       this.#book.know(cells);
     } catch (error) {

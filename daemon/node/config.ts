@@ -3,6 +3,7 @@ import type { GossipSettings, NodeConfig } from '../../src/index.ts';
 import { list } from '../cli/arguments.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { clientVariables, type Environment, nearest } from '../cli/settings.ts';
+import { slipIn } from '../cli/slips.ts';
 import { isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';
 import { formerKeys, isOthersPort } from './legacy.ts';
 
@@ -178,8 +179,9 @@ function fileLayer({ text, path }: { readonly text: string; readonly path: strin
   try {
     return { values: parseToml(text), nameOf: (key) => `${key} in ${path}` };
   } catch (error) {
+    const slip = slipIn(text);
     const next = error instanceof TomlError ? `correct line ${error.line}` : 'correct the file';
-    throw usageError(`${path} is not valid TOML: ${messageOf(error).split('\n')[0] ?? ''}`, next);
+    throw usageError(`${path} is not valid TOML: ${messageOf(error).split('\n')[0] ?? ''}`, slip === undefined ? next : `${next}: ${slip}`);
   }
 }
 

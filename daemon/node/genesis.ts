@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { chmod, mkdir, readFile } from 'node:fs/promises';
+import { chmod, mkdir } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -24,6 +24,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
 import { adminTokenFile } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
+import { readSettings } from '../cli/user-file.ts';
 import { hostPort } from './addresses.ts';
 import { recordOf, writeCells } from './cells.ts';
 import { nodeToml } from './keys.ts';
@@ -125,7 +126,7 @@ export function parseGenesis(text: string, path: string): Genesis {
 export async function readGenesis(path: string): Promise<Genesis> {
   let text: string;
   try {
-    text = await readFile(path, 'utf8');
+    text = await readSettings(path);
   } catch (error) {
     const isMissing = codeOf(error) === 'ENOENT';
     const next = isMissing

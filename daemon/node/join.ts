@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import {
@@ -18,6 +17,7 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { isThere, makeDirectory } from '../cli/files.ts';
 import { ApiError, Http, pause } from '../cli/http.ts';
+import { readSettings } from '../cli/user-file.ts';
 import { advertisedAddresses, checkFree, hostPort } from './addresses.ts';
 import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
@@ -83,7 +83,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   const toml = join(dataDir, 'node.toml');
   if (!(await isThere(toml))) await writeDurably(toml, nodeToml(keys), 0o644);
   // The user's own file, or that of a founder, may name another cluster's genesis, or none.
-  else if (settings.genesis !== joinedGenesis) await writeDurably(toml, withGenesis(await readFile(toml, 'utf8'), joinedGenesis), 0o644);
+  else if (settings.genesis !== joinedGenesis) await writeDurably(toml, withGenesis(await readSettings(toml), joinedGenesis), 0o644);
   if (cells !== undefined) await writeCells(dataDir, cells);
   // Written last: it marks the directory as complete.
   await writeRoster(join(dataDir, rosterFile), signed.roster);

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { durationMs, durationText, list } from '../cli/arguments.ts';
+import { durationMs, durationText, keyword, list } from '../cli/arguments.ts';
+import { bytesIn, countIn, shareIn, truthIn, wholeIn } from '../cli/quantities.ts';
 
 const dayMs = 86_400_000;
 
@@ -13,15 +14,18 @@ function duration(leastMs: number, mostMs: number) {
 }
 
 /** Variables and flags are text. */
-function whole(least: number, most = Number.MAX_SAFE_INTEGER) {
+function whole(least: number, most = Number.MAX_SAFE_INTEGER, read = countIn) {
   const error = `must be a whole number from ${least}${most === Number.MAX_SAFE_INTEGER ? '' : ` to ${most}`}`;
   return z.preprocess(
-    (value) => (typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value),
+    (value) => (typeof value === 'string' ? (wholeIn(value, read) ?? value) : value),
     z.int(error).min(least, error).max(most, error),
   );
 }
 
-const flag = z.preprocess((value) => (value === 'true' ? true : value === 'false' ? false : value), z.boolean());
+const flag = z.preprocess((value) => (typeof value === 'string' ? (truthIn(value) ?? value) : value), z.boolean());
+
+const choice = <const Names extends readonly string[]>(names: Names, error?: string) =>
+  z.preprocess((value) => (typeof value === 'string' ? keyword(value) : value), z.enum(names, error));
 
 const text = z.string().min(1);
 const port = whole(0, 65_535);
@@ -30,12 +34,12 @@ const maxLabel = 1024;
 export const isHttpUrl = (url: string): boolean => URL.canParse(url) && /^https?:$/.test(new URL(url).protocol);
 
 const usualShares = { failed: 1, retried: 1, slow: 1, decision: 1, task: 0.1, key: 0 };
-const sharePattern = new RegExp(`^(${Object.keys(usualShares).join('|')}) *= *(0?\\.\\d+|0|1|1\\.0+)$`);
+const sharePattern = new RegExp(`^(${Object.keys(usualShares).join('|')}) *= *(0?\\.\\d+|0|1|1\\.0+|(?:\\d\\d?(?:\\.\\d+)?|100) ?%)$`);
 
 /** The shares of a valid `trace-sample`. Classes that it leaves out keep their defaults. */
 export const sharesIn = (sample: string): typeof usualShares => ({
   ...usualShares,
-  ...Object.fromEntries(list(sample).map((pair) => [sharePattern.exec(pair)?.[1], Number(pair.split('=')[1])])),
+  ...Object.fromEntries(list(sample).map((pair) => [sharePattern.exec(pair)?.[1], shareIn(pair.replace(/.*=/, ''))])),
 });
 
 /**
@@ -60,11 +64,11 @@ export const nodeKeys = z.strictObject({
   'http-tls-cert': text.optional(),
   'http-tls-key': text.optional(),
   'http-tls-client-ca': text.optional(),
-  auth: z.enum(['none', 'token']),
+  auth: choice(['none', 'token']),
   'insecure-open': flag,
   'metrics-open': flag,
   'operator-admin': flag,
-  ui: z.enum(['on', 'read-only', 'off'], 'must be on, read-only or off'),
+  ui: choice(['on', 'read-only', 'off'], 'must be on, read-only or off'),
   'peer-host': text,
   'peer-port': port,
   'advertise-http': z.url({ protocol: /^https?$/, error: 'must be a URL such as http://10.0.0.4:7401' }).optional(),
@@ -74,15 +78,15 @@ export const nodeKeys = z.strictObject({
     .optional(),
   region: z.string().max(maxLabel),
   zone: z.string().max(maxLabel),
-  lead: z.enum(['normal', 'last'], 'must be normal or last'),
-  role: z.enum(['voter', 'spare', 'learner']),
+  lead: choice(['normal', 'last'], 'must be normal or last'),
+  role: choice(['voter', 'spare', 'learner']),
   heartbeat: duration(10, 60_000),
   'election-timeout': duration(50, 600_000),
   'request-timeout': duration(100, 600_000),
-  'snapshot-bytes': whole(65_536),
+  'snapshot-bytes': whole(65_536, Number.MAX_SAFE_INTEGER, bytesIn),
   'store-check': duration(1_000, 24 * dayMs),
-  'read-mode': z.enum(['safe', 'lease']),
-  'gossip-carrier': z.enum(['auto', 'mesh', 'gossipsub']),
+  'read-mode': choice(['safe', 'lease']),
+  'gossip-carrier': choice(['auto', 'mesh', 'gossipsub']),
   'gossip-fanout': whole(1, 128).optional(),
   'gossip-hops': whole(1, 32).optional(),
   'gossip-flush': duration(5, 50),
@@ -95,7 +99,7 @@ export const nodeKeys = z.strictObject({
   'notify-url': z.string().refine(isHttpUrl, { error: 'must be a URL such as https://hooks.example/quorate' }).optional(),
   'notify-secret-file': text.optional(),
   'allow-chaos': flag,
-  'log-level': z.enum(['debug', 'info', 'warn', 'error']),
+  'log-level': choice(['debug', 'info', 'warn', 'error']),
   toy: flag,
 });
 

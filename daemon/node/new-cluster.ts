@@ -16,6 +16,7 @@ import {
 } from '../../src/index.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory, isThere } from '../cli/files.ts';
+import { readSettings } from '../cli/user-file.ts';
 import { type Addresses, advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
 import { createKey, makePrivate, privateMode, readGenesis } from './genesis.ts';
@@ -149,7 +150,7 @@ export async function replaceCluster(
 /** @throws CliError unless the directory has the settings, the genesis and the key of a node. */
 export async function readNode(dataDir: string) {
   const tomlPath = join(dataDir, 'node.toml');
-  const text = await readFile(tomlPath, 'utf8').catch((error: unknown) => {
+  const text = await readSettings(tomlPath).catch((error: unknown) => {
     throw new CliError(exitCodes.error, `${tomlPath} can't be read: ${messageOf(error)}`, 'name the data directory of a node');
   });
   const settings = nodeSettings({ file: { text, path: tomlPath }, env: {}, flags: {} });

@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
 import { codeOf } from '../../src/core/errors.ts';
 import { loadIdentity } from '../../src/index.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { readSettings } from '../cli/user-file.ts';
 
 export const deniedCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM']);
 export const asOwner = 'run this as the user that owns the data directory and all files in it';
@@ -9,7 +9,7 @@ export const asOwner = 'run this as the user that owns the data directory and al
 /** Reads the private key of a node. @throws CliError if it can't be read or is damaged. */
 export async function readKey(path: string): Promise<Uint8Array> {
   try {
-    const key = Buffer.from(await readFile(path, 'utf8'), 'base64');
+    const key = Buffer.from(await readSettings(path), 'base64');
     loadIdentity(key);
     return key;
   } catch (error) {

@@ -1,9 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { requestSchema } from '../../src/api/promotion-schema.ts';
 import { loadIdentity, signingKey, writeDurably } from '../../src/index.ts';
 import { type PromotionRequest, requestBytes } from '../../src/verify/promotion.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
+import { readSettings } from '../cli/user-file.ts';
 
 /** A key of a person or a node. */
 export interface Signer {
@@ -15,7 +15,7 @@ export interface Signer {
 /** @throws CliError if the file is not a key. */
 export async function readSigner(path: string): Promise<Signer> {
   try {
-    const { nodeId, privateKey } = loadIdentity(Buffer.from(await readFile(path, 'utf8'), 'base64'));
+    const { nodeId, privateKey } = loadIdentity(Buffer.from(await readSettings(path), 'base64'));
     const key = signingKey(privateKey.raw.slice(0, 32));
     return { id: nodeId, sign: (message) => Buffer.from(key.sign(message)).toString('base64') };
   } catch (error) {
@@ -28,7 +28,7 @@ export const requestText = (request: PromotionRequest): string => `${JSON.string
 /** @throws CliError if the file is not a request. */
 export async function readRequest(path: string): Promise<PromotionRequest> {
   const next = 'name a file of `quorate dr promote --request`';
-  const value: unknown = await readFile(path, 'utf8')
+  const value: unknown = await readSettings(path)
     .then((text): unknown => JSON.parse(text))
     .catch((error: unknown) => {
       throw usageError(`the request ${path} can't be read: ${messageOf(error)}`, next);

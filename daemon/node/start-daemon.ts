@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { basename, join, resolve } from 'node:path';
 import type { Tls } from '../../src/api/client-port.ts';
@@ -8,6 +7,7 @@ import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere, namingFullDisk } from '../cli/files.ts';
+import { readSettings } from '../cli/user-file.ts';
 import { cannotListen } from './addresses.ts';
 import { mergedKeys, type NodeConfigSources, type NodeSettings, settingsOf } from './config.ts';
 import type { NodeKeys } from './keys.ts';
@@ -85,7 +85,7 @@ const restoreAgain = '; if a `snapshot restore` was interrupted, repeat it in an
 export async function readNodeToml(dataDir: string): Promise<NodeConfigSources['file']> {
   const path = join(dataDir, 'node.toml');
   try {
-    return { text: await readFile(path, 'utf8'), path };
+    return { text: await readSettings(path), path };
   } catch (error) {
     if (codeOf(error) === 'ENOENT') await checkJoined(dataDir);
     // A restore writes this file last, and only a start writes the seal key.

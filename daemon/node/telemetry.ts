@@ -1,10 +1,11 @@
-import { readFile } from 'node:fs/promises';
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { resolve } from 'node:path';
 import { baggageOf } from '../../src/core/baggage.ts';
 import type { Logger, TelemetrySettings } from '../../src/index.ts';
+import { decoded, wideEncodingOf } from '../cli/encoding.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import type { Environment } from '../cli/settings.ts';
+import { settingsFile } from '../cli/user-file.ts';
 import { isHttpUrl, type NodeKeys, sharesIn } from './keys.ts';
 
 const minSecretBytes = 16;
@@ -84,9 +85,11 @@ function areHeaders(text: string): boolean {
 /** Text is the key itself, unless it has the form of Standard Webhooks: `whsec_`, and the key in base64. */
 async function readSecret(path: string): Promise<Uint8Array> {
   const next = `write one: echo "whsec_$(openssl rand -base64 32)" > ${path}`;
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+  const { bytes } = await settingsFile(path).catch((error: unknown) => {
     throw usageError(`notify-secret-file can't be read: ${messageOf(error)}`, next);
   });
+  // No code page is guessed, because the bytes of the text are the key.
+  const text = decoded(bytes, wideEncodingOf(bytes) ?? 'UTF-8') ?? '';
   const key = text.startsWith('whsec_') ? Buffer.from(text.slice('whsec_'.length), 'base64') : Buffer.from(text.trim());
   if (key.length < minSecretBytes) throw usageError(`the secret in ${path} has ${key.length} bytes; it needs ${minSecretBytes}`, next);
   return key;

@@ -1,15 +1,15 @@
-import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import type { Tls } from '../../src/api/client-port.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { readSettings } from '../cli/user-file.ts';
 import type { NodeSettings } from './config.ts';
 
 /** Reads the certificate of the client port and its key. @throws CliError if they can't be read or don't fit. */
 export async function readTls(dataDir: string, { httpTls }: Pick<NodeSettings, 'httpTls'>): Promise<Tls | undefined> {
   if (httpTls === undefined) return undefined;
-  const read = (path: string): Promise<Buffer> => readFile(resolve(dataDir, path));
+  const read = async (path: string): Promise<Buffer> => Buffer.from(await readSettings(resolve(dataDir, path)));
   try {
     const [cert, key] = [await read(httpTls.cert), await read(httpTls.key)];
     const clientCa = httpTls.clientCa === undefined ? undefined : await read(httpTls.clientCa);

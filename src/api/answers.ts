@@ -325,7 +325,10 @@ export const scheduledTask = z
   .required({ type: true });
 export const taskAnswer = task;
 export const tasksAnswer = pageOf(task);
-export const taskChangeAnswer = named('TaskChange', z.object({ id: text, state, index }));
+export const taskChangeAnswer = named(
+  'TaskChange',
+  z.object({ id: text, state, index, created: z.literal(false).optional().describe('in a list: the same task was submitted before') }),
+);
 const refusal = named('Refusal', z.object({ id: text.optional(), code: z.enum(failureCodes), detail: text }));
 export const submittedAnswer = z.union([
   z.object({ ...taskFields, index }).describe('the same task was submitted before'),

@@ -215,6 +215,7 @@ export const taskBody = z.strictObject({
     .optional()
     .describe("an attempt fails after this long; by default the queue's, which is none"),
   delayMs: z.number().int().min(0).max(maxDelayMs).default(0),
+  startAt: z.iso.datetime({ offset: true }).optional().describe('the time of the first attempt, in place of delayMs'),
   backoff: z
     .strictObject({
       baseMs: z.number().int().min(0).max(maxBackoffMs),
@@ -254,6 +255,7 @@ export const tasksQuery = z.strictObject({
   consistency,
   order: z.enum(['oldest', 'newest']).default('oldest').describe('which tasks come first'),
   state: z.enum(taskStates).optional(),
+  prefix: taskName.optional().describe('the beginning of their ids'),
   type: tag.optional(),
   agent: name.optional(),
   queue: name.optional(),

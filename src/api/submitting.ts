@@ -2,9 +2,9 @@ import { hash, randomUUID } from 'node:crypto';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { drawnId } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
-import { taskId } from '../core/ids.ts';
+import { type TaskId, taskId } from '../core/ids.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
-import { maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
+import { dayMs, maxDelayMs, maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
@@ -74,9 +74,11 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
     const result = results[i];
     if (result?.ok !== true) return { id, code: result?.failure.code, detail: result?.failure.detail };
     const { value, index } = result;
+    const isNew = value.kind === 'task' ? value.created : tasks.get(id)?.createdIndex === index;
+    const created = isNew ? undefined : false;
     return value.kind === 'task'
-      ? { id: value.task, state: value.state, index }
-      : { id, state: (tasks.get(id) ?? tasks.purged(id))?.state ?? 'pending', index };
+      ? { id: value.task, state: value.state, index, created }
+      : { id, state: (tasks.get(id) ?? tasks.purged(id))?.state ?? 'pending', index, created };
   });
   const last = results.length === 0 ? {} : indexHeader(Math.max(...results.map((result) => result.index)));
   return {
@@ -177,7 +179,7 @@ export function checkPayload(payload: unknown, path: string): void {
 
 /** With an idempotency key, the id is derived from it, so that a repeat refers to the same task. */
 export function submissionFor(
-  node: Pick<NodeService, 'state' | 'cells'>,
+  node: Pick<NodeService, 'state' | 'cells' | 'logTs'>,
   body: TaskRequest,
   key: string | undefined,
   path = 'payload',
@@ -185,9 +187,26 @@ export function submissionFor(
   checkPayload(body.payload, path);
   const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
   const id = body.id ?? (node.cells === undefined ? made : drawnId(made, node.cells, body.after));
-  const command = withFirstDigest(node.state(), submissionOf(taskId(id), body, sha256), key);
+  const command =
+    body.startAt === undefined
+      ? withFirstDigest(node.state(), submissionOf(taskId(id), body, sha256), key)
+      : datedSubmission(node, taskId(id), body, body.startAt);
   // Without queues, no default can differ.
   return node.state().version < 3 ? { ...command, own: undefined } : command;
+}
+
+/** How long ago a start may be: people name it by the minute, and clocks differ. */
+const maxLateMs = 120_000;
+
+/** The log knows only delays. The digest covers the date instead, so that a later repeat is the same task. */
+function datedSubmission(node: Pick<NodeService, 'state' | 'logTs'>, id: TaskId, body: TaskRequest, startAt: string): SubmitTask {
+  const refusal = (why: string) => new QuorateError(failure('invalid_argument', `the start of task ${id}, ${startAt}, ${why}`));
+  const [{ tasks }, startTs] = [node.state(), Date.parse(startAt)];
+  const delayMs = Math.ceil(startTs - node.logTs());
+  if (body.delayMs > 0) throw refusal('goes with no delay; give one of them');
+  if (delayMs > maxDelayMs) throw refusal(`is more than ${maxDelayMs / dayMs} days away`);
+  if (delayMs < -maxLateMs && (tasks.get(id) ?? tasks.purged(id)) === undefined) throw refusal('is in the past; leave it out to start now');
+  return { ...submissionOf(id, { ...body, delayMs: startTs }, sha256), delayMs: Math.max(0, delayMs) };
 }
 
 const sha256 = (text: string): string => hash('sha256', text);

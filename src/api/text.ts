@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { failure, type Failure } from '../core/errors.ts';
-import { checkJsonDepth, checkJsonText, endOfString } from '../core/json-text.ts';
+import { checkExact } from '../core/exact-json.ts';
+import { checkJsonDepth, checkJsonText } from '../core/json-text.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import { isReachableKey, maxNameLength } from '../state/bounds.ts';
 import { changeRule, isOneChange } from '../state/commands/transact-keys.ts';
@@ -13,9 +14,8 @@ import { writeNeeds } from './needs.ts';
 /** Parses JSON from a client. @throws SyntaxError that says what is wrong */
 export function parseJson(text: string): unknown {
   const value = readJson(text);
-  const lost = lostNumber(text);
-  if (lost === undefined) return value;
-  throw new SyntaxError(`the number ${lost.slice(0, 32)} doesn't fit into a 64-bit float; send it as a string`);
+  checkExact(text);
+  return value;
 }
 
 function readJson(text: string): unknown {
@@ -34,29 +34,6 @@ export function shownJson(text: string, check = checkStored): unknown {
   } catch {
     return text;
   }
-}
-
-/** The first number that parsing would silently change: too large, or an integer with too many digits. */
-function lostNumber(text: string): string | undefined {
-  if (!/\d{16}|\de/i.test(text)) return undefined;
-  const number = /[-+.\de]+/iy;
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === 0x22) at = endOfString(text, at);
-    else if (code >= 0x30 && code <= 0x39) {
-      number.lastIndex = at;
-      const digits = number.exec(text)?.[0] ?? '';
-      if (!survives(digits)) return digits;
-      at += digits.length - 1;
-    }
-  }
-  return undefined;
-}
-
-function survives(digits: string): boolean {
-  const value = Number(digits);
-  if (!Number.isFinite(value)) return false;
-  return !/^\d{16,}$/.test(digits) || String(value) === digits || BigInt(value) === BigInt(digits);
 }
 
 export const tagRule = `must be 1 to ${maxNameLength} characters, without commas, control characters, or white space at the start or end`;

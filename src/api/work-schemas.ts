@@ -107,7 +107,9 @@ export const scheduleParams = z.strictObject({ name: name.max(maxScheduleNameLen
 export const scheduleBody = z.strictObject({
   cron: z.string().min(1).max(maxNameLength).describe('five fields, or six with the seconds first'),
   tz: z.string().min(1).max(maxNameLength).default('UTC'),
-  task: taskBody.omit({ id: true, after: true, afterFailure: true }).refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule }),
+  task: taskBody
+    .omit({ id: true, after: true, afterFailure: true, startAt: true })
+    .refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule }),
   overlap: z.enum(['skip', 'queue']).default('skip'),
   missed: z.enum(['last', 'all', 'none']).default('last'),
 });

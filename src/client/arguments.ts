@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../core/errors.ts';
+import { exactJsonOf } from '../core/exact-json.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
 import type { CommandOf } from '../state/commands.ts';
@@ -150,7 +151,7 @@ function checkSpelling(what: string, given: object, known: readonly string[]): v
 /** JSON text within the cluster's limit. @throws QuorateError */
 export function jsonOf(what: string, value: unknown, maxLength: number): string {
   try {
-    const text: string | undefined = JSON.stringify(value ?? null);
+    const text = exactJsonOf(value ?? null);
     if (text === undefined) throw new TypeError(`it is a ${typeof value}`);
     checkLength(what, text, maxLength);
     return text;

@@ -2,7 +2,7 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { isOmitted } from '../tasks/handed-texts.ts';
 import { defaultQueue } from '../tasks/task.ts';
 import { failedWith } from './answers.ts';
-import { checkUsage } from './arguments.ts';
+import { checkUsage, jsonOf } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
 import type { TaskContext, WorkerTask } from './handler.ts';
 import { TaskNews } from './task-news.ts';
@@ -145,7 +145,7 @@ export function reportError({ task, givenUp }: Held, error: unknown): unknown {
  */
 export function copyOf(result: unknown): { readonly result: unknown; readonly length: number } {
   try {
-    const text = JSON.stringify(result ?? null);
+    const text = jsonOf('result', result, Infinity);
     return { result: typeof result === 'object' ? JSON.parse(text) : result, length: Buffer.byteLength(text) };
   } catch {
     return { result, length: 0 };

@@ -2,7 +2,7 @@
  * Maximum nesting of JSON; every parser supports this much. Deeper values overflow the stack of programs that serialize
  * them, including this one.
  */
-const maxDepth = 128;
+export const maxJsonDepth = 128;
 
 /**
  * An escaped surrogate. Half of a surrogate pair can't be encoded in UTF-8, so nodes and clients would see different
@@ -13,7 +13,7 @@ const escapedSurrogate = /\\u[dD][89a-fA-F]/;
 const wholeEscapes = /\\(?:[^u]|u(?![dD][89a-fA-F])|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2})/g;
 
 /** @throws SyntaxError for JSON that could be parsed, but not serialized again */
-export function checkJsonDepth(text: string, most = maxDepth): void {
+export function checkJsonDepth(text: string, most = maxJsonDepth): void {
   if (text.length > most && depthOf(text) > most) throw new SyntaxError(`it is nested deeper than ${most} levels; send it as a string`);
 }
 

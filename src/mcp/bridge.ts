@@ -1,4 +1,5 @@
 import { QuorateError } from '../core/errors.ts';
+import { checkExact, InexactJson } from '../core/exact-json.ts';
 import type { McpDoor, McpResult } from './calls.ts';
 import { Asker } from './cluster.ts';
 import { Inboxes } from './inbox.ts';
@@ -86,7 +87,9 @@ export class Bridge implements LegacySession {
     let message: RpcMessage | undefined;
     try {
       message = rpcMessageOf(JSON.parse(line));
+      if (message?.method === 'tools/call') checkExact(line);
     } catch (error) {
+      if (error instanceof InexactJson) return this.#refuse(message?.id, new RpcError(rpcCodes.params, error.message));
       this.#refuse(undefined, error instanceof SyntaxError ? new RpcError(rpcCodes.parse, 'the line is not JSON') : error);
     }
     if (message?.method === 'notifications/cancelled') this.#open.get(message.params['requestId'])?.abort.abort();

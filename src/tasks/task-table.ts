@@ -42,6 +42,8 @@ interface TaskFilter {
   readonly agent: AgentId | undefined;
   readonly queue?: string | undefined;
   readonly correlation?: string | undefined;
+  /** The beginning of the id. */
+  readonly prefix?: string | undefined;
   /** Lists the newest task first. A cursor of 0 still means the first page. */
   readonly isReversed?: boolean;
 }
@@ -175,7 +177,7 @@ export class TaskTable {
   }
 
   /** A page of tasks in order of creation, after the one with this ordinal (0: from the start). */
-  list({ state, type, agent, queue, correlation, isReversed }: TaskFilter, after: number, limit: number): TaskPage {
+  list({ state, type, agent, queue, correlation, prefix = '', isReversed }: TaskFilter, after: number, limit: number): TaskPage {
     const isEarlier = (task: Task): boolean => (isReversed ? after === 0 || ordinalOf(task) < after : ordinalOf(task) <= after);
     const way = isReversed ? 'backwards' : 'from';
     const source =
@@ -189,7 +191,7 @@ export class TaskTable {
       if (items.length >= limit || scanned >= maxScanned) return { items, next: last };
       scanned += 1;
       last = ordinalOf(task);
-      const isOfKind = (type ?? task.type) === task.type && (queue ?? task.queue) === task.queue;
+      const isOfKind = (type ?? task.type) === task.type && (queue ?? task.queue) === task.queue && task.id.startsWith(prefix);
       if (isOfKind && (state ?? task.state) === task.state && (agent ?? task.agent) === task.agent) items.push(task);
     }
     return { items, next: undefined };

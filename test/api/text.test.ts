@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { parseJson, shownJson } from '../../src/api/text.ts';
+import { exactJsonOf } from '../../src/core/exact-json.ts';
 
 describe('api: JSON', () => {
   const whole = [String.raw`"\ud83d\ude00"`, String.raw`"\\ud83d"`, String.raw`"\\\ud83d\uDE00\n"`, String.raw`{"\ud83d\ude00":"\u0041"}`];
@@ -8,15 +9,36 @@ describe('api: JSON', () => {
   const exact = [
     '[0,-1.5,1e21,1E-7]',
     '9007199254740993.5',
-    '18446744073709551616',
+    '[0.10000000000000001,1.10,0e9,9007199254740992.0]',
+    '[{"a":{"a":1,"b":"a"},"b":2},{"a":1}]',
     '12345678901234567000',
     '"12345678901234567890 1e999 \\" 1e999"',
   ];
   for (const text of exact) it(`keeps ${text}`, () => expect(parseJson(text)).to.deep.equal(JSON.parse(text)));
 
-  const lost = ['1e999', '{"a":[-1e400]}', '12345678901234567890', '["\\"",-9007199254740993]', '9'.repeat(400)];
+  const lost = [
+    '1e999',
+    '{"a":[-1e400]}',
+    '12345678901234567890',
+    '["\\"",-9007199254740993]',
+    '9'.repeat(400),
+    '1234567824702058496',
+    '1234567824702058496.0',
+    '18446744073709551616',
+    '1.234567890123456789',
+    '1e-400',
+  ];
   for (const text of lost)
     it(`refuses ${text.slice(0, 40)}`, () => expect(() => parseJson(text)).to.throw(SyntaxError, 'send it as a string'));
+
+  for (const text of ['{"a":1,"b":{},"a":2}', String.raw`[{"a":1,"\u0061":2}]`])
+    it(`refuses ${text}`, () => expect(() => parseJson(text)).to.throw(SyntaxError, 'the field "a" twice'));
+
+  it('writes no null for NaN, and no empty object for a Map', () => {
+    expect(() => exactJsonOf({ mean: Number.NaN })).to.throw('mean is NaN');
+    expect(() => exactJsonOf({ seen: new Map([[1, 2]]) })).to.throw('seen is a Map');
+    expect(exactJsonOf({ a: null, b: {}, c: undefined })).to.equal('{"a":null,"b":{}}');
+  });
 
   it('shows such numbers where an older release let them in', () => {
     expect(shownJson('{"id":12345678901234567890}')).to.deep.equal({ id: 12345678901234567000 });

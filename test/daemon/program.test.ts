@@ -12,7 +12,6 @@ import { createProgram } from '../../daemon/program.ts';
 import { eventText } from '../../daemon/commands/events.ts';
 import { examples } from '../../daemon/commands/examples.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
-import { parseLines } from '../../daemon/commands/task/submit-many.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
 import { run, runWith } from './run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
@@ -147,7 +146,7 @@ describe('daemon: arguments', () => {
     expect(['500ms', '5s', '2m', '1h', '250', '1.5s', '2d'].map(durationMs)).to.deep.equal([
       500, 5000, 120_000, 3_600_000, 250, 1500, 172_800_000,
     ]);
-    expect(['', 's', '5 s', '-1s', '5w'].map(durationMs)).to.deep.equal([undefined, undefined, undefined, undefined, undefined]);
+    expect(['', 's', '5 x', '-1s', '5y'].map(durationMs)).to.deep.equal([undefined, undefined, undefined, undefined, undefined]);
   });
 
   it('reads the length of a job in seconds, with or without a unit', () => {
@@ -188,11 +187,6 @@ describe('daemon: arguments', () => {
   it('finds the nearest word, and none when all are far', () => {
     expect(nearest('htp-port', ['http-port', 'peer-port'])).to.equal('http-port');
     expect(nearest('xyz', ['http-port', 'peer-port'])).to.equal(undefined);
-  });
-
-  it('gives every task of a file an id and names the line that is wrong', () => {
-    expect(parseLines('{"type":"a","id":"t"}\n\n{"type":"b"}\n', 'x').map(({ task }) => task.id)).to.deep.equal(['t', 'x-3']);
-    expect(() => parseLines('{"type":"a"}\n{', 'x')).to.throw(/line 2/);
   });
 
   it('refuses flags that tasks of a file would not heed', async () => {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { agentSchema, pageOf, registeredSchema } from '../../cli/answers.ts';
-import { type PageFlags, pairs, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { keyword, type PageFlags, pairs, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { restText, statusOf } from '../explain/explanations.ts';
@@ -113,7 +113,7 @@ export const withAgentFilter = (command: Command): Command =>
     .option('--all <names>', 'comma-separated capabilities that agents must all have')
     .option('--any <names>', 'comma-separated capabilities of which agents must have one')
     .option('--none <names>', 'comma-separated capabilities that agents must not have')
-    .option('--status <status>', 'only agents that are available, busy, draining, suspect or down');
+    .option('--status <status>', 'only agents that are available, busy, draining, suspect or down', keyword);
 
 export async function listAgents(session: Session, filter: AgentFilter): Promise<void> {
   const answer = await session.http.request('GET', '/v1/agents', { query: { ...filter, consistency: session.settings.consistency } });

@@ -4,6 +4,7 @@ import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { textOf } from '../../cli/payload.ts';
 import { openSession } from '../../cli/session.ts';
+import { wholeTaskId } from '../../cli/short-ids.ts';
 
 const sentSchema = z.object({ number: z.number(), recipients: z.array(z.string()) });
 const mailboxSchema = z.object({
@@ -24,8 +25,10 @@ export function addMessageCommand(parent: Command, context: Context, kind: 'agen
     .option('--from <agent>', 'the agent that speaks (default: the token)')
     .option('--task <id>', 'the task that it is about')
     .action(async (to: string, text: string, flags: { readonly from?: string; readonly task?: string }, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const answer = await http.request('POST', pathOf(kind, to), { body: { ...flags, text: await textOf(text, context) } });
+      const session = openSession(command, context);
+      const { http, printer } = session;
+      const task = flags.task && (await wholeTaskId(flags.task, session));
+      const answer = await http.request('POST', pathOf(kind, to), { body: { ...flags, task, text: await textOf(text, context) } });
       const { number, recipients } = sentSchema.parse(answer);
       printer.value(answer, () => `message ${number} waits for ${recipients.join(', ') || 'no other agent'}`);
     });

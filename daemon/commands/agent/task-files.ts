@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { rmSync, statSync, readFileSync, writeFileSync } from 'node:fs';
+import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { WorkerTask } from '../../../src/client/index.ts';
 import { messageOf } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
+import { readSettingsSync } from '../../cli/user-file.ts';
 
 /** Time between two looks at the usage of a running command. */
 const lookMs = 1000;
@@ -57,7 +58,7 @@ export class TaskFiles {
       const file = statSync(this.#usageFile, { throwIfNoEntry: false });
       if (file === undefined) return undefined;
       if (!file.isFile() || file.size > maxUsageBytes) return `it must be a file of at most ${maxUsageBytes} bytes`;
-      const { data } = usageSchema.safeParse(JSON.parse(readFileSync(this.#usageFile, 'utf8')));
+      const { data } = usageSchema.safeParse(JSON.parse(readSettingsSync(this.#usageFile)));
       if (data === undefined) return 'it must be JSON such as {"usd": 0.12}';
       this.#task.usage(data);
       return undefined;

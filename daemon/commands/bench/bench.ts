@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { bytesIn, percentIn, secondsIn } from '../../cli/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { warnOfMemoryFolder } from './bench-folder.ts';
 import { addCellsBench } from './cells-command.ts';
@@ -57,7 +58,12 @@ export function addBenchCommands(program: Command, context: Context): void {
     )
     .addOption(new Option('--beside <system>', 'also measure another system, in turn').choices(['etcd']))
     .option('--rounds <n>', 'how often all is measured, for medians (default 3 with --beside, else 1)', wholeNumber(1, 100))
-    .option('--warm-up <n>', 'seconds of load on each new cluster before it is measured; 0 for no warm-up at all', wholeNumber(0, 3600), 4)
+    .option(
+      '--warm-up <n>',
+      'seconds of load on each new cluster before it is measured; 0 for no warm-up at all',
+      wholeNumber(0, 3600, secondsIn),
+      4,
+    )
     .action(async (flags: Flags<KvBench>, command: Command) => {
       const { benchKv } = await import('./kv.ts');
       const report = table<KvFigures>(command, context, {
@@ -77,9 +83,9 @@ export function addBenchCommands(program: Command, context: Context): void {
     .option('--nodes <list>', 'comma-separated numbers of nodes, at least 4; a cluster for each', wholeNumbers(4, 128), [4])
     .option('--outstanding <list>', 'comma-separated numbers of requests in flight', wholeNumbers(1, 4096), [1, 16, 64, 256])
     .option('--items <n>', 'items in each request', wholeNumber(1, 1000), 1)
-    .option('--value-bytes <n>', 'bytes of each payload', wholeNumber(0, 65_536), 0)
+    .option('--value-bytes <n>', 'bytes of each payload', wholeNumber(0, 65_536, bytesIn), 0)
     .option('--alone', 'never bundle several items in one vote', false)
-    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 3 s', wholeNumber(1, 3600), 5)
+    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 3 s', wholeNumber(1, 3600, secondsIn), 5)
     .option('--kill', 'kill the last node first', false)
     .option('--liar <script>', 'script that replaces the last node and may be Byzantine')
     .action(async (flags: Flags<VoteBench>, command: Command) => {
@@ -111,8 +117,8 @@ export function addBenchCommands(program: Command, context: Context): void {
 const withLoad = (command: Command): Command =>
   command
     .option('--nodes <n>', 'daemons', wholeNumber(1, 99), 3)
-    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 1 s', wholeNumber(1, 3600), 5)
-    .option('--value-bytes <n>', 'length of each payload or value', wholeNumber(0, 65_536), 256);
+    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 1 s', wholeNumber(1, 3600, secondsIn), 5)
+    .option('--value-bytes <n>', 'length of each payload or value', wholeNumber(0, 65_536, bytesIn), 256);
 
 /** Prints figures as JSON, or else as a text. */
 const print = (command: Command, context: Context, figures: unknown, text: string): void =>
@@ -213,7 +219,7 @@ function addBalanceBench(bench: Command, context: Context): void {
   withLoad(bench.command('balance'))
     .description('the speed of strategies and rules, the gain of learning, and how evenly tasks spread over agents of 1 to 8 slots')
     .option('--agents <n>', 'agents', wholeNumber(1, 1000), 16)
-    .option('--busy-percent <n>', 'share of their places that is in use', wholeNumber(1, 100), 50)
+    .option('--busy-percent <n>', 'share of their places that is in use', wholeNumber(1, 100, percentIn), 50)
     .option('--outstanding <list>', 'comma-separated numbers of tasks in flight, instead of --busy-percent', wholeNumbers(1, 4096))
     .option('--work <duration>', 'how long an agent works on a task', duration, 20)
     .addOption(partsOption('choices', 'routes', 'learned', 'spread'))
@@ -241,7 +247,12 @@ function addSessionBench(bench: Command, context: Context): void {
     .option('--sessions <n>', 'sessions that are kept alive', wholeNumber(1, 100_000), 500)
     .option('--ttl <duration>', 'their time to live in milliseconds, or with a unit', durationFrom('100ms', '1m'), 2000)
     .option('--kills <n>', 'leaders to kill at that rate, each restarted before the next', wholeNumber(0, 1000), 3)
-    .option('--warm-up <n>', 'seconds of load on the new cluster before it is measured; 0 for no warm-up at all', wholeNumber(0, 3600), 4)
+    .option(
+      '--warm-up <n>',
+      'seconds of load on the new cluster before it is measured; 0 for no warm-up at all',
+      wholeNumber(0, 3600, secondsIn),
+      4,
+    )
     .action(async ({ ttl: ttlMs, ...flags }: Omit<Flags<SessionBench>, 'ttlMs'> & { readonly ttl: number }, command: Command) => {
       if (flags.kills > 0 && flags.nodes < 3) throw usageError('fewer than 3 nodes stop without their leader', 'set --kills 0');
       const { benchSession, sessionText } = await import('./session.ts');
@@ -337,11 +348,11 @@ function addGossipBench(bench: Command, context: Context): void {
     )
     .option('--updates <n>', 'number of updates for the latency', wholeNumber(1, 10_000), 200)
     .option('--outstanding <list>', 'comma-separated numbers of updates in flight', wholeNumbers(1, 1024), [1])
-    .option('--value-bytes <n>', 'bytes of each update (a status has 40)', wholeNumber(0, 512), 40)
-    .option('--loss <percent>', 'percentage of frames to drop', wholeNumber(0, 90), 0)
+    .option('--value-bytes <n>', 'bytes of each update (a status has 40)', wholeNumber(0, 512, bytesIn), 40)
+    .option('--loss <percent>', 'percentage of frames to drop', wholeNumber(0, 90, percentIn), 0)
     .option('--rate <n>', 'updates per second for the throughput, by all writers together', wholeNumber(1, 1_000_000), 2000)
     .option('--writers <n>', 'number of hosts that write at that rate', wholeNumber(1, 200), 2)
-    .option('--seconds <n>', 'seconds at that rate', wholeNumber(1, 3600), 10)
+    .option('--seconds <n>', 'seconds at that rate', wholeNumber(1, 3600, secondsIn), 10)
     .addOption(new Option('--carrier <kind>', 'transport of the gossip').choices(['auto', 'mesh', 'gossipsub']).default('auto'))
     .action(async (flags: GossipBenchFlags, command: Command) => {
       const { benchGossip } = await import('./gossip.ts');

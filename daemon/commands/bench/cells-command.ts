@@ -3,6 +3,7 @@ import { wholeNumber } from '../../cli/arguments.ts';
 import { cellsOption } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
+import { bytesIn, secondsIn } from '../../cli/quantities.ts';
 import type { CellsBench } from './cells.ts';
 import type { Figure } from './figure.ts';
 
@@ -19,10 +20,10 @@ export function addCellsBench(
     .description('how many times the writes of one cell several give, each pinned to a core with its load; the cost of an idle daemon')
     .option('--cells <n>', 'cells of one node each, a power of two', cellsOption[2], 2)
     .option('--outstanding <n>', 'writes in flight to each cell', wholeNumber(1, 8192), 1024)
-    .option('--value-bytes <n>', 'length of each value', wholeNumber(0, 65_536), 256)
+    .option('--value-bytes <n>', 'length of each value', wholeNumber(0, 65_536, bytesIn), 256)
     .option('--rounds <n>', 'how often both are measured, in alternation', wholeNumber(1, 100), 3)
-    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 1 s', wholeNumber(1, 3600), 3)
-    .option('--warm-up <n>', 'seconds of load on each cluster before it is measured', wholeNumber(0, 3600), 4)
+    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 1 s', wholeNumber(1, 3600, secondsIn), 3)
+    .option('--warm-up <n>', 'seconds of load on each cluster before it is measured', wholeNumber(0, 3600, secondsIn), 4)
     .option('--idle <n>', 'seconds for which the idle daemons are watched', wholeNumber(1, 3600), 10)
     .addOption(new Option('--load <url>').hideHelp())
     .action(async ({ load, ...flags }: Flags, command: Command) => {

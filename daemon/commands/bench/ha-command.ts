@@ -7,6 +7,7 @@ import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { budgetMs, defaultObjective, objectivePercent, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { secondsIn } from '../../cli/quantities.ts';
 import { byRegion, regionPlanOf } from '../../cli/regions.ts';
 import { printerOf } from '../../cli/session.ts';
 import type { RequestFigures } from './chaos-load.ts';
@@ -39,7 +40,7 @@ export function addHaBench(bench: Command, context: Context): void {
     .addOption(
       new Option('--rtt <duration>', 'round trip between those regions').argParser(durationFrom('0ms', '300ms')).default(80, '80ms'),
     )
-    .option('--seconds <n>', 'seconds of the baseline, and of each failure', wholeNumber(1, 600), 5)
+    .option('--seconds <n>', 'seconds of the baseline, and of each failure', wholeNumber(1, 600, secondsIn), 5)
     .option('--rate <n>', 'maximum writes per second', wholeNumber(1, 10_000), 100)
     .option('--tasks <n>', 'maximum tasks per second', wholeNumber(1, 1000), 5)
     .addOption(

@@ -165,7 +165,7 @@ class GrowingCluster {
 
   get #timing(): readonly string[] {
     const { heartbeatMs, electionTimeoutMs } = this.#options;
-    return ['--heartbeat', String(heartbeatMs), '--election-timeout', String(electionTimeoutMs)];
+    return ['--heartbeat', `${heartbeatMs}ms`, '--election-timeout', `${electionTimeoutMs}ms`];
   }
 
   #dev(...args: string[]): Promise<unknown> {

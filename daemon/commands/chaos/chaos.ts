@@ -2,13 +2,13 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationFrom, list, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { defaultObjective, objectivePercent, percentFrom } from '../../cli/error-budget.ts';
+import { bytesIn, isBareNumber, percentIn } from '../../cli/quantities.ts';
 import { openSession } from '../../cli/session.ts';
 import type { ChaosFlags } from './experiment.ts';
 
 /** For commander: `256MB`, `1GB`, or a number of megabytes. */
 function megabytes(text: string): number {
-  const [, number, unit = 'M'] = /^(\d+(?:\.\d+)?) ?(?:([MG])i?B?)?$/i.exec(text) ?? [];
-  const size = Math.round(Number(number) * (unit.toUpperCase() === 'G' ? 1024 : 1));
+  const size = Math.round((bytesIn(isBareNumber(text) ? `${text}MB` : text) ?? 0) / 2 ** 20);
   if (!(size >= 4 && size <= 65_536)) throw new InvalidArgumentError('Expected a size from 4MB to 64GB, such as 256MB.');
   return size;
 }
@@ -50,7 +50,9 @@ export function addChaosCommands(program: Command, context: Context): void {
   fault('memory', "take memory from the nodes' heaps, and never more than half of what the machine has free").addOption(
     new Option('--size <size>', 'how much on each node').argParser(megabytes).default(256, '256MB'),
   );
-  fault('processor', "keep the nodes' event loops busy").alias('cpu').option('--percent <n>', 'share of the time', wholeNumber(1, 95), 80);
+  fault('processor', "keep the nodes' event loops busy")
+    .alias('cpu')
+    .option('--percent <n>', 'share of the time', wholeNumber(1, 95, percentIn), 80);
   fault('disk', 'let nodes find no free space on their disks; nothing is written to fill them').alias('full-disk');
 
   chaos

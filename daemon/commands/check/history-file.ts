@@ -1,7 +1,9 @@
 import * as z from 'zod';
 import { flawOf, type HistoryOperation } from '../../../sim/linearizability/values.ts';
 import { usageError } from '../../cli/errors.ts';
+import { jsonItems } from '../../cli/json-items.ts';
 import { fitted, jsonIn } from '../../cli/record-file.ts';
+import { jsonSlipIn } from '../../cli/slips.ts';
 
 /** An operation with the line of the file on which it begins. */
 export type Lined = HistoryOperation & { readonly line: number };
@@ -54,7 +56,11 @@ type Line = readonly [line: number, json: unknown];
  * @throws CliError that names the first wrong line.
  */
 export function historyIn(text: string, path: string): readonly Lined[] {
-  const lines = text.split('\n').flatMap((each, at): Line[] => (each.trim() === '' ? [] : [[at + 1, jsonIn(each)]]));
+  const lines = Array.from(jsonItems(text, path), ({ line, value: written }): Line => {
+    const json = jsonIn(written);
+    if (json === undefined) throw usageError(`${path}: line ${line} is not JSON`, jsonSlipIn(written) ?? help);
+    return [line, json];
+  });
   const history = anyEvent.safeParse(lines[0]?.[1]).success ? ofEvents(lines, path) : lines.map((line) => operationIn(line, path));
   if (history.length === 0) throw usageError(`${path} has no operations`, help);
   return history;
@@ -75,7 +81,10 @@ function operationIn([line, json]: Line, path: string): Lined {
 function ofEvents(lines: readonly Line[], path: string): readonly Lined[] {
   const history: Lined[] = [];
   const open = new Map<string | number, Lined>();
+  let time = 0;
   for (const [line, json] of lines) {
+    // An array may have several events on a line.
+    time = Math.max(time + 1, line);
     if (anyEvent.safeParse(json).data?.process === 'nemesis') continue;
     const place = `${path}: line ${line}`;
     const { process: client, type, f: op, key, value: given } = fitted(eventSchema, json, place, help);
@@ -83,12 +92,12 @@ function ofEvents(lines: readonly Line[], path: string): readonly Lined[] {
     if (type === 'invoke') {
       if (begun !== undefined) throw usageError(`${place}: process ${client} still waits for the operation of line ${begun.line}`, help);
       const [expected, written] = op === 'cas' ? fitted(casSchema, json, place, help).value : [undefined, given];
-      open.set(client, { client, op, key, expected, value: written, start: line, line });
+      open.set(client, { client, op, key, expected, value: written, start: time, line });
       continue;
     }
     if (begun?.op !== op) throw usageError(`${place}: process ${client} has invoked no ${op}`, help);
     open.delete(client);
-    history.push(type === 'info' ? begun : { ...begun, ...(op === 'read' ? { value: given } : {}), end: line, outcome: type });
+    history.push(type === 'info' ? begun : { ...begun, ...(op === 'read' ? { value: given } : {}), end: time, outcome: type });
   }
   return [...history, ...open.values()];
 }

@@ -14,6 +14,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
+import { onTask } from '../../cli/short-ids.ts';
 import { lostStores, viewsOf } from '../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
 import { historySchema, partitionSchema } from '../partition/answers.ts';
@@ -47,7 +48,7 @@ export function addExplainCommands(program: Command, context: Context): void {
     .command('task')
     .description('explain the state of a task: its agent, or its closed gates with the commands that help')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => showTask(session(command), id));
+    .action(onTask(context, 'reads', (id, opened) => showTask(opened, id)));
   explain
     .command('leader')
     .description('show the leader, or explain why there is none')

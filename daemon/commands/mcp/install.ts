@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { readFile, realpath, rename, stat, writeFile } from 'node:fs/promises';
+import { realpath, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { codeOf } from '../../../src/core/errors.ts';
@@ -8,6 +8,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts'
 import { makeDirectory } from '../../cli/files.ts';
 import type { Session } from '../../cli/session.ts';
 import type { Environment } from '../../cli/settings.ts';
+import { settingsFile, textIn } from '../../cli/user-file.ts';
 import { type Entry, tokenVariables, withJson, withToml } from './client-files.ts';
 
 type Client = 'claude' | 'codex' | 'cursor' | 'vscode';
@@ -83,10 +84,13 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
   const path = await realpath(named).catch(() => named);
   await makeDirectory(dirname(path), 0o755);
   try {
-    const text = await readFile(path, 'utf8').catch((error: unknown) => {
-      if (codeOf(error) !== 'ENOENT') throw error;
-      return undefined;
-    });
+    const text = await settingsFile(path).then(
+      (file) => textIn(file, context),
+      (error: unknown) => {
+        if (codeOf(error) !== 'ENOENT') throw error;
+        return undefined;
+      },
+    );
     const mode = text === undefined ? (flags.project === true ? 0o644 : 0o600) : (await stat(path)).mode;
     const draft = `${path}.${randomUUID()}`;
     await writeFile(draft, merged(text ?? ''), { mode, flush: true });

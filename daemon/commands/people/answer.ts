@@ -5,9 +5,10 @@ import { taskArgument } from '../../../src/core/ids.ts';
 import { registeredSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
-import { jsonOrText, textOf } from '../../cli/payload.ts';
+import { wordsOf } from '../../cli/payload.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { withTask } from '../../cli/short-ids.ts';
 import { taskPath } from '../task/task.ts';
 
 const claimSchema = z.object({ items: z.array(z.object({ fence: z.number() })) });
@@ -22,13 +23,13 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .option(...byFlag)
     .action(async (id: string, text: string, { by }: { readonly by?: string }, command: Command) => {
       const session = openSession(command, context);
-      const result = jsonOrText(await textOf(text, context));
-      const task = taskSchema.parse(await session.http.request('GET', taskPath(id)));
+      const result = await wordsOf(text, context);
+      const task = taskSchema.parse(await withTask(id, 'changes', session, (whole) => session.http.request('GET', taskPath(whole))));
       checkQuestion(task);
       // The agent's id shows in the task's history who answered.
       const name = (personOf(by, context.env) ?? '').replaceAll(/[^\w.@-]/g, '_').slice(0, 64);
       const answer = await complete(task, ['person', name, randomUUID().slice(0, 8)].filter(Boolean).join('-'), result, session);
-      session.printer.value(answer, () => `task ${id} is answered`);
+      session.printer.value(answer, () => `task ${task.id} is answered`);
     });
 }
 

@@ -4,9 +4,10 @@ import { submittedSchema, taskSchema } from '../../cli/answers.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { onTask } from '../../cli/short-ids.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
-import { openSession, type Session } from '../../cli/session.ts';
+import { type Session } from '../../cli/session.ts';
 import { stateText, taskPath } from '../task/task.ts';
 import { decided, judge } from '../vote/vote.ts';
 import { castCommand, voteSchema } from '../vote/vote-text.ts';
@@ -30,22 +31,23 @@ export function addApproveCommand(program: Command, context: Context): void {
     .option('--reason <text>', "kept in the task's history")
     .option(...byFlag)
     .option('--open-for <duration>', 'time for the members to vote (default 10m)', durationFrom('100ms', '7d'))
-    .action(async (id: string, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags, command: Command) => {
-      const session = openSession(command, context);
-      const { http, printer } = session;
-      const { state, approval, approvalPayload } = taskSchema.parse(await http.request('GET', taskPath(id)));
-      if (approval === undefined)
-        throw new CliError(exitCodes.conflict, `task ${id} needs no approval`, `see \`quorate explain task ${taskArgument(id)}\``);
-      if (state !== 'blocked') throw new CliError(exitCodes.conflict, `task ${id} waits for no approval: it is ${state}`);
-      const isVoted = approvalPayload !== undefined && !reject;
-      if (isVoted && (reason ?? by) !== undefined)
-        throw usageError(`task ${id} needs a vote, which has no name or reason`, 'leave out --reason and --by');
-      const body = { open: !reject, by: personOf(by, context.env), reason };
-      const answer = isVoted
-        ? await approveByVote(id, approvalPayload, openFor, session)
-        : await http.request('POST', `${taskPath(id)}/gates/approval`, { body });
-      printer.value(answer, () => `task ${id} is ${reject ? 'rejected' : 'approved'}, ${stateText(submittedSchema.parse(answer))}`);
-    });
+    .action(
+      onTask(context, 'changes', async (id, session, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags) => {
+        const { http, printer } = session;
+        const { state, approval, approvalPayload } = taskSchema.parse(await http.request('GET', taskPath(id)));
+        if (approval === undefined)
+          throw new CliError(exitCodes.conflict, `task ${id} needs no approval`, `see \`quorate explain task ${taskArgument(id)}\``);
+        if (state !== 'blocked') throw new CliError(exitCodes.conflict, `task ${id} waits for no approval: it is ${state}`);
+        const isVoted = approvalPayload !== undefined && !reject;
+        if (isVoted && (reason ?? by) !== undefined)
+          throw usageError(`task ${id} needs a vote, which has no name or reason`, 'leave out --reason and --by');
+        const body = { open: !reject, by: personOf(by, context.env), reason };
+        const answer = isVoted
+          ? await approveByVote(id, approvalPayload, openFor, session)
+          : await http.request('POST', `${taskPath(id)}/gates/approval`, { body });
+        printer.value(answer, () => `task ${id} is ${reject ? 'rejected' : 'approved'}, ${stateText(submittedSchema.parse(answer))}`);
+      }),
+    );
 }
 
 /** Holds the vote and has its decision carried out. @throws CliError unless the members approve. */

@@ -4,7 +4,7 @@ import { closedGateSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { gateLines } from '../../cli/facts.ts';
 import { ApiError } from '../../cli/http.ts';
-import { visible } from '../../cli/output.ts';
+import { itemsIn, visible } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import { castCommand } from '../vote/vote-text.ts';
@@ -54,7 +54,7 @@ export function addWaitingCommand(program: Command, context: Context): void {
       const answer = await http.request('GET', '/v1/waiting', { query: { consistency: settings.consistency } });
       const { items, isCut } = waitingSchema.parse(answer);
       const votes = await openVotes(session);
-      if (printer.format === 'ndjson') for (const item of [...items, ...votes]) printer.line(JSON.stringify(item));
+      if (printer.format === 'ndjson') for (const item of [...(itemsIn(answer) ?? []), ...votes]) printer.line(JSON.stringify(item));
       else
         printer.value(
           { ...z.looseObject({}).parse(answer), votes },

@@ -49,7 +49,7 @@ export function addPlanCommand(program: Command, context: Context): void {
 
 async function printPlan(session: Session, flags: PlanFlags): Promise<Plan> {
   const { prometheus, from = [], sample, growth } = flags;
-  const { scrapes: saved, benched } = await fromFiles(from);
+  const { scrapes: saved, benched } = await fromFiles(from, session.context);
   const scrapes = [
     ...saved,
     ...(prometheus === undefined ? [] : await fromPrometheus(session, prometheus, flags.since ?? 7 * 86_400_000, flags.cluster)),
@@ -85,7 +85,7 @@ const weeksIn: Readonly<Record<string, number>> = { week: 1, month: 30 / 7, year
 
 /** NaN for a text that is no rate. */
 function weeklyGrowth(text: string): number {
-  const [, percent, unit = 'month'] = /^(\d{1,4}(?:\.\d+)?) ?%(?:\/(week|month|year))?$/.exec(text) ?? [];
+  const [, percent, unit = 'month'] = /^(\d{1,4}(?:\.\d+)?) ?%(?:\/(week|month|year))?$/.exec(text.toLowerCase()) ?? [];
   return (1 + Number(percent) / 100) ** (1 / (weeksIn[unit] ?? 1));
 }
 

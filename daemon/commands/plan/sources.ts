@@ -1,35 +1,19 @@
-import { createReadStream } from 'node:fs';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { type HttpAnswer, secureFetch } from '../../../src/client/secure-fetch.ts';
 import * as z from 'zod';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
+import { jsonIn, readRecord } from '../../cli/record-file.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
+import { bytesWithin, type Reader } from '../../cli/user-file.ts';
 import type { Observations } from './forecast.ts';
 import { fullWeight, type Level } from './model.ts';
 import { entryOf, metricNames, type Scrape, scrapesIn } from './scrapes.ts';
 
-/** Limit of a file or an answer. A week of 99 nodes from Prometheus has some 150 MB. */
+/** Limit of an answer. A week of 99 nodes from Prometheus has some 150 MB. */
 const maxBytes = 256 * 2 ** 20;
 
-async function textOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
-  const all: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const piece of pieces) {
-    bytes += piece.length;
-    if (bytes > maxBytes) throw new Error(`it has more than ${maxBytes / 2 ** 20} MiB`);
-    all.push(piece);
-  }
-  return Buffer.concat(all).toString();
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
+const textOf = async (pieces: AsyncIterable<Uint8Array>): Promise<string> => String(await bytesWithin(pieces, 'the answer', maxBytes));
 
 const benchRow = z.object({
   system: z.literal('quorate').optional(),
@@ -41,18 +25,16 @@ const benchRow = z.object({
 
 const benchedIn = (text: string): Level[] =>
   (text.match(/^\{.*/gm) ?? []).flatMap((line) => {
-    const row = benchRow.safeParse(jsonOf(line)).data;
+    const row = benchRow.safeParse(jsonIn(line)).data;
     if (row === undefined) return [];
     return [{ load: row.opsPerSecond, meanMs: (1000 * row.outstanding) / row.opsPerSecond, p99Ms: row.p99Ms ?? null, weight: fullWeight }];
   });
 
 /** Reads saved answers of `/metrics`, and the output of `bench kv -o json`. @throws CliError if a file has neither. */
-export async function fromFiles(files: readonly string[]): Promise<Observations> {
+export async function fromFiles(files: readonly string[], reader: Reader): Promise<Observations> {
   const parts: Observations[] = [];
   for (const file of files) {
-    const text = await textOf(createReadStream(file)).catch((error: unknown) => {
-      throw usageError(`${file} can't be read: ${messageOf(error)}`, 'name another file');
-    });
+    const text = await readRecord(file, reader);
     const part = { scrapes: scrapesIn(text), benched: benchedIn(text) };
     if (part.scrapes.length + part.benched.length === 0)
       throw usageError(`${file} has no figures of a node`, "save a node's /metrics, or the output of `quorate bench kv -o json`");
@@ -140,7 +122,7 @@ async function query({ settings, context }: Session, base: URL, fields: Readonly
       if (context.interrupt.aborted) throw interrupted();
       throw new CliError(exitCodes.unavailable, `Prometheus at ${base.origin} can't be read: ${messageOf(error)}`, 'check --prometheus');
     });
-  const answer = answerSchema.safeParse(jsonOf(text)).data;
+  const answer = answerSchema.safeParse(jsonIn(text)).data;
   if (answer !== undefined && 'data' in answer) return answer.data.result;
   const said = answer === undefined ? 'and not as Prometheus would' : answer.error.slice(0, 200);
   throw new CliError(exitCodes.error, `${base.origin} answers with status ${status}, ${said}`, 'check --prometheus, or shorten --since');

@@ -1,29 +1,37 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { isObject } from '../../../src/core/object-of.ts';
-import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
+import { durationFrom, durationMs, keyword, list, pairs, wholeNumber } from '../../cli/arguments.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
+import { countIn, shareIn, wholeIn } from '../../cli/quantities.ts';
 import { attemptTimeout, backoff } from '../task/task-flags.ts';
 
-const factors: Readonly<Record<string, number>> = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
+/** For commander: `0.5`, `20k`, `5M` or `80%`. */
+const decimal =
+  (read: (text: string) => number | undefined, examples: string) =>
+  (text: string): number => {
+    const value = read(text);
+    if (value === undefined) throw new InvalidArgumentError(`Expected a number such as ${examples}.`);
+    // Amounts are whole millionths.
+    const rounded = Number(value.toFixed(6));
+    if (rounded === 0 && value > 0) throw new InvalidArgumentError('Expected 0, or at least 0.000001.');
+    return rounded;
+  };
 
-/** For commander: `0.5`, `20k` or `5M`. */
-export function amount(text: string): number {
-  const [, digits, suffix = ''] = /^(\d+(?:\.\d+)?)([kMG]?)$/.exec(text) ?? [];
-  if (digits === undefined) throw new InvalidArgumentError('Expected a number such as 0.5, 20k or 5M.');
-  // Amounts are whole millionths.
-  return Number((Number(digits) * (factors[suffix] ?? 1)).toFixed(6));
-}
+export const amount = decimal(countIn, '0.5, 20k or 5M');
+const share = decimal((text) => shareIn(text) ?? countIn(text), '0.8 or 80%');
 
 /** For commander: `usd=20,tokens=5M`, with each amount wrapped. */
-const amounts = (wrap: (value: number) => unknown) => (text: string) =>
-  Object.fromEntries(Object.entries(pairs(text)).map(([name, value]) => [name, wrap(amount(value))]));
+const amounts =
+  (wrap: (value: number) => unknown, read = amount) =>
+  (text: string) =>
+    Object.fromEntries(Object.entries(pairs(text)).map(([name, value]) => [name, wrap(read(value))]));
 
 /** For commander: `2/s` or `100/10m`. */
 function rate(text: string): { readonly count: number; readonly perMs: number } {
-  const [, count, length, unit] = /^([1-9]\d*)\/([\d.]*)(ms|s|m|h|d)$/.exec(text) ?? [];
-  const perMs = durationMs(`${length || 1}${unit}`);
-  if (perMs === undefined) throw new InvalidArgumentError('Expected a rate such as 2/s, 100/10m or 500/d.');
-  return { count: Number(count), perMs };
+  const [, number = '', period = ''] = /^(.+?)(?:\/| per )\s*(.*[a-z])\s*$/i.exec(text) ?? [];
+  const [count = 0, perMs] = [wholeIn(number), durationMs(period) ?? durationMs(`1${period}`)];
+  if (count < 1 || perMs === undefined) throw new InvalidArgumentError('Expected a rate such as 2/s, 100/10m or 500/d.');
+  return { count, perMs };
 }
 
 const [positive, days, upToHour] = [wholeNumber(1, 1_000_000), durationFrom('1ms', '400d'), durationFrom('1ms', '1h')];
@@ -39,13 +47,13 @@ const settings: readonly Setting[] = [
   ['intake-burst <n>', 'intake.burst', 'submissions at once within --intake (default: its count)', positive],
   ['max-running <n>', 'maxRunning', 'limit on the tasks that agents hold', wholeNumber(1, 100_000)],
   ['max-waiting <n>', 'maxWaiting', 'waiting tasks from which on submissions are rejected (default 100000)', positive],
-  ['warn-at <fraction>', 'warnAt', 'share of --max-waiting from which on events warn (default 0.8)', amount],
+  ['warn-at <fraction>', 'warnAt', 'share of --max-waiting from which on events warn (default 0.8)', share],
   ['budget <amounts>', 'budget', 'limits on usage, such as usd=20,tokens=5M', amounts((limit) => ({ limit }))],
   ['reserve <amounts>', 'budget', 'set aside for each start (default: a twentieth of the limit)', amounts((reserve) => ({ reserve }))],
   ['per <duration>', 'budget.perMs', 'period of the budget, counted in UTC (default: it is never refilled)', days],
   ['weight <n>', 'weight', 'share of the agents relative to other queues (default 1)', wholeNumber(1, 1000)],
-  ['strategy <name>', 'strategy', `chooses the agent: ${strategies} (default least-used)`, String],
-  ['weights <pairs>', 'weights', 'factors of load-aware (default load=0.5,latency=0.3,failures=0.2)', amounts(Number)],
+  ['strategy <name>', 'strategy', `chooses the agent: ${strategies} (default least-used)`, keyword],
+  ['weights <pairs>', 'weights', 'factors of load-aware (default load=0.5,latency=0.3,failures=0.2)', amounts(Number, share)],
   ['requires <capabilities>', 'requires', 'comma-separated capabilities that all its tasks require', list],
   ['swarm <swarm>', 'swarm', 'swarm of all its tasks', String],
   ['priority <n>', 'task.priority', 'default of its tasks (default 0)', wholeNumber(0, 9)],
@@ -69,7 +77,7 @@ const unsetPaths = (text: string): string[] =>
   list(text).map((name) => {
     const [, flag, unit] = /^(budget|reserve)\.(.+)$/.exec(name) ?? [];
     if (unit !== undefined) return flag === 'budget' ? `budget.${unit}` : `budget.${unit}.reserve`;
-    const path = settings.find((setting) => nameOf(setting) === name && name !== 'reserve')?.[1];
+    const path = settings.find((setting) => nameOf(setting) === keyword(name) && nameOf(setting) !== 'reserve')?.[1];
     if (path === undefined) throw new InvalidArgumentError('Expected names of flags, such as rate,max-running,budget.usd,reserve.usd.');
     return path;
   });

@@ -61,7 +61,7 @@ export function addQueueStats(queue: Command, context: Context): void {
     .description('the work of all queues in the last hour, or of one in each minute; also with -o csv')
     .argument('[name]')
     .action(async (name: string | undefined, _flags: unknown, command: Command) => {
-      const isCsv = command.optsWithGlobals<GlobalFlags>().output === 'csv';
+      const isCsv = command.optsWithGlobals<GlobalFlags>().output?.toLowerCase() === 'csv';
       // A session accepts only the formats that all commands have.
       if (isCsv) queue.parent?.setOptionValue('output', 'table');
       const session = openSession(command, context);
@@ -81,7 +81,7 @@ async function showAll(session: Session, isCsv: boolean): Promise<void> {
 }
 
 async function showOne(session: Session, name: string, isCsv: boolean): Promise<void> {
-  const { http, printer, settings, context } = session;
+  const { http, printer, settings } = session;
   const answer = await http.request('GET', `/v1/queues/${encodeURIComponent(name)}/stats`, {
     query: { consistency: settings.consistency },
   });
@@ -92,7 +92,7 @@ async function showOne(session: Session, name: string, isCsv: boolean): Promise<
   ]);
   if (isCsv || printer.format !== 'table') return;
   const rows = ends.map(({ state, reason = '-', count }) => [state, reason, String(count)]);
-  if (rows.length > 0) context.out(`\n${tableText(['END', 'REASON', 'COUNT'], rows, printer.colors)}`);
+  if (rows.length > 0) printer.line(`\n${tableText(['END', 'REASON', 'COUNT'], rows, printer.colors)}`);
   printer.line(
     `\nqueue ${name}: waiting ${waiting}, running ${running}; since ${since}: breakers opened ${breakersOpened}, outages ${outages}`,
   );

@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
+import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { whyUnchangeable } from '../../../sim/explore/change-plan.ts';
 import type { Trial } from '../../../sim/explore/explorer.ts';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
+import { readSettings } from '../../cli/user-file.ts';
 import { save } from './runs.ts';
 
 const [maxFiles, maxFileBytes] = [10_000, 1_000_000];
@@ -20,7 +21,7 @@ export async function readCorpus(directory: string): Promise<readonly Trial[]> {
     for (const name of names) {
       path = join(directory, name);
       if ((await stat(path)).size > maxFileBytes) throw new Error(`it has more than ${maxFileBytes} bytes`);
-      const text = await readFile(path, 'utf8');
+      const text = await readSettings(path);
       const plan = parsePlan(text);
       const why = whyUnchangeable(plan);
       if (why !== undefined) throw new Error(why);

@@ -1,10 +1,10 @@
-import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import type { Recording } from '../../../sim/picture/recording.ts';
 import type { Scenario } from '../../../sim/plan/scenarios.ts';
 import type { RunCounts, RunResult } from '../../../sim/run.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { readSettingsSync } from '../../cli/user-file.ts';
 import { checkLines, heldLines } from './check-lines.ts';
 import { failWith, type JobFlags, seedsInProcesses, seedsOf, simulate, worstOf } from './seed-runs.ts';
 
@@ -31,7 +31,7 @@ export async function chosen(name: string, { nodes, steps }: Pick<SimFlags, 'nod
   if (known === undefined && name !== 'all' && !/[./]/.test(name))
     throw usageError(`there is no scenario ${name}`, '`quorate sim list` names them all');
   try {
-    const found = name === 'all' ? scenarios : new Map([[name, known ?? scenarioOf(readFileSync(name, 'utf8'))]]);
+    const found = name === 'all' ? scenarios : new Map([[name, known ?? scenarioOf(readSettingsSync(name))]]);
     for (const { plan } of found.values()) plan(0, nodes, steps);
     return found;
   } catch (error) {

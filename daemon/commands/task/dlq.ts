@@ -6,6 +6,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError, everyItem } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { onTask, withTask } from '../../cli/short-ids.ts';
 import { count } from '../explain/explanations.ts';
 import { retryTask, showTask, taskPath } from './task.ts';
 
@@ -48,13 +49,13 @@ export function addDlqCommands(program: Command, context: Context): void {
     .command('get')
     .description('show a dead task with its error and its history')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => showTask(id, openSession(command, context)));
+    .action(onTask(context, 'reads', showTask));
   withFilter(dlq.command('retry').description('requeue a dead task, or all of a queue or a type').argument('[id]')).action(
     async (id: string | undefined, filter: Filter, command: Command) => {
       if ((id === undefined) === ((filter.queue ?? filter.type) === undefined))
         throw usageError('name either one task, or many with --queue or --type', '`quorate dlq list` shows them');
       const session = openSession(command, context);
-      await (id === undefined ? retryAll(filter, session) : retryTask(id, session));
+      await (id === undefined ? retryAll(filter, session) : withTask(id, 'changes', session, (whole) => retryTask(whole, session)));
     },
   );
   withFilter(dlq.command('purge').description('delete dead tasks, except those that other tasks wait for')).action(

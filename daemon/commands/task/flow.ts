@@ -7,16 +7,15 @@ import type { Context } from '../../cli/context.ts';
 import { readList } from '../../cli/document.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { tallyText } from '../../cli/facts.ts';
+import type { Item } from '../../cli/json-items.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
-import { againWith } from './submit-many.ts';
+import { againWith, refusalText, submittedText } from './submit-many.ts';
+import { type FileTask, taskList, taskOf } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 
 /** Limit of the tasks of one request. */
 const maxTasks = 1000;
-
-const itemSchema = z.looseObject({ id: z.string().optional(), type: z.string(), after: z.array(z.string()).optional() });
-type FlowTask = z.infer<typeof itemSchema> & { readonly id: string };
 
 const answerSchema = z.object({
   items: z.array(
@@ -31,27 +30,23 @@ export function addFlowCommands(program: Command, context: Context): void {
     .description('graphs of tasks')
     .command('submit')
     .description('submit up to 1000 tasks in one request; those that are tied by `after` are taken or rejected together')
-    .argument('<file>', 'YAML or JSON: a list of tasks with the fields of HTTP, each below those in its `after`; - for stdin')
+    .argument(
+      '<file>',
+      'YAML or JSON: a list of tasks with the fields of HTTP or of the flags, each below those in its `after`; - for stdin',
+    )
     .option('--id <id>', 'how the ids of tasks without one begin; submitting the same again changes nothing')
     .action(async (file: string, { id = randomUUID().replaceAll('-', '') }: { readonly id?: string }, command: Command) => {
       const session = openSession(command, context);
-      await submitFlow(tasksOf(await readList(file, 'tasks', context), id), id, session);
+      await submitFlow(await readList(file, taskList, context), id, session);
     });
 }
 
 /** @throws CliError for the first item that is no task, or stands in the wrong place. */
-function tasksOf(items: readonly unknown[], prefix: string): readonly FlowTask[] {
+function tasksOf(items: readonly Item[], prefix: string, note: (text: string) => void): readonly FileTask[] {
   if (items.length === 0) throw usageError('the flow has no tasks', 'write for example `- { id: first, type: plan }`');
   if (items.length > maxTasks)
     throw usageError(`the flow has ${items.length} tasks; the limit is ${maxTasks}`, 'split it: `after` may name tasks of an earlier flow');
-  const tasks = items.map((item, at): FlowTask => {
-    const { data, error } = itemSchema.safeParse(item);
-    if (data !== undefined) return { ...data, id: data.id ?? `${prefix}-${at + 1}` };
-    const field = error.issues[0]?.path[0];
-    const why =
-      field === undefined ? 'it is no object' : field === 'after' ? 'after must be a list of ids' : `${String(field)} must be a text`;
-    throw usageError(`task ${at + 1} is not valid: ${why}`, 'write for example `- { id: second, type: read, after: [first] }`');
-  });
+  const tasks = items.map((item, at) => taskOf({ ...item, place: at + 1 }, prefix, note));
   const places = new Map(tasks.map(({ id }, at) => [id, at]));
   for (const [at, { id, after = [] }] of tasks.entries()) {
     const last = places.get(id) ?? at;
@@ -66,19 +61,29 @@ function tasksOf(items: readonly unknown[], prefix: string): readonly FlowTask[]
 /** A task without an id gets one from its place, so it would be submitted again from another place. */
 const againByPlace = (prefix: string): string => `${againWith(prefix)} if each keeps its place in the list`;
 
-async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, printer, context }: Session): Promise<void> {
+async function submitFlow(written: readonly Item[], prefix: string, { http, printer, context }: Session): Promise<void> {
+  const tasks = tasksOf(written, prefix, (text) => printer.note(text));
   const request = { body: tasks, headers: traceHeaders(context), isRepeatable: true };
   const answer = await http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againByPlace(prefix));
     // The node names a field by the task's place in the request.
-    const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, at) => `task ${Number(at) + 1} (${tasks[Number(at)]?.id}): `);
+    const why = error.message.replace(
+      /^body (\d+)(?:\.|: )?/,
+      (_, at) => `line ${written[Number(at)]?.line}: task ${Number(at) + 1} (${tasks[Number(at)]?.id}): `,
+    );
     throw new CliError(error.exitCode, `${why}; no task was submitted`, error.next);
   });
   const { items } = answerSchema.parse(answer);
   const states = items.flatMap(({ state }) => state ?? []);
+  const existed = items.filter((item) => item['created'] === false).length;
   if (printer.format === 'ndjson') for (const item of items) printer.line(JSON.stringify(item));
-  else printer.value(answer, () => `submitted ${count(states.length, 'task')}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
+  else
+    printer.value(answer, () => `${submittedText(states.length - existed, existed)}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
+  // Tied tasks share one refusal, which names the task at fault.
+  for (const [at, item] of items.entries())
+    if (item.code === 'id_conflict' && (/^the id (\S+) stands/.exec(item.detail ?? '')?.[1] ?? item.id) === item.id)
+      printer.note(refusalText(written[at]?.line, item.code, item.detail));
   const { id, code, detail } = items.find((item) => item.code !== undefined) ?? {};
   if (code !== undefined) {
     const perhapsTaken = items.filter((item) => item.code === undefined || !isDefinite(failure(failureCode(item.code), '')));

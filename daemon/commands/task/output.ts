@@ -3,7 +3,8 @@ import * as z from 'zod';
 import type { Context } from '../../cli/context.ts';
 import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
-import { openSession, type Session } from '../../cli/session.ts';
+import { type Session } from '../../cli/session.ts';
+import { onTask } from '../../cli/short-ids.ts';
 
 const outputSchema = z.looseObject({ state: z.string(), fence: z.number(), offset: z.number(), end: z.number(), text: z.string() });
 type Output = z.infer<typeof outputSchema>;
@@ -18,25 +19,26 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
     .description("print the last 64 KiB of the output of a task's newest attempt; it is only in the memory of one node")
     .argument('<id>')
     .option('-f, --follow', 'go on until the task has ended')
-    .action(async (id: string, { follow = false }: { readonly follow?: boolean }, command: Command) => {
-      const session = openSession(command, context);
-      const { http, printer, settings } = session;
-      const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
-      for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
-        const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence };
-        const output = outputSchema.parse(
-          await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
-        );
-        const isLast = !follow || terminal.has(output.state);
-        if (printer.format === 'table') show(session, output, last);
-        else if (!follow) printer.value(output, () => '');
-        else if (isLast || output.text !== '') printer.event(output, () => '');
-        if (isLast && output.end === 0 && printer.format === 'table')
-          printer.note(`task ${id} is ${output.state}, and no node has output of it`);
-        if (isLast) return;
-        last = output;
-      }
-    });
+    .action(
+      onTask(context, 'reads', async (id, session, { follow = false }: { readonly follow?: boolean }) => {
+        const { http, printer, settings } = session;
+        const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
+        for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
+          const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence };
+          const output = outputSchema.parse(
+            await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
+          );
+          const isLast = !follow || terminal.has(output.state);
+          if (printer.format === 'table') show(session, output, last);
+          else if (!follow) printer.value(output, () => '');
+          else if (isLast || output.text !== '') printer.event(output, () => '');
+          if (isLast && output.end === 0 && printer.format === 'table')
+            printer.note(`task ${id} is ${output.state}, and no node has output of it`);
+          if (isLast) return;
+          last = output;
+        }
+      }),
+    );
 }
 
 function show({ printer, context }: Session, { fence, offset, text }: Output, last: Output | undefined): void {

@@ -1,18 +1,30 @@
 import * as z from 'zod';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
-import { jsonOf } from '../../cli/payload.ts';
+import type { Item } from '../../cli/json-items.ts';
+import type { Printer } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
+import { count } from '../explain/explanations.ts';
+import { type FileTask, taskList, taskOf } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 
 /** Limits of one request. The API accepts 1 MiB. */
 const maxBatch = 500;
 const maxBatchBytes = 900_000;
+/** Remarks on a file that are printed. */
+const maxRemarks = 5;
 
-const taskLine = z.looseObject({ id: z.string().optional(), type: z.string() });
-type TaskLine = z.infer<typeof taskLine>;
+const answerSchema = z.object({
+  items: z.array(z.looseObject({ created: z.boolean().optional(), code: z.string().optional(), detail: z.string().optional() })),
+});
 
-const answerSchema = z.object({ items: z.array(z.looseObject({ code: z.string().optional(), detail: z.string().optional() })) });
+/** Returns for example `submitted 3 tasks, 197 existed`. */
+export const submittedText = (created: number, existed: number): string =>
+  `submitted ${count(created, 'task')}${existed === 0 ? '' : `, ${existed} existed`}`;
+
+/** Says why the task of a line was not accepted. */
+export const refusalText = (line: number | undefined, code: string, detail = ''): string =>
+  `line ${line}${code === 'id_conflict' ? ' differs' : ''}: ${detail}`;
 
 /** The next step after a submission that failed or was cut off. */
 export const againWith = (id: string): string => `run it again with --id ${id}: no task is submitted twice`;
@@ -23,74 +35,79 @@ const againByLine = (id: string): string => `${againWith(id)} if each keeps its 
 /** A task, and the number of its line in the file. */
 interface Line {
   readonly at: number;
-  readonly task: TaskLine;
+  readonly task: FileTask;
 }
 
 /**
- * Submits one task for each line, in batches. Tasks without an id get one that is made of `id` and their line. So after
+ * Submits the tasks of a file in batches. Tasks without an id get one that is made of `id` and their place. So after
  * a failure, the same file can be submitted again with the same `id`, and no task is submitted twice.
  */
-export async function submitMany(text: string, id: string, { http, printer, context }: Session): Promise<void> {
-  const [lines, headers] = [parseLines(text, id), traceHeaders(context)];
-  let submitted = 0;
+export async function submitMany(items: Iterable<Item>, id: string, { http, printer, context }: Session): Promise<void> {
+  const [total, headers] = [checkedCount(items, id, printer), traceHeaders(context)];
+  let [submitted, existed] = [0, 0];
+  const refusals: string[] = [];
   let firstRefusal: string | undefined;
   /** Answers are printed at the end, because a reader that goes away ends this process. */
   const answers: unknown[] = [];
   const printAnswers = (): void => {
-    if (printer.format === 'ndjson') for (const item of answers) printer.line(JSON.stringify(item));
+    for (const item of answers) printer.line(JSON.stringify(item));
+    for (const refusal of refusals) printer.note(refusal);
   };
-  for (const batch of batchesOf(lines)) {
+  for (const batch of batchesOf(items, id)) {
     const body = batch.map(({ task }) => task);
     const answer = await http.request('POST', '/v1/tasks', { body, headers, isRepeatable: true }).catch((error: unknown) => {
       if (context.stderrIsTerminal) context.err('\n');
       printAnswers();
       if (!(error instanceof CliError)) throw error;
       // The node names a field by the task's place in the batch.
-      const why = error.message.replace(/^body (\d+)\.?/, (_, place) => `line ${batch[Number(place)]?.at}: `);
+      const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, place) => `line ${batch[Number(place)]?.at}: `);
       const isRefused = error instanceof ApiError && error.status >= 400 && error.status < 500;
       const unsure = isRefused ? '' : `, and perhaps those of lines ${batch[0]?.at} to ${batch.at(-1)?.at}`;
-      throw withStep(error, againByLine(id), `${why}; ${submitted} of ${lines.length} tasks were submitted before${unsure}`);
+      throw withStep(error, againByLine(id), `${why}; ${submitted} of ${total} tasks were submitted before${unsure}`);
     });
-    for (const item of answerSchema.parse(answer).items) {
+    for (const [place, item] of answerSchema.parse(answer).items.entries()) {
       if (item.code === undefined) submitted++;
-      else firstRefusal ??= `${item.code}: ${item.detail ?? ''}`;
-      answers.push(item);
+      else {
+        firstRefusal ??= `${item.code}: ${item.detail ?? ''}`;
+        refusals.push(refusalText(batch[place]?.at, item.code, item.detail));
+      }
+      if (item.created === false) existed++;
+      if (printer.format === 'ndjson') answers.push(item);
     }
-    if (context.stderrIsTerminal) context.err(`\r${bar(submitted, lines.length)}`);
+    if (context.stderrIsTerminal) context.err(`\r${bar(submitted, total)}`);
   }
   if (context.stderrIsTerminal) context.err('\n');
   printAnswers();
-  const refused = lines.length - submitted;
-  if (printer.format !== 'ndjson') printer.value({ submitted, refused }, () => `submitted ${submitted} tasks`);
+  const refused = total - submitted;
+  if (printer.format !== 'ndjson') printer.value({ submitted, refused, existed }, () => submittedText(submitted - existed, existed));
   if (refused > 0)
     throw new CliError(
       exitCodes.error,
-      `${refused} of ${lines.length} tasks were not accepted (${firstRefusal ?? ''})`,
+      `${refused} of ${total} tasks were not accepted (${firstRefusal ?? ''})`,
       `-o ndjson shows every answer; ${againByLine(id)}`,
     );
 }
 
-/** @throws CliError for the first line that isn't a task. */
-export function parseLines(text: string, id: string): Line[] {
-  const lines: Line[] = [];
-  for (const [i, line] of text.split('\n').entries()) {
-    if (line.trim() === '') continue;
-    const at = i + 1;
-    const parsed = taskLine.safeParse(jsonOf(line, `line ${at}`));
-    if (!parsed.success)
-      throw usageError(
-        `line ${at} is not a task: ${parsed.error.issues[0]?.path.join('.') ?? ''} is missing or not valid`,
-        'write {"type":"…","payload":…}',
-      );
-    lines.push({ at, task: { ...parsed.data, id: parsed.data.id ?? `${id}-${at}` } });
+/** Checks all tasks before the first is sent, and counts them. @throws CliError for the first that isn't one. */
+function checkedCount(items: Iterable<Item>, id: string, printer: Printer): number {
+  let [total, remarks] = [0, 0];
+  const note = (text: string): void => {
+    if (++remarks <= maxRemarks) printer.note(text);
+  };
+  for (const item of items) {
+    taskOf(item, id, note);
+    total++;
   }
-  return lines;
+  if (remarks > maxRemarks) printer.note(`and ${remarks - maxRemarks} more like these`);
+  if (total === 0) throw usageError('the list has no tasks', `write for example ${taskList.example}`);
+  return total;
 }
 
-function* batchesOf(lines: readonly Line[]): Generator<Line[]> {
+function* batchesOf(items: Iterable<Item>, id: string): Generator<Line[]> {
   let batch: Line[] = [];
   let bytes = 0;
-  for (const line of lines) {
+  for (const item of items) {
+    const line = { at: item.line, task: taskOf(item, id) };
     const size = Buffer.byteLength(JSON.stringify(line.task));
     if (batch.length === maxBatch || (batch.length > 0 && bytes + size > maxBatchBytes)) {
       yield batch;
@@ -104,6 +121,6 @@ function* batchesOf(lines: readonly Line[]): Generator<Line[]> {
 }
 
 function bar(done: number, all: number): string {
-  const filled = all === 0 ? 30 : Math.floor((30 * done) / all);
+  const filled = Math.floor((30 * done) / all);
   return `[${'#'.repeat(filled)}${' '.repeat(30 - filled)}] ${done}/${all}`;
 }

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { jsonOf, textOf } from '../../cli/payload.ts';
+import { type Reader } from '../../cli/user-file.ts';
 
 /** The flags that aren't sent as they are. All others have the names of their fields. */
 export interface TaskFlags {
@@ -71,7 +72,7 @@ export const traceHeaders = ({ env }: Pick<Context, 'env'>): Record<string, stri
 /** The fields of a task, as HTTP has them. */
 export async function taskFieldsOf(
   { payload, lease: leaseMs, deadline: deadlineMs, attemptTimeout: attemptTimeoutMs, delay: delayMs, ...rest }: TaskFlags,
-  context: Pick<Context, 'readStdin'>,
+  context: Reader,
 ): Promise<object> {
   const given = payload === undefined ? {} : { payload: jsonOf(await textOf(payload, context), '--payload') };
   return { ...rest, leaseMs, deadlineMs, attemptTimeoutMs, delayMs, ...given };

@@ -3,18 +3,20 @@ import { type Command, Option } from 'commander';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { drawnId } from '../../../src/core/cell.ts';
 import { pageOf, submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
-import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { durationFrom, formerly, keyword, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
-import { readText } from '../../cli/payload.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { onTask, wholeTaskId } from '../../cli/short-ids.ts';
+import { startTime } from '../../cli/start-time.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
 import { addOutput } from './output.ts';
 import { againWith, submitMany } from './submit-many.ts';
+import { taskList } from './task-file.ts';
 import { type TaskFlags, taskFieldsOf, traceHeaders, withTaskFlags } from './task-flags.ts';
 import { treeSchema, treeText } from './tree.ts';
 
@@ -24,6 +26,7 @@ interface SubmitFlags extends TaskFlags {
   readonly from?: string;
   readonly id?: string;
   readonly after?: readonly string[];
+  readonly at?: string;
   readonly wait?: boolean;
   readonly waitForRoom?: number;
 }
@@ -39,19 +42,22 @@ export function addTaskCommands(program: Command, context: Context): void {
     .command('cancel')
     .description('cancel a task')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
-      const { state } = submittedSchema.parse(answer);
-      printer.value(answer, () =>
-        state === 'cancelled' ? `task ${id} is cancelled` : `task ${id} is ${state}: its agent was told to stop, but may still complete it`,
-      );
-    });
+    .action(
+      onTask(context, 'changes', async (id, { http, printer }) => {
+        const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
+        const { state } = submittedSchema.parse(answer);
+        printer.value(answer, () =>
+          state === 'cancelled'
+            ? `task ${id} is cancelled`
+            : `task ${id} is ${state}: its agent was told to stop, but may still complete it`,
+        );
+      }),
+    );
   task
     .command('retry')
     .description('requeue a dead task')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => retryTask(id, openSession(command, context)));
+    .action(onTask(context, 'changes', retryTask));
 }
 
 export async function retryTask(id: string, { http, printer }: Session): Promise<void> {
@@ -70,11 +76,12 @@ function addGraphCommands(task: Command, context: Context): void {
     .description('show the predecessors of a task, and the tasks that wait for it')
     .argument('<id>')
     .option('--limit <n>', 'tasks to draw on each side, the nearest first; the rest is counted', wholeNumber(0, 1000), 20)
-    .action(async (id: string, { limit }: { readonly limit: number }, command: Command) => {
-      const { http, printer, settings } = openSession(command, context);
-      const answer = await http.request('GET', `${taskPath(id)}/tree`, { query: { consistency: settings.consistency } });
-      printer.value(answer, () => treeText(treeSchema.parse(answer), limit));
-    });
+    .action(
+      onTask(context, 'reads', async (id, { http, printer, settings }, { limit }: { readonly limit: number }) => {
+        const answer = await http.request('GET', `${taskPath(id)}/tree`, { query: { consistency: settings.consistency } });
+        printer.value(answer, () => treeText(treeSchema.parse(answer), limit));
+      }),
+    );
   task
     .command('open')
     .description('let a blocked task go on without its failed predecessors, or without all if none has failed')
@@ -82,12 +89,13 @@ function addGraphCommands(task: Command, context: Context): void {
     .addOption(new Option('--gate <gate>', 'the gate to open; for approval see `quorate approve`').choices(['after']).makeOptionMandatory())
     .option('--reason <text>', "kept in the task's history")
     .option(...byFlag)
-    .action(async (id: string, { reason, by }: { readonly reason?: string; readonly by?: string }, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const body = { open: true, by: personOf(by, context.env), reason };
-      const answer = await http.request('POST', `${taskPath(id)}/gates/after`, { body });
-      printer.value(answer, () => `task ${id} no longer waits for its predecessors, ${stateText(submittedSchema.parse(answer))}`);
-    });
+    .action(
+      onTask(context, 'changes', async (id, { http, printer }, { reason, by }: { readonly reason?: string; readonly by?: string }) => {
+        const body = { open: true, by: personOf(by, context.env), reason };
+        const answer = await http.request('POST', `${taskPath(id)}/gates/after`, { body });
+        printer.value(answer, () => `task ${id} no longer waits for its predecessors, ${stateText(submittedSchema.parse(answer))}`);
+      }),
+    );
 }
 
 function addSubmit(task: Command, context: Context): void {
@@ -95,9 +103,14 @@ function addSubmit(task: Command, context: Context): void {
     .command('submit')
     .description('submit a task, or many with --from')
     .argument('[type]')
-    .option('--from <file>', 'file with one task a line, as JSON; - for stdin')
+    .option('--from <file>', 'tasks as lines of JSON, or as a list in JSON or YAML; - for stdin')
     .option('--id <id>', 'id of the task, or with --from how their ids begin; submitting the same again changes nothing');
   withTaskFlags(submit)
+    .addOption(
+      new Option('--at <time>', 'start at this time, such as 22:00 or 2027-03-04T22:00+01:00')
+        .argParser((text) => startTime(text))
+        .conflicts('delay'),
+    )
     .option('--after <ids>', 'comma-separated tasks that must succeed first; its agent gets their results', list)
     .addOption(
       new Option('--after-failure <rule>', 'if one of them fails (default: wait for its retry)').choices(['wait', 'cancel', 'run']),
@@ -107,16 +120,23 @@ function addSubmit(task: Command, context: Context): void {
   formerly(submit, { 'lease-ms': 'lease', 'deadline-ms': 'deadline', 'delay-ms': 'delay' }).action(
     async (type: string | undefined, flags: SubmitFlags, command: Command) => {
       const session = openSession(command, context);
-      const id = flags.id ?? (await idAfter(flags.after, session));
+      const after = flags.after && (await Promise.all(flags.after.map((short) => wholeTaskId(short, session))));
+      const id = flags.id ?? (await idAfter(after, session));
       if (flags.from !== undefined) {
+        const isTable = /\.(csv|tsv|txt)$/i.test(flags.from);
         if (type !== undefined || Object.keys(flags).some((flag) => flag !== 'from' && flag !== 'id'))
-          throw usageError('--from goes with no type and no other flag of a task', "write each task's fields in its line of the file");
-        await submitMany(flags.from === '-' ? await context.readStdin() : await readText(flags.from.replace(/^@/, '')), id, session);
+          throw usageError(
+            '--from goes with no type and no other flag of a task',
+            `write each task's fields in its line of the file${isTable ? ', as JSON: CSV and plain text are not read' : ''}`,
+          );
+        // Imported here, so that other commands start without the parser of YAML.
+        const { readLongList } = await import('../../cli/document.ts');
+        await submitMany(await readLongList(flags.from, taskList, context), id, session);
         return;
       }
       if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
-      const { from: _from, wait = false, waitForRoom, ...fields } = flags;
-      const body = { type, ...(await taskFieldsOf(fields, context)), id };
+      const { from: _from, wait = false, waitForRoom, at: startAt, ...fields } = flags;
+      const body = { type, ...(await taskFieldsOf(fields, context)), id, after, startAt };
       const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
       const request = { body, headers: traceHeaders(context), isRepeatable: true, ...patience };
       const answer = await session.http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
@@ -127,6 +147,7 @@ function addSubmit(task: Command, context: Context): void {
       const isDeleted = known === undefined && terminal.has(state);
       const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
       if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
+      if (known === undefined && startAt !== undefined) session.printer.note(`It starts at ${startAt}`);
       if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${taskArgument(id)}\``);
       if (wait) await waitFor(id, session);
       else session.printer.value(answer, () => (isDeleted ? `${outcome}: ${next}` : `task ${id} ${state}`));
@@ -146,13 +167,13 @@ function addReads(task: Command, context: Context): void {
     .command('get')
     .description('show a task')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => showTask(id, openSession(command, context)));
+    .action(onTask(context, 'reads', showTask));
   addList(task, context);
   task
     .command('wait')
     .description('wait for the result of a task; exit 1 if it fails')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => waitFor(id, openSession(command, context)));
+    .action(onTask(context, 'reads', waitFor));
   addWatch(task, context, 'task');
 }
 
@@ -186,8 +207,9 @@ function addList(task: Command, context: Context): void {
   const command = task
     .command('list')
     .description('list tasks')
-    .option('--state <state>', 'only tasks in this state: blocked, pending, assigned, running, succeeded, dead, …');
+    .option('--state <state>', 'only tasks in this state: blocked, pending, assigned, running, succeeded, dead, …', keyword);
   withPages(command)
+    .option('--prefix <prefix>', 'only tasks whose id begins with this')
     .option('--type <type>', 'only tasks of this type')
     .option('--agent <id>', 'only tasks that this agent holds or has ended')
     .option('--queue <name>', 'only tasks of this queue')

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import {
   type CertificateDocument,
@@ -18,6 +17,7 @@ import { devDirectory } from '../../cli/known-clusters.ts';
 import { visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { readSettings } from '../../cli/user-file.ts';
 import { aboutCertificate, certificateFile } from '../decision.ts';
 import { evidenceHead, evidenceRow, evidenceSchema, expiryText } from './vote-text.ts';
 
@@ -67,10 +67,10 @@ interface VerifyFlags {
 
 /** @throws CliError if a file can't be read or the genesis is invalid. */
 async function verify(file: string, flags: VerifyFlags & { readonly genesis: string }, context: Context): Promise<Verdict> {
-  const [certificate, genesis] = [(await readInput(file)).toString('utf8'), (await readInput(flags.genesis)).toString('utf8')];
+  const [certificate, genesis] = [await readInput(file), await readInput(flags.genesis)];
   const payload = flags.payload === undefined ? undefined : await bytesOf(flags.payload, context);
   const known: KnownEpochs = {
-    ...(flags.chain === undefined ? {} : { chain: (await readInput(flags.chain)).toString('utf8') }),
+    ...(flags.chain === undefined ? {} : { chain: await readInput(flags.chain) }),
     ...(flags.promoted === undefined ? {} : { promoted: await readInput(flags.promoted) }),
     allowUncertified: flags.allowUncertified === true,
   };
@@ -117,9 +117,9 @@ export function withGenesis<T>(path: string, check: () => T): T {
   }
 }
 
-export async function readInput(path: string): Promise<Buffer> {
+export async function readInput(path: string): Promise<string> {
   try {
-    return await readFile(path);
+    return await readSettings(path);
   } catch (error) {
     throw new CliError(exitCodes.error, `${path} can't be read: ${messageOf(error)}`, 'name a file that exists', { cause: error });
   }
@@ -169,8 +169,8 @@ export function addEvidence(vote: Command, context: Context): void {
       }
       const genesis = genesisFile(flag, session);
       const [file, members] = [await readInput(check), await readInput(genesis)];
-      const known = { allowUncertified, ...(chain === undefined ? {} : { chain: (await readInput(chain)).toString('utf8') }) };
-      const verdict = withGenesis(genesis, () => verifyEvidence(file.toString('utf8'), members.toString('utf8'), known));
+      const known = { allowUncertified, ...(chain === undefined ? {} : { chain: await readInput(chain) }) };
+      const verdict = withGenesis(genesis, () => verifyEvidence(file, members, known));
       printer.value(verdict, () =>
         verdict.proven
           ? `proven\n${verdict.document.node} lied: ${verdict.document.kind}`

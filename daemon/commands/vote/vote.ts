@@ -1,11 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { membersSchema, pageOf } from '../../cli/answers.ts';
-import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { choiceIn, durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
-import { textOf } from '../../cli/payload.ts';
+import { exactTextOf } from '../../cli/payload.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
+import { wholeVoteId } from '../../cli/short-ids.ts';
 import { addDecisionCommands } from '../decision.ts';
 import { addWatch } from '../events.ts';
 import { ballotQuestion, castCommand, voteSchema, voteText } from './vote-text.ts';
@@ -55,7 +56,8 @@ function addOpening(vote: Command, context: Context): void {
     async (subject: string, { wait = false, cert, payload, expect, openFor: timeoutMs, ...flags }: OpenFlags, command: Command) => {
       const session = openSession(command, context);
       if (expect !== undefined && !wait) throw usageError('--expect needs the outcome', 'add --wait');
-      const body = { subject, ...flags, timeoutMs, ...(payload === undefined ? {} : { payload: await textOf(payload, context) }) };
+      if (cert !== undefined && !wait) session.printer.note('--cert has no effect without --wait');
+      const body = { subject, ...flags, timeoutMs, ...(payload === undefined ? {} : { payload: await exactTextOf(payload, context) }) };
       const opened = await session.http.request('POST', '/v1/votes', { body });
       if (!wait) return print(opened, session);
       const { id, state } = voteSchema.parse(opened);
@@ -69,7 +71,7 @@ function addOpening(vote: Command, context: Context): void {
       session.printer.note(
         `A tool that acts on it runs: quorate vote verify ${file} --genesis FILE --approves KIND SUBJECT --payload @FILE`,
       );
-      judge(answer, expect);
+      judge(answer, expect && (choiceIn(expect, voteSchema.parse(answer).options) ?? expect));
     },
   );
   vote
@@ -82,14 +84,22 @@ function addOpening(vote: Command, context: Context): void {
     .option('--subject <subject>', 'cast it only if the vote has this subject')
     .option('-y, --yes', 'do not ask for confirmation')
     .option(...operatorFlag)
-    .action(async (id: string, choice: string, flags: CastFlags, command: Command) => {
+    .action(async (short: string, typed: string, flags: CastFlags, command: Command) => {
       const session = openOperatorSession(command, context);
       // A retry at another endpoint would cast another node's ballot.
       if (session.settings.endpoints.length > 1)
         throw usageError('a ballot is cast at one node', 'name its URL with --endpoints; `quorate member list` shows them');
+      const id = await wholeVoteId(short, session);
+      const choice = await optionNamed(typed, id, session);
       await checkBallot(id, choice, flags, session);
       await print(await session.http.request('POST', `${pathOf(id)}/ballots`, { body: { choice } }), session);
     });
+}
+
+/** The option of a vote in its own spelling. If the vote can't be read, the answer to the ballot says why. */
+async function optionNamed(typed: string, id: string, { http }: Session): Promise<string> {
+  const vote = voteSchema.safeParse(await http.request('GET', pathOf(id)).catch(() => undefined)).data;
+  return choiceIn(typed, vote?.options ?? []) ?? typed;
 }
 
 interface CastFlags {
@@ -136,7 +146,7 @@ function addReading(vote: Command, context: Context): void {
     .option('--wait', 'wait for the certificate')
     .action(async (id: string, { wait = false }: { readonly wait?: boolean }, command: Command) => {
       const session = openSession(command, context);
-      const answer = await session.http.request('GET', pathOf(id));
+      const answer = await session.http.request('GET', pathOf(await wholeVoteId(id, session)));
       await print(wait ? await decided(answer, session) : answer, session);
     });
   withPages(vote.command('list').description('list votes, open ones first')).action(async (query: PageFlags, command: Command) => {
@@ -159,8 +169,9 @@ function addReading(vote: Command, context: Context): void {
     .argument('[file]', 'or --cert <file>')
     .addOption(new Option('--cert <file>').hideHelp())
     .action(async (id: string, name: string | undefined, { cert: file = name }: { readonly cert?: string }, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const answer = await http.request('GET', pathOf(id));
+      const session = openSession(command, context);
+      const { http, printer } = session;
+      const answer = await http.request('GET', pathOf(await wholeVoteId(id, session)));
       if (file === undefined) printer.value(certificateOf(answer), () => certificateText(answer));
       else await writeCertificate(answer, file);
     });

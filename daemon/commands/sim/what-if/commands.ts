@@ -3,18 +3,19 @@ import { maxNodes } from '../../../../sim/plan/plan.ts';
 import { duration, durationFrom, seedNumber, wholeNumber } from '../../../cli/arguments.ts';
 import type { Context } from '../../../cli/context.ts';
 import { writeNewFile } from '../../../cli/files.ts';
+import { millisecondsIn } from '../../../cli/quantities.ts';
 import { printerOf } from '../../../cli/session.ts';
 import type { WhatIfFlags } from './flags.ts';
 
 /** For commander: a duration that may be a fraction of a millisecond. */
 function delay(text: string): number {
-  const ms = /^\d+\.\d+(ms)?$/.test(text) ? Number.parseFloat(text) : duration(text);
+  const ms = millisecondsIn(text) ?? duration(text);
   if (ms > 10_000) throw new InvalidArgumentError('Expected a duration of at most 10s.');
   return ms;
 }
 
 function percentage(text: string): number {
-  if (!/^(0|\d\d?(\.\d\d?)?%)$/.test(text)) throw new InvalidArgumentError('Expected a percentage below 100% such as 1% or 0.05%.');
+  if (!/^(0|\d\d?(\.\d\d?)? ?%)$/.test(text)) throw new InvalidArgumentError('Expected a percentage below 100% such as 1% or 0.05%.');
   return Number.parseFloat(text);
 }
 

@@ -1,0 +1,160 @@
+import { isUtf8 } from 'node:buffer';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { getHeapStatistics } from 'node:v8';
+import type { Context } from './context.ts';
+import { decoded, encodingOf, isWestern, wideEncodingOf } from './encoding.ts';
+import { CliError, messageOf, usageError } from './errors.ts';
+import { noteTo } from './output.ts';
+
+// Reads every file that a user hands over, and stdin (docs/input.md).
+
+const mebibyte = 2 ** 20;
+
+/** Limit of a value or a flow. A request has at most 1 MiB, and UTF-16 or indentation make its file larger. */
+export const maxValueBytes = 4 * mebibyte;
+/** Limit of settings, keys and certificates. Chains of epochs and the settings of MCP clients grow with time. */
+const maxSettingsBytes = 64 * mebibyte;
+/** Limit of a list of tasks or a history, which is held in memory several times over. */
+export const maxListBytes = Math.min(256, Math.floor(getHeapStatistics().heap_size_limit / 8 / mebibyte)) * mebibyte;
+
+export type Reader = Pick<Context, 'readStdin' | 'err'>;
+
+/** The bytes of a file, and its name for messages. */
+export interface UserFile {
+  readonly name: string;
+  readonly bytes: Buffer;
+}
+
+export const tooLarge = (name: string, maxBytes: number): CliError =>
+  usageError(
+    `${name} is larger than the limit of ${maxBytes / mebibyte} MiB`,
+    'split it, or hand over a path or URL in place of large data',
+  );
+
+/** Joins the pieces of a stream. @throws CliError as soon as they pass the limit. */
+export async function bytesWithin(pieces: AsyncIterable<Uint8Array>, name: string, maxBytes: number): Promise<Buffer> {
+  const all: Uint8Array[] = [];
+  let length = 0;
+  for await (const piece of pieces) {
+    length += piece.length;
+    if (length > maxBytes) throw tooLarge(name, maxBytes);
+    all.push(piece);
+  }
+  return Buffer.concat(all);
+}
+
+async function bytesAt(path: string, maxBytes: number): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    if ((await file.stat()).size > maxBytes) throw tooLarge(path, maxBytes);
+    // A pipe has no size.
+    return await bytesWithin(file.createReadStream({ autoClose: false }), path, maxBytes);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Reads a file, or stdin for `-`. @throws CliError if it is too large, or with `next` if it can't be read. */
+export async function userFile(path: string, maxBytes: number, reader: Reader, next = 'name a file that exists'): Promise<UserFile> {
+  if (path === '-') {
+    const given = await reader.readStdin(maxBytes);
+    return { name: 'stdin', bytes: typeof given === 'string' ? Buffer.from(given) : given };
+  }
+  try {
+    return { name: path, bytes: await bytesAt(path, maxBytes) };
+  } catch (error) {
+    throw error instanceof CliError ? error : usageError(`${path} can't be read: ${messageOf(error)}`, next);
+  }
+}
+
+/** The path in an argument that always names a file. It may have `@` in front, as a value's file has. */
+export const pathIn = (argument: string): string => (existsSync(argument) ? argument : argument.replace(/^@/, ''));
+
+/** The refusal of a file for its encoding, which it names if it can. */
+function notUtf8({ name, bytes }: UserFile): CliError {
+  const encoding = encodingOf(bytes);
+  if (encoding !== 'Windows-1252' || isWestern(decoded(bytes, encoding) ?? ''))
+    return usageError(`${name} is not text in UTF-8, but seems to be ${encoding}`, 'save it as UTF-8');
+  const isBinary = bytes.subarray(0, 4096).some((byte) => byte < 0x09);
+  if (isBinary) return usageError(`${name} is not text in UTF-8`, 'encode it first if it is binary data, or export it as text');
+  return usageError(`${name} has an encoding other than UTF-8, UTF-16 and Windows-1252, or a mix of them`, 'save it as UTF-8');
+}
+
+/** Decodes a file, and notes on stderr if its encoding is a guess. @throws CliError if that is unknown. */
+export function textIn(file: UserFile, reader: Pick<Reader, 'err'>): string {
+  const encoding = encodingOf(file.bytes);
+  const text = decoded(file.bytes, encoding);
+  if (text === undefined) throw notUtf8(file);
+  if (encoding !== 'Windows-1252') return text;
+  if (!isWestern(text)) throw notUtf8(file);
+  const [example] = /\w{0,20}\P{ASCII}+\w{0,20}/u.exec(text) ?? [];
+  noteTo(reader, `${file.name} is read as Windows-1252; if "${example}" is wrong, save it as UTF-8`);
+  return text;
+}
+
+/** The text with exactly these bytes, for what is signed or secret. @throws CliError unless they are UTF-8. */
+export function exactTextIn(file: UserFile): string {
+  if (!isUtf8(file.bytes)) throw notUtf8(file);
+  return file.bytes.toString();
+}
+
+/** Ends all lines with LF. `cat` leaves the byte-order marks of the files that it joins at the starts of lines. */
+const withPlainLines = (text: string): string => text.replaceAll(/\r*\n\uFEFF|\r\n?/g, '\n');
+
+/** Reads a file that is parsed by lines, or stdin for `-`. @throws CliError */
+export async function readDocument(
+  path: string,
+  maxBytes: number,
+  reader: Reader,
+): Promise<{ readonly name: string; readonly text: string }> {
+  const file = await userFile(path, maxBytes, reader);
+  return { name: file.name, text: withPlainLines(textIn(file, reader)) };
+}
+
+/** Takes any code page for Windows-1252, because a comment in another one must not keep a node from starting. */
+function settingsIn(file: UserFile): string {
+  const text = decoded(file.bytes, encodingOf(file.bytes));
+  if (text === undefined) throw notUtf8(file);
+  return withPlainLines(text);
+}
+
+/** Reads settings, a key or a certificate. @throws the system's error, for which the caller knows the next step. */
+export const settingsFile = async (path: string): Promise<UserFile> => ({ name: path, bytes: await bytesAt(path, maxSettingsBytes) });
+
+/** The same as text. */
+export const readSettings = async (path: string): Promise<string> => settingsIn(await settingsFile(path));
+
+export function readSettingsSync(path: string): string {
+  const file = openSync(path, 'r');
+  try {
+    const pieces: Buffer[] = [];
+    for (let length = 0; length <= maxSettingsBytes; ) {
+      const piece = Buffer.alloc(65_536);
+      const read = readSync(file, piece);
+      if (read === 0) return settingsIn({ name: path, bytes: Buffer.concat(pieces) });
+      pieces.push(piece.subarray(0, read));
+      length += read;
+    }
+    throw tooLarge(path, maxSettingsBytes);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** The lines of a file of any size, in UTF-8 or UTF-16. */
+export const linesOf = (file: FileHandle, name: string): AsyncIterable<string> =>
+  createInterface({ input: Readable.from(textPieces(file.createReadStream({ autoClose: false }), name)), crlfDelay: Infinity });
+
+async function* textPieces(pieces: AsyncIterable<Buffer>, name: string): AsyncGenerator<string> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let lineBytes = 0;
+  for await (const piece of pieces) {
+    decoder ??= new TextDecoder(wideEncodingOf(piece));
+    lineBytes = piece.includes('\n') ? 0 : lineBytes + piece.length;
+    if (lineBytes > maxListBytes) throw tooLarge(`a line of ${name}`, maxListBytes);
+    yield decoder.decode(piece, { stream: true });
+  }
+}

@@ -1,0 +1,76 @@
+import { endOfString } from './json-text.ts';
+
+/** JSON that is well-formed, but of which parsing would change or drop a part. */
+export class InexactJson extends SyntaxError {
+  /** Where that part begins in the text. */
+  readonly position: number;
+
+  constructor(message: string, position: number) {
+    super(message);
+    this.position = position;
+  }
+}
+
+/** Programs print a 64-bit float with up to this many digits, and differ in the last ones. */
+const floatDigits = 17;
+
+/**
+ * Whether a number of JSON stays the same when it is parsed and written again. An integer must keep its digits, because
+ * it may be an id. Any other number must be in the range of a 64-bit float, and have no more digits than one has.
+ */
+export function isKeptNumber(written: string): boolean {
+  const value = Number(written);
+  const integer = /^-?(\d+)(?:\.0+)?$/.exec(written)?.[1];
+  if (integer !== undefined) return String(Math.abs(value)) === integer;
+  const [digits] = /[1-9](?:\d*[1-9])?/.exec(written.replaceAll(/\.|e.*/gi, '')) ?? [''];
+  return Number.isFinite(value) && (value !== 0 || digits === '') && digits.length <= floatDigits;
+}
+
+const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
+const number = /[-+.\de]+/iy;
+/** Only numbers with 16 digits or an exponent can change. */
+const riskyNumber = /[\d.]{16}|\de/i;
+
+/** Checks well-formed JSON. @throws InexactJson for a number that would change, or a field that an object has twice. */
+export function checkExact(text: string): void {
+  const checksNumbers = riskyNumber.test(text);
+  /** The names so far of each open object. */
+  const open: (Set<string> | undefined)[] = [];
+  let [start, end] = [0, 0];
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x22) {
+      start = at;
+      at = end = endOfString(text, at);
+    } else if (code === 0x7b) open.push(undefined);
+    else if (code === 0x7d) open.pop();
+    else if (code === 0x3a) addName((open[open.length - 1] ??= new Set()), text.slice(start + 1, end), start);
+    else if (checksNumbers && isDigit(code)) {
+      number.lastIndex = at;
+      const written = number.exec(text)?.[0] ?? '';
+      if (riskyNumber.test(written) && !isKeptNumber(written))
+        throw new InexactJson(`the number ${written.slice(0, 32)} doesn't fit into a 64-bit float; send it as a string`, at);
+      at += written.length - 1;
+    }
+  }
+}
+
+function addName(names: Set<string>, written: string, position: number): void {
+  const name: string = written.includes('\\') ? JSON.parse(`"${written}"`) : written;
+  if (names.has(name)) throw new InexactJson(`an object has the field ${JSON.stringify(name.slice(0, 64))} twice; keep one`, position);
+  names.add(name);
+}
+
+/** Like `JSON.stringify`. @throws TypeError for a part that JSON would turn into null or an empty object. */
+export function exactJsonOf(value: unknown): string | undefined {
+  const text: string | undefined = JSON.stringify(value);
+  // A replacer is slow, so it runs only if the text may have lost something.
+  return text !== undefined && /null|\{\}/.test(text) ? JSON.stringify(value, keptPart) : text;
+}
+
+function keptPart(name: string, part: unknown): unknown {
+  if (typeof part === 'number' && !Number.isFinite(part)) throw new TypeError(`${name || 'it'} is ${part}; send null or a string`);
+  if ((part instanceof Map || part instanceof Set) && part.size > 0)
+    throw new TypeError(`${name || 'it'} is a ${part.constructor.name}; send an object or an array`);
+  return part;
+}

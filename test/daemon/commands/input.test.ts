@@ -1,0 +1,213 @@
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import type { Context } from '../../../daemon/cli/context.ts';
+import { readToken } from '../../../daemon/cli/operator-token.ts';
+import { readGenesis } from '../../../daemon/node/genesis.ts';
+import { type LocalNode, localNode } from '../../api/local-node.ts';
+import { runWith } from '../run.ts';
+
+const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le');
+
+describe('input of commands', () => {
+  let local: LocalNode;
+  let folder: string;
+  before(async () => {
+    local = await localNode();
+    folder = mkdtempSync(join(tmpdir(), 'quorate input é-'));
+  });
+  after(async () => {
+    await local.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  const within = (parts: Partial<Context>, line: string, ...more: string[]) =>
+    runWith({ env: { QUORATE_ENDPOINTS: local.base }, ...parts }, ...line.split(' '), ...more);
+  const quorate = (line: string, ...more: string[]) => within({}, line, ...more);
+  const json = async (line: string) => JSON.parse((await quorate(`${line} -o JSON`)).out);
+  const saved = (content: string | Buffer): string => {
+    const path = join(folder, randomUUID());
+    writeFileSync(path, content);
+    return path;
+  };
+
+  for (const command of ['task submit --from', 'flow submit'])
+    describe(command, () => {
+      const submit = (content: string | Buffer, id: string = randomUUID()) => quorate(command, saved(content), '--id', id);
+      const tasks = [
+        { type: 'mail', payload: 'Jürgen, 5 €', requires: ['gpu'], delayMs: 300_000, attemptTimeoutMs: 60_000, maxAttempts: 2 },
+        { type: 'mail' },
+      ];
+      const clean = tasks.map((task) => `${JSON.stringify(task)}\n`).join('');
+
+      for (const [form, content] of Object.entries({
+        'a byte-order mark': `\uFEFF${clean}`,
+        'UTF-16': utf16(clean),
+        'UTF-16BE without a mark': Buffer.from(clean, 'utf16le').swap16(),
+        'Windows-1252': Buffer.from(clean.replace('€', '\u0080'), 'latin1'),
+        'CR as line ends': clean.replaceAll('\n', '\r'),
+        'an array': JSON.stringify(tasks, undefined, 2),
+        'an object around the list': JSON.stringify({ tasks }),
+        'empty fields': clean.replaceAll('{', '{"title":"","queue":null,'),
+        'documents with the values of flags':
+          'type: mail\npayload: Jürgen, 5 €\nrequires: gpu\ndelay: 5m\nattemptTimeout: 1m\nmax-attempts: "2"\n---\n- type: mail\n---\n',
+      }))
+        it(`reads the same tasks from a file with ${form}`, async () => {
+          const id = randomUUID();
+          await submit(clean, id);
+
+          expect((await submit(content, id)).out).to.contain('submitted 0 tasks, 2 existed');
+        });
+
+      for (const [content, why] of [
+        ['', 'is empty'],
+        ['[]', 'has no tasks'],
+        ['sku,name\n1,a\n', 'line 1 is a table (CSV)'],
+        ['file 1.txt\nfile 2.txt\n', 'line 1 is plain text'],
+        ['```json\n{"type":"t"}\n```', 'code fence'],
+        ['{"type":"t"}\n{', 'line 2 is not JSON'],
+        ['[{"type":"t"},', 'end with'],
+        ['{"type":"t","payload":NaN}', 'JSON has no NaN'],
+        ['[{"type":"t",\n"payload":1234567824702058496}]', 'line 2: the number 1234567824702058496'],
+        ['{"type":"t","type":"u"}', '"type" twice'],
+        ['- type: t\n  type: u', 'line 2: an object has the field type twice'],
+        ['- { type: t, delay: 1s, delayMs: 5 }', 'delayMs twice'],
+        ['- { type: t }\n- { type: t, delay: soon }', 'line 2: task 2 is not valid: delay is "soon"'],
+        ...['01234', '1.10', '+4930123', '0x1F', '4021e17'].map((text) => [
+          `- type: t\n  payload: ${text}`,
+          `line 2: ${text} would be read as`,
+        ]),
+        ['- type: t\n  title: Fix bug #12', '#12 would be dropped'],
+        ['- { type: t, payload: { say: Hello, world } }', 'world has no value'],
+        ['- type: t\n  payload: {{ name }}', 'would be read as an object'],
+        ['- type: t\n  title: !urgent call', '!urgent'],
+        ['['.repeat(100_000), 'limit of 128 levels'],
+        [Buffer.from('{"type":"\u00cf\u00f0\u00e8\u00e2\u00e5\u00f2"}', 'latin1'), 'an encoding other than'],
+      ] as const)
+        it(`refuses a file with: ${why}`, async () => {
+          const { code, err } = await submit(content);
+
+          expect(err).to.contain(why);
+          expect(code).to.equal(2);
+        });
+
+      it('names the line of each task that differs from the one with its id', async () => {
+        const id = randomUUID();
+        await submit('{"type":"a"}\n'.repeat(3), id);
+
+        const { out, err } = await submit('{"type":"b"}\n{"type":"a"}\n{"type":"b"}\n{"type":"b"}', id);
+
+        expect(out).to.contain('submitted 1 task, 1 existed');
+        expect(err.match(/line \d differs/g)).to.deep.equal(['line 1 differs', 'line 3 differs']);
+      });
+    });
+
+  it('takes numbers as ids, keeps those of a payload, and knows tied tasks again', async () => {
+    const file = saved('- { id: 17, type: t, priority: 2.0 }\n- { id: 18, type: t, after: 17, payload: [1e-5, 0.5, NO] }');
+
+    const [first, again] = [await quorate('flow submit', file), await quorate('flow submit', file)];
+
+    expect([first.out.split(':')[0], again.out.split(':')[0]]).to.deep.equal(['submitted 2 tasks', 'submitted 0 tasks, 2 existed']);
+    expect(await json('task get 18')).to.deep.include({ after: ['17'], payload: [1e-5, 0.5, 'NO'] });
+  });
+
+  it('refuses a file that is far too large', async () => {
+    const file = saved('');
+    truncateSync(file, 300e6);
+
+    for (const line of ['task submit --from', 'task submit t --payload', 'flow submit', 'kv put k'])
+      expect((await quorate(line, `@${file}`)).err).to.match(/larger than the limit of \d+ MiB/);
+  });
+
+  it('decodes stdin, tokens, settings and a genesis', async () => {
+    const [genesis, node] = [join(folder, 'c/genesis.json'), join(folder, 'c/node-1')];
+    await quorate('cluster init --nodes 1 --dir', join(folder, 'c'));
+    writeFileSync(join(node, 'node.toml'), utf16('name = "n1"\nzone = "süd"\n'));
+
+    await within({ readStdin: async () => utf16('{"a":1}\n') }, 'task submit t --id piped --payload -');
+
+    expect((await json('task get piped')).payload).to.deep.equal({ a: 1 });
+    expect(readToken(saved(utf16('qt_a\n')))).to.equal('qt_a');
+    expect((await quorate('config show --data-dir', node)).out).to.contain('süd');
+    expect(await readGenesis(saved(utf16(readFileSync(genesis, 'utf8'))))).to.deep.equal(await readGenesis(genesis));
+  });
+
+  it('changes no byte of a value in UTF-8, or of a secret', async () => {
+    await quorate('kv put bytes', `@${saved('\uFEFFa\r\n')}`);
+
+    expect((await quorate('kv get bytes')).out).to.equal('\uFEFFa\r\n');
+    expect((await quorate('secret put s', `@${saved(utf16('a'))}`)).err).to.contain('seems to be UTF-16LE');
+  });
+
+  it('takes the settings of a queue as people type them', async () => {
+    const typed = await json('queue set q --rate 100/min --max-waiting 10k --warn-at 80% --strategy Round-Robin');
+
+    expect(typed).to.nested.include({ 'rate.count': 100, 'rate.perMs': 60_000, maxWaiting: 10_000, warnAt: 0.8, strategy: 'round-robin' });
+  });
+
+  it('joins repeated lists, and notes a dropped value and a missing unit', async () => {
+    const { err } = await quorate('task submit t --id twice --requires a --requires b --title x --title y --deadline 3600 --delay-ms 5');
+
+    expect(await json('task get twice')).to.deep.include({ requires: ['a', 'b'], title: 'y' });
+    expect(err).to.equal(
+      '--title is given more than once; the last one counts\n--deadline 3600 is read as 3.6 s; write 3600s or 1h if you mean seconds\n',
+    );
+  });
+
+  it('prints the same fields as lines as in one document', async () => {
+    await quorate('task submit listed --payload 1 --after-failure Run');
+
+    const { out } = await quorate('task list --type listed --state Pending -o ndjson');
+
+    expect([JSON.parse(out)]).to.deep.equal((await json('task list --type listed')).items);
+  });
+
+  it('starts a task at a date, and knows it again later', async () => {
+    const at = new Date(Date.now() + 86_400_000).toISOString();
+    await quorate(`task submit t --id dated --at ${at}`);
+
+    const again = await json(`task submit t --id dated --at ${at}`);
+
+    expect(Date.parse(again.notBeforeAt)).to.be.closeTo(Date.parse(at), 60_000);
+    expect((await quorate('task submit t --at 2020-01-01')).err).to.contain('is in the past');
+  });
+
+  it('takes the unique beginning of an id', async () => {
+    await quorate('task submit t --id 7f3cxa01 --approval person');
+
+    for (const line of ['task get', 'task tree', 'task output', 'dlq get', 'explain task', 'approve', 'task cancel', 'dlq retry']) {
+      const { code, err } = await quorate(line, '7f3cx');
+      expect([code, err.split('\n')[0]], line).to.deep.equal([0, '7f3cx stands for task 7f3cxa01']);
+    }
+    const { id } = await json('task submit t');
+    await quorate(`task submit t --id later --after ${id.slice(0, 12)}`);
+    expect((await json('task get later')).after).to.deep.equal([id]);
+  });
+
+  it('cancels no task whose id only begins like that of another', async () => {
+    for (const id of ['job-10', 'deploy-prod', 'sameaa', 'samebb']) await quorate(`task submit t --id ${id}`);
+
+    for (const id of ['job-1', 'deploy', 'same']) expect((await quorate('task cancel', id)).err).to.contain('ambiguous');
+  });
+
+  it('knows `kv del` and `kv get --prefix`', async () => {
+    for (const line of ['kv put app/a 1', 'kv put app/b 2', 'kv del app/a']) await quorate(line);
+
+    expect((await quorate('kv get --prefix app/')).out).to.match(/^KEY.*\napp\/b +\d+ +2\n$/);
+  });
+
+  for (const line of ['kv get red', 'kv watch red'])
+    it(`escapes the value of \`${line}\` on a terminal, and not in a pipe`, async () => {
+      await quorate('kv put red \u001b[31m');
+      const printed = async (stdoutIsTerminal: boolean): Promise<unknown> => {
+        const stop = new AbortController();
+        await within({ stdoutIsTerminal, interrupt: stop.signal, out: (text) => stop.abort(text) }, line);
+        return stop.signal.reason;
+      };
+
+      expect(await printed(true)).to.contain('\\u001b[31m');
+      expect(await printed(false)).to.contain('\u001b[31m');
+    });
+});
