@@ -38,6 +38,7 @@ import socket
 import ssl
 import threading
 import time
+import traceback
 import uuid
 from collections import deque
 from collections.abc import Awaitable, Iterable, Iterator, Sequence
@@ -46,7 +47,19 @@ from functools import partial
 from typing import Any, Callable
 from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
-__all__ = ["AsyncClient", "AsyncWorker", "Client", "Context", "Fatal", "QuorateError", "Record", "Retry", "Worker"]
+__all__ = [
+    "AsyncClient",
+    "AsyncWorker",
+    "Client",
+    "Context",
+    "Fatal",
+    "NoResultError",
+    "QuorateError",
+    "Record",
+    "Retry",
+    "Worker",
+    "WorkerUnavailableError",
+]
 
 _log = logging.getLogger("quorate")
 _now = time.monotonic
@@ -60,6 +73,8 @@ _TEMPORARY = {
 }
 _MAX_BODY_BYTES = 1024 * 1024
 _MAX_OUTPUT_BYTES = 64 * 1024
+_MAX_FILE_BYTES = 64 * 1024 * 1024
+_MAX_REST = 31 * 86400
 _MAX_IDLE_CONNECTIONS = 32
 # One long poll. A frozen node holds it, so a longer one would delay the move to another node.
 _POLL = 5.0
@@ -73,6 +88,8 @@ _REPORT = 60.0
 _PATIENCE = 10.0
 # Time for which a worker that stops waits for the cluster to take its tasks back.
 _LEAVE = 4.0
+# Time in which one signal may arrive twice: from the terminal, and passed on by a program that has started this one.
+_ECHO = 0.3
 # Time between two looks at a flag that a signal handler or the clock changes.
 _LOOK = 0.05
 
@@ -102,12 +119,35 @@ class QuorateError(Exception):
         return self.code == "outcome_unknown" or self.status in (500, 504)
 
 
+class NoResultError(QuorateError, AttributeError):
+    """Raised for the `result` of a task that has not succeeded. `code` is its state, and `data` the task.
+
+    It is an AttributeError too, so that `hasattr` and `getattr` with a default work.
+    """
+
+
 class Fatal(Exception):
     """Raised by a handler if another attempt would not help. The task is dead."""
 
 
 class Retry(Exception):
     """Raised by a handler to fail this attempt. Any other exception does the same, and is logged with its traceback."""
+
+
+class WorkerUnavailableError(Exception):
+    """Raised by a handler if no task could succeed at this worker for now, as at a usage limit.
+
+    The task goes back without an attempt. The agent gets no task for `retry_after` seconds, which may be the text of
+    a Retry-After header. Without a number, it rests for a time that doubles with each rest.
+    """
+
+    def __init__(self, reason: str, retry_after: float | str | None = None) -> None:
+        super().__init__(reason)
+        self.reason, self.retry_after = reason, retry_after
+
+
+# Errors that a handler raises on purpose.
+_MEANT = (Fatal, Retry, WorkerUnavailableError)
 
 
 class Record(dict):
@@ -117,6 +157,9 @@ class Record(dict):
         try:
             return self[_camel(name)]
         except KeyError:
+            if name == "result" and "id" in self and self.get("state", "succeeded") != "succeeded":
+                why = f": {self.error}" if "error" in self else ""
+                raise NoResultError(self.state, f"task {self.id} has no result{why}", 409, self) from None
             raise AttributeError(f"there is no field {name}, only {', '.join(self)}") from None
 
 
@@ -133,8 +176,39 @@ def _path(kind: str, name: str, rest: str = "") -> str:
 
 
 def _text(value: object, most: int) -> str:
-    """A node refuses lone surrogates, and counts some characters twice."""
-    return str(value)[: most // 2].encode(errors="replace").decode()
+    """Cuts the middle out of a long text, and says so. A node counts units of UTF-16, and refuses lone surrogates."""
+    text = str(value)
+    units = text.encode("utf-16-le", "replace")
+    if len(units) <= 2 * most:
+        return units.decode("utf-16-le")
+    mark = f" [… cut from {len(text)} characters …] "
+    kept = (most - len(mark)) // 2 * 2
+    return mark.join(part.decode("utf-16-le", "ignore") for part in (units[:kept], units[-kept:]))
+
+
+def _parameter(value: object) -> object:
+    """A value as a query has it."""
+    return ",".join(map(str, value)) if isinstance(value, (list, tuple, set)) else value
+
+
+def _read_file(variable: str) -> str:
+    """Reads the file that a variable names, in UTF-8 or UTF-16. Tokens and PEM are ASCII, so no code page matters."""
+    try:
+        with open(os.environ[variable], "rb") as file:
+            data = file.read(_MAX_FILE_BYTES + 1)
+    except OSError as error:
+        error.filename = f"${variable}"  # It may hold a token by mistake.
+        raise
+    if len(data) > _MAX_FILE_BYTES:
+        raise ValueError(f"the file of {variable} is larger than the limit of {_MAX_FILE_BYTES >> 20} MiB")
+    return re.sub("\r\n?", "\n", data.decode(json.detect_encoding(data), "replace"))
+
+
+def _tls_of_environment() -> ssl.SSLContext:
+    if not os.environ.get("QUORATE_CA"):
+        return ssl.create_default_context()
+    # `ssl` takes only ASCII, and comments may have more. With no text at all, it would trust the system's certificates.
+    return ssl.create_default_context(cadata=_read_file("QUORATE_CA").encode("ascii", "ignore").decode() + "\n")
 
 
 def _pause(failures: int) -> float:
@@ -144,12 +218,7 @@ def _pause(failures: int) -> float:
 def _token_of_environment() -> str | None:
     if os.environ.get("QUORATE_TOKEN") or not os.environ.get("QUORATE_TOKEN_FILE"):
         return os.environ.get("QUORATE_TOKEN")
-    try:
-        with open(os.environ["QUORATE_TOKEN_FILE"], encoding="utf-8") as file:
-            return file.read()
-    except OSError as error:
-        error.filename = "$QUORATE_TOKEN_FILE"  # It may hold a token by mistake.
-        raise
+    return _read_file("QUORATE_TOKEN_FILE")
 
 
 def _url_of(text: str) -> SplitResult:
@@ -177,7 +246,7 @@ class _Nodes:
             raise ValueError("the token must be one line of printable ASCII; check where it was copied from")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
         if tls is None and any(url.scheme == "https" for url in self._urls):
-            tls = ssl.create_default_context(cafile=os.environ.get("QUORATE_CA") or None)
+            tls = _tls_of_environment()
         self._tls = tls
         self._lock = threading.Lock()
         self._at = 0
@@ -293,6 +362,7 @@ class Client:
 
     def request(self, method: str, path: str, body: Any = None, *, wait: float = 0, **query: Any) -> Record:
         """Any request of /openapi.json that answers with JSON. `wait` is the parameter of that name."""
+        query = {name: _parameter(value) for name, value in query.items()}
         query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
         target = f"{path}?{urlencode(query, quote_via=quote)}" if query else path
         key = uuid.uuid4().hex if method in ("POST", "PUT") else None
@@ -470,6 +540,7 @@ class Context:
         # The cluster takes all tasks of an agent that is silent for its ttl.
         self._ttl, self._safe = ttl, min(self._lease, ttl)
         self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
+        self._times_out: float = _now() + claimed.get("attemptTimeoutMs", math.inf) / 1000
         self._lock = threading.Lock()
         self._why: str | None = None
         self._has_returned = self._is_reported = False
@@ -479,10 +550,12 @@ class Context:
 
     @property
     def cancelled(self) -> bool:
-        """True once the task is cancelled, its lease is lost, or the worker stops. The result is then ignored."""
+        """True after a cancel, a timeout, a lost lease, or a stop of the worker. The result is then ignored."""
         # Looks at the clock itself, because a process that was frozen runs its handlers before it renews anything.
         if _now() >= self._lease_ends:
             self._stop("lost")
+        if _now() >= self._times_out and not self._has_returned:
+            self._stop("timed out")
         return self._why is not None
 
     def sleep(self, seconds: float) -> bool:
@@ -565,7 +638,7 @@ class Worker:
 
     Each handler runs in a thread of its own, and another one renews its lease. A task may run again, for example after
     a crash, but only one attempt can complete it. `registration` takes the other fields of PUT /v1/agents/{id}, such as
-    swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
+    queues, swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
     """
 
     def __init__(
@@ -591,7 +664,7 @@ class Worker:
         self._unconfirmed: deque[int] = deque(maxlen=concurrency + 1024)
         self._slot_is_free, self._must_beat = threading.Event(), threading.Event()
         self._has_run = self._is_stopping = self._is_drained = self._has_ended = False
-        self._drain_ends = self._patience_ends = math.inf
+        self._drain_ends = self._grace_ends = self._signalled = math.inf
         self._error: Exception | None = None
 
     def on(self, type: str) -> Callable[[Handler], Handler]:
@@ -609,7 +682,7 @@ class Worker:
         """Works until `stop`, SIGTERM or Ctrl-C. Running tasks then have `grace` seconds, and the rest goes to others.
 
         Waits for a cluster that doesn't answer. Raises QuorateError if the cluster refuses the agent or its token, or
-        if another process has taken its name.
+        if another process has taken its name. A second signal ends the grace.
         """
         with self._signals():
             self._work(grace)
@@ -626,6 +699,9 @@ class Worker:
         taken = [number for number, default in defaults.items() if is_main and signal.getsignal(number) == default]
 
         def stop(*_: object) -> None:
+            self._signalled = min(self._signalled, _now())
+            if _now() > self._signalled + _ECHO:
+                self._grace_ends = min(self._grace_ends, _now())
             self.stop()
 
         def restore_in_child() -> None:
@@ -669,12 +745,15 @@ class Worker:
             if not self._is_stopping:
                 self._error, self._is_stopping = error, True
 
+    @property
+    def _patience_ends(self) -> float:
+        return self._grace_ends + 1
+
     def _leave(self, grace: float) -> None:
         self._is_stopping = True
-        end = _now() + grace
-        self._patience_ends = end + 1
+        self._grace_ends = min(self._grace_ends, _now() + grace)
         self._try("POST", "/drain", {"generation": self._generation})
-        while self._held and _now() < end:
+        while self._held and _now() < self._grace_ends:
             time.sleep(_LOOK)
         self._stop_tasks("released")
         # A task that is still held when the agent is removed loses an attempt.
@@ -840,6 +919,8 @@ class Worker:
                 verb, body = outcome[0]
             elif ctx._why == "cancelled":
                 verb, body = "fail", {"error": "cancelled", "retryable": False}
+            elif ctx._why == "timed out":
+                verb, body = "fail", {"error": "the attempt timed out"}
             else:
                 verb, body = "release", {"begun": handler is not None}
             # The report ends the fence under which the last output has to be sent.
@@ -858,6 +939,7 @@ class Worker:
         # A copy, because the handler may change it.
         task = Record(ctx._task)
         try:
+            task["after"] = [self._with_result(before, ctx) for before in task.after]
             result = self._handlers.get(task.type, self._handlers.get("*"))(task, ctx)  # type: ignore[misc]
             return "complete", {
                 "result": self._await(_until_stopped(result, ctx)) if inspect.isawaitable(result) else result
@@ -866,13 +948,25 @@ class Worker:
             # `asyncio.run` cancels all that still runs when its program ends.
             if self._is_stopping and isinstance(error, CancelledError):
                 ctx._stop("released")
-            is_meant = isinstance(error, (Fatal, Retry))
-            if not is_meant and ctx._why is None:
+            if not isinstance(error, _MEANT) and ctx._why is None:
                 _log.exception("attempt %d of task %s failed", ctx.attempt, ctx._task.id)
-            text = type(error).__name__
-            with contextlib.suppress(Exception):
-                text = str(error) if is_meant and error.args else repr(error)
-            return "fail", {"error": _text(text, 4096), "retryable": not isinstance(error, Fatal)}
+            return _report_of(error)
+
+    def _with_result(self, before: dict[str, Any], ctx: Context) -> dict[str, Any]:
+        """Reads the result of a predecessor if it didn't fit into the claim. If that is refused, it stays `omitted`."""
+        failures = 0
+        while before.get("omitted"):
+            try:
+                result = self._nodes.ask("GET", _path("tasks", before["id"])).get("result")
+                return {"id": before["id"], "state": before["state"], "result": result}
+            except QuorateError as error:
+                if not error.is_temporary:
+                    _log.warning("task %s lacks the result of %s: %s", ctx._task.id, before["id"], error)
+                    break
+                failures += 1
+                if not ctx.sleep(_pause(failures)):
+                    raise
+        return before
 
     def _await(self, coroutine: Any) -> Any:
         return asyncio.run(coroutine)
@@ -888,6 +982,8 @@ class Worker:
             except QuorateError as error:
                 if verb == "complete" and error.status in (400, 413) and not error.is_temporary:
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
+                if error.code in ("invalid_argument", "upgrade_unfinished") and body.keys() & {"stack", "rest"}:
+                    return self._report(ctx, "fail", _plain_failure(body))
                 if not error.is_temporary or _now() >= end:
                     _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)
                     self._unconfirmed.append(ctx.fence)
@@ -959,6 +1055,33 @@ async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
         return await running
     finally:
         watching.cancel()
+
+
+def _report_of(error: BaseException) -> tuple[str, dict[str, Any]]:
+    """The verb and the body that report the error of a handler."""
+    text, stack = type(error).__name__, None
+    with contextlib.suppress(Exception):
+        text = str(error) if isinstance(error, _MEANT) and error.args else repr(error)
+        stack = _text("".join(traceback.format_exception(type(error), error, error.__traceback__)).rstrip(), 8192)
+    if isinstance(error, WorkerUnavailableError):
+        _log.warning("the worker rests: %s", text)
+        return "release", {"rest": _fields(reason=_text(text, 256) or "unavailable", for_ms=_rest_ms(error))}
+    return "fail", _fields(error=_text(text, 4096), stack=stack, retryable=not isinstance(error, Fatal))
+
+
+def _rest_ms(error: WorkerUnavailableError) -> int | None:
+    """A time that has passed, or is no number, is as good as none."""
+    with contextlib.suppress(AttributeError, TypeError, ValueError):
+        if (seconds := float(error.retry_after or 0)) > 0:
+            return math.ceil(1000 * min(seconds, _MAX_REST))
+    return None
+
+
+def _plain_failure(body: dict[str, Any]) -> dict[str, Any]:
+    """A report for a cluster before state version 6, which knows neither stacks nor rests."""
+    if "rest" in body:
+        return {"error": body["rest"]["reason"]}
+    return {"error": body["error"], "retryable": body["retryable"]}
 
 
 def _is_forgotten(error: QuorateError) -> bool:

@@ -9,8 +9,14 @@ import { run } from '../daemon/run.ts';
 import { executable, freePorts, steady, until } from './dev-cluster.ts';
 
 const execute = promisify(execFile);
-const cases = fileURLToPath(new URL('../../../test/end-to-end/python_cases.py', import.meta.url));
-const names = readFileSync(cases, 'utf8').match(/(?<=^def test_)\w+/gm) ?? [];
+/** The file of each case, by its name. */
+const files = new Map(
+  ['python_outcomes.py', 'python_cases.py'].flatMap((file) => {
+    const path = fileURLToPath(new URL(`../../../test/end-to-end/${file}`, import.meta.url));
+    return (readFileSync(path, 'utf8').match(/(?<=^def test_)\w+/gm) ?? []).map((name) => [name, path] as const);
+  }),
+);
+const names = [...files.keys()];
 
 describe('end to end: quorate.py, with three daemons that ask for tokens', () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-python-'));
@@ -29,7 +35,7 @@ describe('end to end: quorate.py, with three daemons that ask for tokens', () =>
       PIDS: daemons.map(({ pid }) => pid).join(','),
     };
     // With -S, no installed package can be imported.
-    return execute(process.env['PYTHON'] ?? 'python3', ['-S', cases, `test_${name}`], { env, timeout: 55_000 }).then(
+    return execute(process.env['PYTHON'] ?? 'python3', ['-S', '-B', files.get(name) ?? '', `test_${name}`], { env, timeout: 55_000 }).then(
       () => undefined,
       String,
     );

@@ -618,4 +618,5 @@ def test_no_task_is_lost_or_done_twice_when_the_leader_is_killed():
     assert leader_url() != ENDPOINTS[leader]
 
 
-globals()[sys.argv[1]]()
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()

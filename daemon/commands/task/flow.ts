@@ -82,7 +82,7 @@ async function submitFlow(written: readonly Item[], prefix: string, { http, prin
     printer.value(answer, () => `${submittedText(states.length - existed, existed)}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
   // Tied tasks share one refusal, which names the task at fault.
   for (const [at, item] of items.entries())
-    if (item.code === 'id_conflict' && (/^the id (\S+) stands/.exec(item.detail ?? '')?.[1] ?? item.id) === item.id)
+    if (item.code === 'id_conflict' && (/^the task id (\S+) stands/.exec(item.detail ?? '')?.[1] ?? item.id) === item.id)
       printer.note(refusalText(written[at]?.line, item.code, item.detail));
   const { id, code, detail } = items.find((item) => item.code !== undefined) ?? {};
   if (code !== undefined) {

@@ -113,6 +113,13 @@ describe('input of commands', () => {
     expect(await json('task get 18')).to.deep.include({ after: ['17'], payload: [1e-5, 0.5, 'NO'] });
   });
 
+  it('names only the one of tied tasks that differs', async () => {
+    const flow = (type: string) => quorate('flow submit', saved(`- { id: tied, type: t }\n- { id: tied-2, type: ${type}, after: tied }`));
+    await flow('t');
+
+    expect((await flow('u')).err.match(/line \d differs/g)).to.deep.equal(['line 2 differs']);
+  });
+
   it('refuses a file that is far too large', async () => {
     const file = saved('');
     truncateSync(file, 300e6);
