@@ -7,4 +7,4 @@ let source: string | undefined;
  * read once: thousands of readings would take the open files and the threads that the store needs.
  */
 export const pythonSdk = (): string =>
-  (source ??= readFileSync(new URL('../../../sdk/quorate.py', import.meta.resolve('quorate')), 'utf8'));
+  (source ??= readFileSync(new URL('../../sdk/quorate.py', import.meta.resolve('quorate')), 'utf8'));
