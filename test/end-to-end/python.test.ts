@@ -69,8 +69,9 @@ describe('end to end: quorate.py, with three daemons that ask for tokens', () =>
 
   for (const name of names)
     it(name.replaceAll('_', ' '), async () => {
-      // The cases mostly wait, so they run side by side, but for the last one, which kills a node.
-      if (failures.size === 0) for (const each of names.slice(0, -1)) failures.set(each, failureOf(each));
+      // The cases mostly wait, so those of a file run side by side, but for the last one, which kills a node.
+      const together = names.slice(0, -1).filter((each) => files.get(each) === files.get(name) && !failures.has(each));
+      for (const each of together) failures.set(each, failureOf(each));
 
       const failure = await (failures.get(name) ?? Promise.all(failures.values()).then(() => failureOf(name)));
       expect(failure, failure).to.equal(undefined);
