@@ -27,6 +27,12 @@ export function reportFailure(error: unknown, program: Command, args: readonly s
   return exitCodes.error;
 }
 
+/** Errors that a text with a leading dash causes. */
+const dashAdvice = [
+  [/^unknown option '(?!--\w)/, 'an argument that begins with - goes after --'],
+  [/argument missing$/, 'a value that begins with - is joined to its flag by ='],
+] as const;
+
 function reportUsage(error: CommanderError, what: string, tell: (why: string, next: string | undefined) => void): ExitCode {
   // The user asked for help or the version.
   if (error.exitCode === 0) return exitCodes.ok;
@@ -34,8 +40,8 @@ function reportUsage(error: CommanderError, what: string, tell: (why: string, ne
   if (error.code === 'commander.help') return exitCodes.usage;
   const [why = '', suggestion] = error.message.replace(/^error: /, '').split('\n');
   const next = suggestion?.replace(/^\((.*)\)$/, '$1').replace(/^Did/, 'did') ?? `see \`quorate ${what === '' ? '' : `${what} `}--help\``;
-  const mayBeText = error.code === 'commander.unknownOption' && !/^unknown option '--\w/.test(why);
-  tell(why.replace(/\.$/, ''), mayBeText ? `${next}; an argument that begins with - goes after --` : next);
+  const dash = dashAdvice.find(([pattern]) => pattern.test(why))?.[1];
+  tell(why.replace(/\.$/, ''), dash === undefined ? next : `${next}; ${dash}`);
   // At the code of a usage error, this hook would wake its session after every turn.
   return what === 'mcp wake' ? exitCodes.error : exitCodes.usage;
 }

@@ -22,8 +22,11 @@ function adviceFor(text: string, known: typeof slips): string | undefined {
   return known.find(([pattern]) => pattern.test(syntax))?.[1];
 }
 
-/** The next step for YAML or TOML that can't be parsed, if it has a common slip. */
-export const slipIn = (text: string): string | undefined => adviceFor(text, slips);
+/** The next step for TOML that can't be parsed, if it has a common slip. */
+export const tomlSlipIn = (text: string): string | undefined => adviceFor(text, slips);
+
+/** The same for YAML. */
+export const yamlSlipIn = (text: string): string | undefined => adviceFor(text, [...slips, [/^ *\t/m, 'indent with spaces, not tabs']]);
 
 /** The same for JSON. */
 export const jsonSlipIn = (text: string): string | undefined => adviceFor(text, jsonSlips);

@@ -1,8 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
 import type { Context } from './context.ts';
 import { decoded, encodingOf, isWestern, wideEncodingOf } from './encoding.ts';
@@ -145,16 +143,19 @@ export function readSettingsSync(path: string): string {
 }
 
 /** The lines of a file of any size, in UTF-8 or UTF-16. */
-export const linesOf = (file: FileHandle, name: string): AsyncIterable<string> =>
-  createInterface({ input: Readable.from(textPieces(file.createReadStream({ autoClose: false }), name)), crlfDelay: Infinity });
-
-async function* textPieces(pieces: AsyncIterable<Buffer>, name: string): AsyncGenerator<string> {
+export async function* linesOf(file: FileHandle, name: string): AsyncGenerator<string> {
+  const pieces: AsyncIterable<Buffer> = file.createReadStream({ autoClose: false });
   let decoder: InstanceType<typeof TextDecoder> | undefined;
-  let lineBytes = 0;
+  let [begun, last] = ['', ''];
   for await (const piece of pieces) {
     decoder ??= new TextDecoder(wideEncodingOf(piece));
-    lineBytes = piece.includes('\n') ? 0 : lineBytes + piece.length;
-    if (lineBytes > maxListBytes) throw tooLarge(`a line of ${name}`, maxListBytes);
-    yield decoder.decode(piece, { stream: true });
+    const text = decoder.decode(piece, { stream: true });
+    // The CR and the LF of one line end may come in two pieces.
+    const [first = '', ...others] = (last.endsWith('\r') ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
+    const lines = [begun + first, ...others];
+    [begun, last] = [lines.pop() ?? '', text];
+    if (begun.length > maxListBytes) throw tooLarge(`a line of ${name}`, maxListBytes);
+    yield* lines;
   }
+  yield begun;
 }

@@ -15,7 +15,7 @@ import {
 import { isKeptNumber } from '../../src/core/exact-json.ts';
 import { maxJsonDepth } from '../../src/core/json-text.ts';
 import { usageError } from './errors.ts';
-import { slipIn } from './slips.ts';
+import { yamlSlipIn } from './slips.ts';
 
 /** Limit of the words, signs and gaps of a file. The parser keeps several objects for each. */
 const maxTokens = 600_000;
@@ -47,7 +47,7 @@ export function parseYaml(text: string, name: string): YamlFile {
   for (const document of documents) {
     const error = document.errors[0] ?? document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
     if (error !== undefined)
-      throw usageError(`${name} is not valid YAML or JSON: line ${lineAt(error.pos[0])}: ${error.message}`, slipIn(text));
+      throw usageError(`${name} is not valid YAML or JSON: line ${lineAt(error.pos[0])}: ${error.message}`, yamlSlipIn(text));
     visit(document, {
       Map: (_, map) => refuse(mapSurprise(map)),
       Scalar: (_, scalar, path) =>

@@ -76,8 +76,8 @@ function ofClient(command: Command, context: Context): readonly Setting[] {
 }
 
 /** Reads the settings as `quorate start` does. */
-async function read(dataDir: string, { env }: Context) {
+async function read(dataDir: string, { env, err }: Context) {
   const [{ keysWithOrigins }, { readNodeToml }] = await settings();
   const file = await readNodeToml(dataDir);
-  return { file: file?.path, ...keysWithOrigins({ file, env, flags: {} }) };
+  return { file: file?.path, ...keysWithOrigins({ file, env, err, flags: {} }) };
 }

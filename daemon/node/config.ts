@@ -1,9 +1,9 @@
 import { parse as parseToml, TomlError } from 'smol-toml';
 import type { GossipSettings, NodeConfig } from '../../src/index.ts';
-import { list } from '../cli/arguments.ts';
+import { list, unitRemarks } from '../cli/arguments.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { clientVariables, type Environment, nearest } from '../cli/settings.ts';
-import { slipIn } from '../cli/slips.ts';
+import { tomlSlipIn } from '../cli/slips.ts';
 import { isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';
 import { formerKeys, isOthersPort } from './legacy.ts';
 
@@ -81,6 +81,8 @@ export interface NodeConfigSources {
   /** Text and path of node.toml; absent if there is no such file. */
   readonly file?: { readonly text: string; readonly path: string } | undefined;
   readonly env: Environment;
+  /** Gets remarks on the values of the file and the environment. */
+  readonly err?: (text: string) => void;
   /** Flags as written, by their names without `--`. */
   readonly flags: Readonly<Record<string, string>>;
 }
@@ -103,6 +105,9 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
     for (const [written, value] of Object.entries(values)) {
       const key = formerKeys[written] ?? written;
       if (!isNodeKey(key)) throw unknownKey(nameOf(written), nearest(written, knownKeys), nameOf);
+      const isDuration = key === written && keyHelp[key][0] === 'duration';
+      if (isDuration && values !== sources.flags)
+        for (const remark of unitRemarks(String(value))) sources.err?.(`${nameOf(key)}: ${remark}\n`);
       merged[key] = value;
       origins.set(key, nameOf(written));
     }
@@ -179,7 +184,7 @@ function fileLayer({ text, path }: { readonly text: string; readonly path: strin
   try {
     return { values: parseToml(text), nameOf: (key) => `${key} in ${path}` };
   } catch (error) {
-    const slip = slipIn(text);
+    const slip = tomlSlipIn(text);
     const next = error instanceof TomlError ? `correct line ${error.line}` : 'correct the file';
     throw usageError(`${path} is not valid TOML: ${messageOf(error).split('\n')[0] ?? ''}`, slip === undefined ? next : `${next}: ${slip}`);
   }

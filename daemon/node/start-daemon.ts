@@ -69,12 +69,14 @@ const openPort = (settings: NodeSettings, tls: Tls | undefined): Promise<Server>
   });
 
 /** A joining node has no node.toml yet, unless the user wrote one. Its default name is that of its directory. */
-async function keysOf({ dataDir, flags, devFaults, join: joining }: StartOptions, { env }: Context): Promise<NodeKeys> {
-  if (joining === undefined) return mergedKeys({ defaults: devFaults ? devDefaults : {}, file: await readNodeToml(dataDir), env, flags });
+async function keysOf({ dataDir, flags, devFaults, join: joining }: StartOptions, { env, err }: Context): Promise<NodeKeys> {
+  if (joining === undefined)
+    return mergedKeys({ defaults: devFaults ? devDefaults : {}, file: await readNodeToml(dataDir), env, err, flags });
   const file = await readNodeToml(dataDir).catch(() => undefined);
   return mergedKeys({
     file,
     env,
+    err,
     flags: file === undefined ? { name: env['QUORATE_NAME'] ?? basename(resolve(dataDir)), genesis: 'genesis.json', ...flags } : flags,
   });
 }

@@ -369,7 +369,7 @@ function readExpectation(r: LineReader, faultyMs: number): Expectation {
 function readMachines(word: string, r: LineReader): Partial<Plan> {
   if (word === 'release') return { release: Math.round(r.number('', 2, newestVersion)) };
   if (word === 'limits') return { limits: readLimits(r) };
-  if (word !== 'work') return r.fail(`unknown word ${word}`);
+  if (word !== 'work') return r.fail(`unknown word ${word.slice(0, 80)}`);
   const more = (unit: string, max: number): number => (r.maybe('+') ? r.number(unit, 0, max) : 0);
   return { work: { jobUs: r.number('us', 0, 10_000), byteUs: more('us/byte', 1000), commandUs: more('us/command', 1_000_000) } };
 }

@@ -96,7 +96,7 @@ function idOf(member: unknown): string {
 /** The content of a file, read with or without an encoding. */
 export type FileText = string | Uint8Array;
 
-export const textOf = (file: FileText): string => (typeof file === 'string' ? file : new TextDecoder().decode(file));
+export const textOf = (file: FileText): string => (typeof file === 'string' ? file.replace(/^\uFEFF/, '') : new TextDecoder().decode(file));
 
 /** Parses JSON; returns `undefined` if it is invalid. */
 export function parse(file: FileText): unknown {

@@ -101,7 +101,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     const elsewhere = await beat(1);
     await post(url(2, `/v1/votes/${id}/ballots`), { choice: 'reject' });
     const cast = await Promise.all(
-      [0, 1].map((node) => inProcess('vote', 'cast', id, 'reject', '--endpoints', cluster.endpoints[node] ?? '')),
+      [0, 1].map((node) => inProcess('vote', 'cast', id.slice(0, 12), 'Reject', '--endpoints', cluster.endpoints[node] ?? '')),
     );
     const vote = await ended(3, id);
 

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'smol-toml';
+import { jsonIn } from '../../cli/record-file.ts';
+import { jsonSlipIn } from '../../cli/slips.ts';
 import * as z from 'zod';
 
 export type Entry = Readonly<Record<string, unknown>>;
@@ -44,6 +46,8 @@ export function withJson(text: string, list: string, entry: Entry): string {
     if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER) throw new Error(`the number of ${key} would be rounded`);
     return value;
   };
+  const slip = text.trim() !== '' && jsonIn(text) === undefined ? jsonSlipIn(text) : undefined;
+  if (slip !== undefined) throw new Error(`it is not plain JSON (${slip})`);
   const all = fields.parse(text.trim() === '' ? {} : JSON.parse(text, exact));
   const servers = fields.parse(all[list]);
   const quorate = mergedEntry(fields.parse(servers['quorate']), entry);

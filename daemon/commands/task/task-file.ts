@@ -33,7 +33,9 @@ const labels: Reading = (value) =>
 const durations = ['lease', 'deadline', 'delay', 'attemptTimeout'];
 
 const readings: ReadonlyMap<string, Reading> = new Map([
-  ...['id', 'type', 'title', 'queue', 'swarm', 'key', 'correlation'].map((field) => [field, text] as const),
+  ...['title', 'key', 'correlation'].map((field) => [field, text] as const),
+  // No such name can have white space at its ends.
+  ...['id', 'type', 'queue', 'swarm'].map((field) => [field, like((name) => name.trim())] as const),
   ...durations.map((name) => [`${name}Ms`, like(duration)] as const),
   ['requires', names],
   ['after', names],

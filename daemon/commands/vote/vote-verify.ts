@@ -14,9 +14,11 @@ import { pageOf } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { devDirectory } from '../../cli/known-clusters.ts';
-import { visible } from '../../cli/output.ts';
+import { noteTo, visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
+import { jsonIn } from '../../cli/record-file.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { jsonSlipIn } from '../../cli/slips.ts';
 import { readSettings } from '../../cli/user-file.ts';
 import { aboutCertificate, certificateFile } from '../decision.ts';
 import { evidenceHead, evidenceRow, evidenceSchema, expiryText } from './vote-text.ts';
@@ -67,11 +69,11 @@ interface VerifyFlags {
 
 /** @throws CliError if a file can't be read or the genesis is invalid. */
 async function verify(file: string, flags: VerifyFlags & { readonly genesis: string }, context: Context): Promise<Verdict> {
-  const [certificate, genesis] = [await readInput(file), await readInput(flags.genesis)];
+  const [certificate, genesis] = [await readInput(file, context), await readInput(flags.genesis, context)];
   const payload = flags.payload === undefined ? undefined : await bytesOf(flags.payload, context);
   const known: KnownEpochs = {
-    ...(flags.chain === undefined ? {} : { chain: await readInput(flags.chain) }),
-    ...(flags.promoted === undefined ? {} : { promoted: await readInput(flags.promoted) }),
+    ...(flags.chain === undefined ? {} : { chain: await readInput(flags.chain, context) }),
+    ...(flags.promoted === undefined ? {} : { promoted: await readInput(flags.promoted, context) }),
     allowUncertified: flags.allowUncertified === true,
   };
   if (flags.approves !== undefined) {
@@ -117,9 +119,13 @@ export function withGenesis<T>(path: string, check: () => T): T {
   }
 }
 
-export async function readInput(path: string): Promise<string> {
+/** Reads JSON for a verifier, which refuses a malformed file without naming the slip. */
+export async function readInput(path: string, context: Context): Promise<string> {
   try {
-    return await readSettings(path);
+    const text = await readSettings(path);
+    const slip = jsonIn(text) === undefined ? jsonSlipIn(text) : undefined;
+    if (slip !== undefined) noteTo(context, `${path} is not JSON: ${slip}`);
+    return text;
   } catch (error) {
     throw new CliError(exitCodes.error, `${path} can't be read: ${messageOf(error)}`, 'name a file that exists', { cause: error });
   }
@@ -168,8 +174,8 @@ export function addEvidence(vote: Command, context: Context): void {
         return printer.rows(answer, pageOf(evidenceSchema).parse(answer).items, evidenceHead, evidenceRow);
       }
       const genesis = genesisFile(flag, session);
-      const [file, members] = [await readInput(check), await readInput(genesis)];
-      const known = { allowUncertified, ...(chain === undefined ? {} : { chain: await readInput(chain) }) };
+      const [file, members] = [await readInput(check, context), await readInput(genesis, context)];
+      const known = { allowUncertified, ...(chain === undefined ? {} : { chain: await readInput(chain, context) }) };
       const verdict = withGenesis(genesis, () => verifyEvidence(file, members, known));
       printer.value(verdict, () =>
         verdict.proven

@@ -131,14 +131,33 @@ describe('input of commands', () => {
   it('decodes stdin, tokens, settings and a genesis', async () => {
     const [genesis, node] = [join(folder, 'c/genesis.json'), join(folder, 'c/node-1')];
     await quorate('cluster init --nodes 1 --dir', join(folder, 'c'));
-    writeFileSync(join(node, 'node.toml'), utf16('name = "n1"\nzone = "süd"\n'));
+    writeFileSync(join(node, 'node.toml'), utf16('name = "n1"\nzone = "süd"\nstore-check = 3600\n'));
 
     await within({ readStdin: async () => utf16('{"a":1}\n') }, 'task submit t --id piped --payload -');
 
     expect((await json('task get piped')).payload).to.deep.equal({ a: 1 });
     expect(readToken(saved(utf16('qt_a\n')))).to.equal('qt_a');
-    expect((await quorate('config show --data-dir', node)).out).to.contain('süd');
+    const { out, err } = await quorate('config show --data-dir', node);
+    expect(out).to.contain('süd');
+    expect(err).to.contain('3600 is read as 3.6 s');
     expect(await readGenesis(saved(utf16(readFileSync(genesis, 'utf8'))))).to.deep.equal(await readGenesis(genesis));
+  });
+
+  it('verifies an exported log in UTF-16, and stops at the first wrong line of a long one', async () => {
+    const path = join(folder, 'log.ndjson');
+    await quorate('audit export', path);
+    const log = readFileSync(path, 'utf8');
+
+    expect((await quorate('audit verify', saved(utf16(`${log}\n`)))).out).to.contain('valid up to');
+    expect((await quorate('audit verify', saved(log.replace('\n', '\nx'.repeat(200_000))))).err).to.contain('line 2, after entry');
+  });
+
+  it('lets the MCP bridge refuse a number that would change', async () => {
+    const call = '{"jsonrpc":"2.0","id":7,"method":"tools/call","params":{"name":"finish","arguments":{"result":1234567824702058496}}}\n';
+
+    const { out } = await within({ onStdinText: (take) => take(call), onStdinEnd: (end) => end() }, 'mcp');
+
+    expect(out).to.contain('"id":7').and.to.contain('send it as a string');
   });
 
   it('changes no byte of a value in UTF-8, or of a secret', async () => {
