@@ -3,6 +3,7 @@ import { type Failure, failure, type FailureCode, QuorateError } from '../core/e
 import { Asker, hasCode, isPassing, type McpCluster, unless } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
+import { boundedOutcome, jsonBytesOf, maxToolResultBytes, partOfOutcome } from './parts.ts';
 import { type AgentStanding, holdingsOf, type Me } from './standing.ts';
 import { counted, type Glance, type McpIdentity, type McpTool, type ToolCall, type ToolOutcome } from './tool.ts';
 import { joinTool } from './tools/agents.ts';
@@ -107,15 +108,22 @@ class Call implements ToolCall {
     return this.agent;
   }
 
-  async result({ text, data, next, traceparent, baggage }: ToolOutcome, isError = false): Promise<McpResult> {
+  async result(outcome: ToolOutcome, isError = false): Promise<McpResult> {
     const { agent } = this;
-    const { inbox = [], unread = 0, dropped, onSent } = agent === undefined ? {} : await this.#door.inboxes.open(this.ask, agent);
-    if (onSent !== undefined) this.#caller.onSent(onSent);
     const usual = agent === undefined ? 'join, to take work' : agent.held === undefined ? 'take_work' : `finish work ${agent.held.taskId}`;
-    const structuredContent = { ...data, inbox, moreUnread: unread || undefined, dropped: dropped || undefined, next: next ?? usual };
-    const mail = inbox.length === 0 ? '' : ` You have ${counted(inbox.length, 'new message')} in inbox.`;
-    // Some clients show the model only the text.
-    const content = [`${text}${mail}`, JSON.stringify(structuredContent)].map((each) => ({ type: 'text', text: each }));
+    const { text, data, next = usual, traceparent, baggage } = boundedOutcome(outcome);
+    const roomBytes = maxToolResultBytes - jsonBytesOf({ text, data, next });
+    const {
+      inbox = [],
+      unread = 0,
+      dropped,
+      onSent,
+    } = agent === undefined ? {} : await this.#door.inboxes.open(this.ask, agent, roomBytes);
+    if (onSent !== undefined) this.#caller.onSent(onSent);
+    const summary = inbox.length === 0 ? text : `${text} You have ${counted(inbox.length, 'new message')} in inbox.`;
+    // Some clients show the model only `content`, some only `structuredContent`, and some only its beginning.
+    const structuredContent = { inbox, next, summary, moreUnread: unread || undefined, dropped: dropped || undefined, ...data };
+    const content = [summary, JSON.stringify(structuredContent)].map((each) => ({ type: 'text', text: each }));
     return {
       content,
       structuredContent,
@@ -126,9 +134,10 @@ class Call implements ToolCall {
 
   /** A failure as an ordinary result, which the model can read. */
   failed({ code, detail, data }: Failure): Promise<McpResult> {
-    const { type: _type, title: _title, status: _status, isReplaced, ...facts } = data ?? {};
+    const { type: _type, title: _title, status: _status, next: _next, isReplaced, ...facts } = data ?? {};
     const next = isReplaced === true ? 'stop, or join under another name' : (advice[code] ?? 'call again in a few seconds');
-    return this.result({ text: `${code}: ${detail}. Next: ${next}.`, data: { ...facts, code, cause: detail }, next }, true);
+    const rest = code === 'version_mismatch' ? { call: 'notes with this key' } : undefined;
+    return this.result({ text: `${code}: ${detail}. Next: ${next}.`, data: { ...facts, code, cause: detail }, next, rest }, true);
   }
 }
 
@@ -148,6 +157,9 @@ export async function callTool(door: McpDoor, caller: McpCaller, tool: McpTool, 
       return { resultType: 'task', ...taskView(taskId, createdMs, 'working') };
     }
     if ('ticket' in first) outcome ??= await hold(tool, first.ticket, first.seconds ?? Infinity, call, caller);
+    const { part } = input;
+    // Some models fill in 0 for each number that they could leave out.
+    if (outcome?.rest === 'parts' && typeof part === 'number' && part !== 0) outcome = partOfOutcome(outcome, part);
     const result = await call.result(outcome ?? { text: '', data: {} });
     count('ok');
     return result;

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../core/errors.ts';
 import { Asker } from './cluster.ts';
+import { jsonBytesOf, maxToolResultBytes } from './parts.ts';
 import { agentPath, type AgentStanding } from './standing.ts';
 
 /** Limit of the messages on one result. */
@@ -59,12 +60,17 @@ export class Inboxes {
     this.#heard = [{ agent, from: 'quorate', text }, ...this.#heard.filter((each) => each.agent !== agent || each.text !== text)];
   }
 
-  async open(ask: Asker, { name, swarms }: Pick<AgentStanding, 'name' | 'swarms'>): Promise<OpenedInbox> {
+  /** Messages beyond `roomBytes` stay unread. One that could fit on no result comes alone with the next short one. */
+  async open(ask: Asker, { name, swarms }: Pick<AgentStanding, 'name' | 'swarms'>, roomBytes: number): Promise<OpenedInbox> {
     // The tool has had its effect, so its result must not turn into an error.
-    const { items = [], unread = 0, dropped = 0 } = (await unreadOf(ask, name).catch(ignoreFailure)) ?? {};
+    const { items: mail = [], unread = 0, dropped = 0 } = (await unreadOf(ask, name).catch(ignoreFailure)) ?? {};
     // An agent of another swarm, and so of another token, may have taken the name since.
     const waiting = this.#heard.filter(({ agent, swarm }) => agent === name && (swarm === undefined || swarms.includes(swarm)));
-    const heard = waiting.slice(0, maxShown - items.length);
+    let bytes = 0;
+    const { length } = [...mail, ...waiting].slice(0, maxShown).filter((each) => (bytes += jsonBytesOf(each)) <= roomBytes);
+    const shown = Math.max(length, roomBytes > 0.9 * maxToolResultBytes ? 1 : 0);
+    const items = mail.slice(0, shown);
+    const heard = waiting.slice(0, shown - items.length);
     const inbox = [
       ...items.map(({ task, ...message }) => ({ ...message, work: task })),
       ...heard.map(({ from, text }) => ({ from, text })),

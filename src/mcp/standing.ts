@@ -18,7 +18,7 @@ const heldSchema = z.object({
   queue: z.string().default('default'),
   traceparent: z.string().optional(),
   baggage: z.string().optional(),
-  after: z.array(z.unknown()).default([]),
+  after: z.array(z.looseObject({ id: z.string(), omitted: z.boolean().optional() })).default([]),
   error: z.string().optional(),
   progress: z.number().optional(),
   needs: z.array(z.string()).default([]),
@@ -110,7 +110,19 @@ export async function beatFor(ask: Asker, { name, generation }: Me): Promise<Age
 export const dateAfter = (ms: number): string => new Date(Date.now() + ms).toISOString();
 
 /** Work as the tools show it to its holder. */
-export function heldView({ taskId: id, type, title, payload, attempt, fence, leaseMs, after, traceparent, cancelRequested }: HeldWork) {
+export function heldView({
+  taskId: id,
+  type,
+  title,
+  payload,
+  attempt,
+  fence,
+  leaseMs,
+  after: given,
+  traceparent,
+  cancelRequested,
+}: HeldWork) {
   const leaseUntil = dateAfter(leaseMs);
+  const after = given.map((each) => (each.omitted === true ? { ...each, read: `call work or wait with work: ${each.id}` } : each));
   return { id, type, title, payload, attempt, fence, leaseUntil, after, traceparent, cancelRequested: cancelRequested || undefined };
 }

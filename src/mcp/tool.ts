@@ -47,6 +47,8 @@ export interface ToolOutcome {
   readonly data: Readonly<Record<string, unknown>>;
   /** The sensible next call. */
   readonly next?: string | undefined;
+  /** The way to data that is too long for one result: the same call with `part`, or another. Else all is sent. */
+  readonly rest?: 'parts' | { readonly call: string } | undefined;
   readonly traceparent?: string | undefined;
   readonly baggage?: string | undefined;
 }
@@ -131,6 +133,7 @@ export const toolFields = {
   id,
   ids: z.array(id).max(64),
   limit: z.int().min(1).max(100).optional(),
+  part: z.number().optional(),
   seconds: z.int().min(0).max(300).optional(),
   usage: z.record(z.string(), z.number()).optional().describe('totals of this attempt, as usd or tokens'),
 };

@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
 import { parse } from 'smol-toml';
+import { bridgeVariables } from '../../daemon/commands/mcp/client-files.ts';
 import { createProgram } from '../../daemon/program.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
 
 describe('daemon: mcp install', () => {
-  const executable = '/opt/bin/quorate';
+  const executable = "/opt/my café's bin/quorate";
   let home: string;
   let notes: string;
   const read = (file: string): string => readFileSync(join(home, file), 'utf8');
@@ -78,9 +79,38 @@ describe('daemon: mcp install', () => {
 
     await install('codex', '--name', 'ada');
 
-    const servers = { quorate2: { url: 'other' }, quorate: { ...bridge, args: [...bridge.args, '--name', 'ada'] } };
+    const servers = {
+      quorate2: { url: 'other' },
+      quorate: { ...bridge, args: [...bridge.args, '--name', 'ada'], env_vars: bridgeVariables },
+    };
     expect(parse(read('.codex/config.toml'))).to.deep.equal({ model: 'm', mcp_servers: servers });
     expect(read('.codex/config.toml')).to.contain('# mine');
+  });
+
+  it('lets Codex pass on every variable that the settings of a client read', async () => {
+    const sources = ['cli/settings', 'cli/known-clusters', 'commands/mcp/mcp'].map((name) =>
+      readFileSync(new URL(`../../daemon/${name}.js`, import.meta.url), 'utf8'),
+    );
+
+    const entry = parse(await install('codex'));
+
+    expect(entry)
+      .to.have.nested.property('mcp_servers.quorate.env_vars')
+      .that.includes.members([...new Set(sources.join().match(/(QUORATE|XDG)_\w+/g))]);
+  });
+
+  it('lets VS Code ask for the token of a header, beside the inputs that it has', async () => {
+    const old = { url: 'http://127.0.0.1:7401/mcp', headers: { Authorization: `Bearer \${env:QUORATE_TOKEN}` } };
+    write('Code/User/mcp.json', JSON.stringify({ inputs: [{ id: 'other' }], servers: { quorate: old } }));
+
+    await install('vscode', '--http', '--token', 'qt_a_secret');
+    await install('vscode', '--http', '--token', 'qt_a_secret');
+
+    expect(JSON.parse(read('Code/User/mcp.json'))).to.nested.include({
+      'servers.quorate.headers.Authorization': `Bearer \${input:quorate-token}`,
+      'inputs.length': 2,
+      'inputs[1].id': 'quorate-token',
+    });
   });
 
   it('keeps the flags of an earlier install that are not given again', async () => {
@@ -114,6 +144,7 @@ describe('daemon: mcp install', () => {
       const before = ['help = """', '[mcp_servers.quorate]', 'args = []', '[x]', '"""', "[mcp_servers.'quorate'] # ours"];
       const after = [
         `command = "${bridge.command}"`,
+        `env_vars = ${JSON.stringify(bridgeVariables)}`,
         '[mcp_servers.quorate.env]',
         'A = "b"',
         '',

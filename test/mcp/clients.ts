@@ -20,6 +20,7 @@ export function dataOf(result: unknown): ToolData {
     .object({ content: z.array(z.object({ text: z.string().min(1) })), structuredContent: dataSchema, isError: z.boolean().default(false) })
     .parse(result);
   expect(JSON.parse(content.at(-1)?.text ?? '')).to.deep.equal(structuredContent);
+  expect(structuredContent['summary']).to.equal(content[0]?.text);
   expect(isError).to.equal(structuredContent.code !== undefined);
   return structuredContent;
 }

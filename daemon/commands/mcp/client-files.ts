@@ -9,7 +9,30 @@ export type Entry = Readonly<Record<string, unknown>>;
 const fields = z.record(z.string(), z.unknown()).default({});
 const names = z.array(z.unknown()).default([]);
 
-export const tokenVariables = ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'];
+/** All variables that the bridge reads. Codex passes on only those that its entry names, and skips unset ones. */
+export const bridgeVariables = [
+  'QUORATE_TOKEN',
+  'QUORATE_TOKEN_FILE',
+  'QUORATE_ENDPOINTS',
+  'QUORATE_CONTEXT',
+  'QUORATE_CA',
+  'QUORATE_CLIENT_CERT',
+  'QUORATE_CLIENT_KEY',
+  'QUORATE_AGENT',
+  'QUORATE_MCP_TOOLS',
+  'XDG_CONFIG_HOME',
+  'NODE_EXTRA_CA_CERTS',
+];
+
+/** VS Code asks for the token once and stores it, because it may not expand a variable in a header. */
+const tokenInput = { type: 'promptString', id: 'quorate-token', description: 'Token for Quorate', password: true };
+
+/** The header `Authorization` in the syntax of each client. */
+export const authorizations = {
+  claude: `Bearer \${QUORATE_TOKEN}`,
+  cursor: `Bearer \${env:QUORATE_TOKEN}`,
+  vscode: `Bearer \${input:${tokenInput.id}}`,
+};
 
 const credentialFields = ['headers', 'http_headers', 'env_http_headers', 'bearer_token_env_var'];
 const originOf = (url: unknown): string | undefined => (typeof url === 'string' && URL.canParse(url) ? new URL(url).origin : undefined);
@@ -28,14 +51,14 @@ function mergedEntry(old: Record<string, unknown>, entry: Entry): Entry {
   const { type: _type, command: _command, args, url, headers, env_vars: passed, ...added } = old;
   if (added['bearer_token_env_var'] === 'QUORATE_TOKEN') delete added['bearer_token_env_var'];
   const ownHeaders = Object.entries(fields.parse(headers)).filter(
-    ([name, value]) => name !== 'Authorization' || !/^Bearer \$\{(env:)?QUORATE_TOKEN\}$/.test(String(value)),
+    ([name, value]) => name !== 'Authorization' || !Object.values(authorizations).includes(String(value)),
   );
   if (ownHeaders.length > 0) added['headers'] = { ...fields.parse(entry['headers']), ...Object.fromEntries(ownHeaders) };
   const [before, after] = [originOf(url), originOf(entry['url'])];
   if (before !== undefined && after !== undefined && before !== after && credentialFields.some((name) => name in added))
     throw new Error('the headers or token that were added to its entry would go to another host');
   const variables = names.parse(passed);
-  if (variables.some((name) => !tokenVariables.includes(String(name))))
+  if (variables.some((name) => !bridgeVariables.includes(String(name))))
     added['env_vars'] = [...new Set([...variables, ...names.parse(entry['env_vars'])])];
   if ('args' in entry) added['args'] = mergedArgs(names.parse(args), names.parse(entry['args']));
   return { ...entry, ...added };
@@ -51,6 +74,10 @@ export function withJson(text: string, list: string, entry: Entry): string {
   const all = fields.parse(text.trim() === '' ? {} : JSON.parse(text, exact));
   const servers = fields.parse(all[list]);
   const quorate = mergedEntry(fields.parse(servers['quorate']), entry);
+  if (fields.parse(quorate['headers'])['Authorization'] === authorizations.vscode) {
+    const inputs = z.array(fields).parse(all['inputs'] ?? []);
+    if (!inputs.some(({ id }) => id === tokenInput.id)) all['inputs'] = [...inputs, tokenInput];
+  }
   return `${JSON.stringify({ ...all, [list]: { ...servers, quorate } }, undefined, /^[ \t]+(?=")/m.exec(text)?.[0] ?? 2)}\n`;
 }
 

@@ -9,7 +9,7 @@ import { makeDirectory } from '../../cli/files.ts';
 import type { Session } from '../../cli/session.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { settingsFile, textIn } from '../../cli/user-file.ts';
-import { type Entry, tokenVariables, withJson, withToml } from './client-files.ts';
+import { authorizations, bridgeVariables, type Entry, withJson, withToml } from './client-files.ts';
 
 type Client = 'claude' | 'codex' | 'cursor' | 'vscode';
 
@@ -50,7 +50,7 @@ function entryOf(client: Client, flags: InstallFlags, settings: Session['setting
     if (flags.name !== undefined) throw usageError('--name is for the bridge', 'over HTTP, tell the agent its name for `join`');
     const url = `${endpoints[0]}/mcp${flags.tools === undefined ? '' : `?tools=${flags.tools.replaceAll(' ', '')}`}`;
     if (client === 'codex') return { url, ...(hasToken ? { bearer_token_env_var: 'QUORATE_TOKEN' } : {}) };
-    const headers = { Authorization: `Bearer \${${client === 'claude' ? '' : 'env:'}QUORATE_TOKEN}` };
+    const headers = { Authorization: authorizations[client] };
     return { ...(client === 'cursor' ? {} : { type: 'http' }), url, ...(hasToken ? { headers } : {}) };
   }
   const { name, tools, ca } = flags;
@@ -64,8 +64,7 @@ function entryOf(client: Client, flags: InstallFlags, settings: Session['setting
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
   // Not `npx quorate`: where the package isn't installed, that runs whatever the registry has, with the user's token.
   const start = { command: process.execPath, args: [executable, 'mcp', ...given] };
-  // Codex passes on only the variables that are named.
-  const passed = client === 'codex' && hasToken ? { env_vars: tokenVariables } : {};
+  const passed = client === 'codex' ? { env_vars: bridgeVariables } : {};
   return { ...(client === 'vscode' ? { type: 'stdio' } : {}), ...start, ...passed };
 }
 
@@ -101,6 +100,9 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
   }
   if (flags.http !== true && areChosen(settings) && settings.endpoints.length === 1)
     printer.note(`The bridge knows only ${settings.endpoints.join()}. To outlast the loss of that node, name several in --endpoints.`);
-  const token = usesToken(settings) ? ' with QUORATE_TOKEN set' : '';
+  if (client === 'codex' && flags.project === true)
+    printer.note('Codex reads this file only in a folder that it trusts: start it here once without `exec`, and trust the folder.');
+  const handOver = client === 'vscode' && flags.http === true ? ', enter the token when it asks' : ' with QUORATE_TOKEN set';
+  const token = usesToken(settings) ? handOver : '';
   printer.note(`Written to ${named}. Next: start ${client}${token}, and tell it to join the swarm and take work`);
 }

@@ -11,6 +11,7 @@ import type { Context } from '../../cli/context.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError } from '../../cli/errors.ts';
 import { openSession } from '../../cli/session.ts';
 import { type ClientSettings, usualTimeoutMs } from '../../cli/settings.ts';
+import { answersSinglePrompt } from './single-prompt.ts';
 
 interface McpFlags {
   readonly name?: string;
@@ -116,6 +117,7 @@ async function wake(command: Command, context: Context): Promise<void> {
 }
 
 async function agentWithNews(command: Command, context: Context): Promise<string | undefined> {
+  if (answersSinglePrompt(context.env)) return undefined;
   const [{ awaitNews }, { joinedName, keptName }] = await Promise.all([import('../../../src/mcp/wake.ts'), import('./names.ts')]);
   // Claude Code runs a hook in the folder of the session's last `cd`. The bridge stays where the session began.
   const project = context.env['CLAUDE_PROJECT_DIR'];

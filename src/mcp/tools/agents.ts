@@ -106,6 +106,7 @@ async function welcome(call: ToolCall, me: Me, handle: string, swarm: string | u
   return {
     text: `You joined as ${name}${company}.${call.identity.usesHandles ? ' Pass `me` to every other tool.' : ''}`,
     data: { name, me: handle, holding: held === undefined ? [] : [heldView(held)], rules: rules?.text, colleagues },
+    rest: { call: [held && 'take_work', rules && `notes with key: ${rules.key}`].filter(Boolean).join(', and ') },
   };
 }
 
@@ -136,7 +137,7 @@ export const colleaguesTool = mcpTool({
         heardSecondsAgo: each.lastSeenMs === null ? undefined : Math.round(each.lastSeenMs / 1000),
       });
     const more = others.length > most || page.cursor !== undefined ? ' There are more: narrow the query.' : '';
-    return { text: `${counted(items.length, 'colleague')}.${more}`, data: { items } };
+    return { text: `${counted(items.length, 'colleague')}.${more}`, data: { items }, rest: { call: 'colleagues with a narrower query' } };
   },
 });
 

@@ -6,7 +6,7 @@ import { mcpTool, type ToolCall, toolFields, type ToolOutcome, waitingTool } fro
 import { noteAt, notePath } from './notes.ts';
 import { recordOfWork, whyNoWork } from './work.ts';
 
-const { id, seconds, usage } = toolFields;
+const { id, part, seconds, usage } = toolFields;
 const types = z.array(id).min(1).max(16).optional();
 const emptyClaim = z.object({ items: z.tuple([]) });
 const stateSchema = z.object({ state: z.string() });
@@ -24,10 +24,11 @@ export const takeWorkTool = waitingTool({
   description: 'Take the next piece of work that you can do; no other agent gets it. Waits if there is none. You hold one at a time.',
   effect: 'write',
   needsAgent: true,
-  input: z.strictObject({ types, work: id.optional().describe('this very one'), waitSeconds: seconds }),
+  input: z.strictObject({ types, work: id.optional().describe('this very one'), waitSeconds: seconds, part }),
   ticket: z.object({ types, after: z.number() }),
-  async run({ types: wanted, work, waitSeconds }, call) {
+  async run({ types: wanted, work, waitSeconds, part: asked = 0 }, call) {
     const { held, index } = call.joined();
+    if (asked !== 0 && held === undefined) throw new QuorateError(failure('stale_fence', 'you hold no work, so there is no part to read'));
     if (work !== undefined) return takeThis(work, call);
     if (held !== undefined) return taken(held, call, 'You still hold');
     return { ticket: { types: wanted, after: index }, seconds: waitSeconds };
@@ -84,10 +85,12 @@ async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Prom
   const { taskId, type, title, error, traceparent, baggage } = held;
   const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
   const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
+  const lack = held.after.some(({ omitted }) => omitted) ? ' Long results in `after` are omitted: see `read` there.' : '';
   return {
-    text: `${lead} work ${taskId} (${type})${title === undefined ? '' : `: ${title}`}.`,
+    text: `${lead} work ${taskId} (${type})${title === undefined ? '' : `: ${title}`}.${lack}`,
     data: { work: { ...heldView(held), notes: notes.length === 0 ? undefined : notes } },
     next: 'do it, then finish',
+    rest: 'parts',
     traceparent,
     baggage,
   };

@@ -17,12 +17,12 @@ export const notesTool = mcpTool({
   name: 'notes',
   description: 'Read notes that all agents share: one by key, or those with a prefix.',
   effect: 'read',
-  input: z.strictObject({ key: key.optional(), prefix: z.string().max(1024).optional(), limit: toolFields.limit }),
+  input: z.strictObject({ key: key.optional(), prefix: z.string().max(1024).optional(), limit: toolFields.limit, part: toolFields.part }),
   async run({ key: name, prefix, limit = 20 }, { ask }) {
     if (name !== undefined) {
       const note = await noteAt(ask, name);
       if (note === undefined) return { text: `There is no note ${name}.`, data: { items: [] } };
-      return { text: `Note ${name} has version ${note.version}.`, data: { items: [note] } };
+      return { text: `Note ${name} has version ${note.version}.`, data: { items: [note] }, rest: 'parts' };
     }
     const { items, cursor } = await ask.get(z.object({ items: z.array(noteSchema), cursor: z.string().optional() }), '/v1/kv', {
       prefix,
@@ -31,6 +31,7 @@ export const notesTool = mcpTool({
     return {
       text: `${counted(items.length, 'note')}.${cursor === undefined ? '' : ' There may be more: narrow the prefix.'}`,
       data: { items },
+      rest: 'parts',
     };
   },
 });

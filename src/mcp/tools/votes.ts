@@ -31,8 +31,8 @@ export async function decisionOf(ask: Asker, id: string, waitMs = 0) {
 
 function told(decision: Awaited<ReturnType<typeof decisionOf>>): ToolOutcome {
   const { id, state, outcome } = decision;
-  const text = `Vote ${id} is ${state}${outcome === undefined ? '' : `: ${JSON.stringify(outcome).slice(0, 200)}`}.`;
-  return { text, data: decision, next: state === 'open' ? 'vote with this id, later' : undefined };
+  const text = `Vote ${id} is ${state}${outcome === undefined ? '' : `: ${JSON.stringify(outcome).replace(/(?<=^.{200}).+/su, '…')}`}.`;
+  return { text, data: decision, rest: { call: 'vote with this id' }, next: state === 'open' ? 'vote with this id, later' : undefined };
 }
 
 /** Longest wait of one request: it must end within the client's timeout, of which each node gets its share. */
@@ -73,6 +73,6 @@ export const voteTool = mcpTool({
   name: 'vote',
   description: 'Show the state and outcome of a vote or question. Only operators and people can decide it.',
   effect: 'read',
-  input: z.strictObject({ id: toolFields.id }),
-  run: async ({ id }, { ask }) => told(await decisionOf(ask, id)),
+  input: z.strictObject({ id: toolFields.id, part: toolFields.part }),
+  run: async ({ id }, { ask }) => ({ ...told(await decisionOf(ask, id)), rest: 'parts' }),
 });

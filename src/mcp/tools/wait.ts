@@ -59,6 +59,7 @@ export const waitTool = waitingTool({
     for: reasons.optional().describe('default: message, and work or the result of `work`'),
     work: toolFields.id.optional().describe('whose result'),
     seconds: toolFields.seconds,
+    part: toolFields.part,
     cursor: z
       .string()
       .regex(/^\d{1,15}\.\d{1,15}$/)
@@ -83,7 +84,9 @@ export const waitTool = waitingTool({
     if (all.length === 0) return rest(endMs - performance.now(), call.ask.signal).then(() => undefined);
     const kinds = [...new Set(all.map(({ kind }) => String(kind)))];
     const text = `${counted(all.length, 'event')}: ${kinds.join(', ')}.`;
-    return { text, data: { events: all, cursor }, next: kinds.includes('work') ? 'take_work' : undefined };
+    const next = kinds.includes('work') ? 'take_work' : undefined;
+    // A repeat of the call finds a result again, but may miss the events of the log.
+    return { text, data: { events: all, cursor }, next, rest: events.length === 0 && kinds.includes('result') ? 'parts' : undefined };
   },
   glance: ({ for: wanted, after }) =>
     wanted.every((each) => each === 'message' || each === 'work')
@@ -113,7 +116,8 @@ async function presentFor({ for: wanted, work, after }: Ticket, call: ToolCall):
   }
   if (wanted.includes('result') && work !== undefined) {
     const { state, result, error } = await recordOfWork(ask, work);
-    if (hasEnded({ state })) found.push({ kind: 'result', work, state, result, error });
+    // First, so that its parts don't depend on messages that are read meanwhile.
+    if (hasEnded({ state })) found.unshift({ kind: 'result', work, state, result, error });
   }
   return found;
 }

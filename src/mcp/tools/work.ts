@@ -3,7 +3,7 @@ import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
 
-const { id, ids, limit } = toolFields;
+const { id, ids, limit, part } = toolFields;
 
 const summarySchema = z.object({
   id: z.string(),
@@ -104,6 +104,7 @@ export const workTool = mcpTool({
       .optional(),
     mine: z.boolean().optional(),
     limit,
+    part,
   }),
   async run({ work, state, mine, limit: most = 20 }, call) {
     if (work !== undefined) {
@@ -111,11 +112,12 @@ export const workTool = mcpTool({
       return {
         text: `${[`Work ${work} is ${task.state}`, ...(task.waitsFor ?? []).map(({ detail }) => detail)].join('; ')}.`,
         data: { work: task },
+        rest: 'parts',
       };
     }
     const agent = mine === true ? call.joined().name : undefined;
     const { items, cursor } = await call.ask.get(listSchema, '/v1/tasks', { state, agent, limit: most });
     const more = cursor === undefined ? '' : ' There may be more: narrow the query.';
-    return { text: `${counted(items.length, 'piece')} of work, the oldest first.${more}`, data: { items } };
+    return { text: `${counted(items.length, 'piece')} of work, the oldest first.${more}`, data: { items }, rest: 'parts' };
   },
 });
