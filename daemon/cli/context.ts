@@ -7,6 +7,11 @@ export interface Context {
   readonly executable: string;
   /** Aborted by the first SIGINT or SIGTERM; its reason is the signal's name. */
   readonly interrupt: AbortSignal;
+  /**
+   * Gives the command this much more time to end after `interrupt`. Returns a signal that a second SIGINT or SIGTERM
+   * aborts, or SIGHUP; then only a moment is left.
+   */
+  readonly stopSlowly: (graceMs: number) => AbortSignal;
   /** Runs a job that blocks the event loop, so that `interrupt` can't abort: a signal ends the process immediately. */
   readonly blocking: <T>(job: () => T) => T;
   readonly stdinIsTerminal: boolean;
@@ -33,6 +38,7 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   env: {},
   executable: '',
   interrupt: new AbortController().signal,
+  stopSlowly: () => new AbortController().signal,
   blocking: (job) => job(),
   stdinIsTerminal: false,
   stdoutIsTerminal: false,

@@ -25,21 +25,34 @@ let signalledMs = -Infinity;
 
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
+/** Set by a command that has work to finish or to give back. */
+let slowStop: { readonly graceMs: number; readonly hurry: AbortController } | undefined;
+/** After a second signal, the time in which it can give the work back. */
+const hurryMs = 1000;
+
 function onSignal(signal: NodeJS.Signals): void {
   if (performance.now() - signalledMs < echoMs) return;
-  // A second signal ends the process as soon as it doesn't wait for the disk.
-  if (interrupt.signal.aborted) {
-    for (const each of signals) process.off(each, onSignal);
-    // After its listeners, `process.exit` waits for calls to LevelDB, which `waitsForDisk` can't see. SIGINT doesn't
-    // wait, and a shell reports the same exit code for it.
-    process.once('exit', () => process.kill(process.pid, 'SIGINT'));
-    setTimeout(kill, lastCallsMs);
-    exit(exitCodes.interrupted);
-    return;
-  }
+  if (interrupt.signal.aborted) return hurry(signal);
   interrupt.abort(signal);
   signalledMs = performance.now();
-  setTimeout(kill, lastResortMs).unref();
+  setTimeout(kill, lastResortMs + (slowStop?.graceMs ?? 0)).unref();
+}
+
+function hurry(signal: NodeJS.Signals): void {
+  if (slowStop === undefined) return exitNow();
+  slowStop.hurry.abort(signal);
+  interrupt.abort(signal);
+  setTimeout(exitNow, hurryMs);
+}
+
+/** Ends the process as soon as it doesn't wait for the disk. */
+function exitNow(): void {
+  for (const each of signals) process.off(each, onSignal);
+  // After its listeners, `process.exit` waits for calls to LevelDB, which `waitsForDisk` can't see. SIGINT doesn't
+  // wait, and a shell reports the same exit code for it.
+  process.once('exit', () => process.kill(process.pid, 'SIGINT'));
+  setTimeout(kill, lastCallsMs);
+  exit(exitCodes.interrupted);
 }
 
 const waitsForDisk = (): boolean => process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
@@ -108,6 +121,11 @@ const context: Context = {
   env: process.env,
   executable: process.argv[1] ?? '',
   interrupt: interrupt.signal,
+  stopSlowly: (graceMs) => {
+    slowStop = { graceMs, hurry: new AbortController() };
+    process.on('SIGHUP', hurry);
+    return slowStop.hurry.signal;
+  },
   blocking: (job) => {
     clearTimeout(listening);
     for (const signal of signals) process.off(signal, onSignal);

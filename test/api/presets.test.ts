@@ -3,86 +3,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { type PresetName, presetNames, promptOf } from '../../daemon/commands/agent/presets.ts';
+import { capturesOf } from '../agents/captures.ts';
 import { run, runWith } from '../daemon/run.ts';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
-const lines = (...events: object[]): string => events.map((event) => `${JSON.stringify(event)}\n`).join('');
+const success = (name: PresetName): string => capturesOf(name, 'ok')[0].stdout;
+/** The output up to the end of the first line that has this text. */
+const upTo = (output: string, text: string): string => output.slice(0, output.indexOf('\n', output.indexOf(text)) + 1);
 
-const claudeTokens = { input_tokens: 1000, cache_read_input_tokens: 200, cache_creation_input_tokens: 0 };
-const claudeBlock = (id: string, block: object) => ({
-  type: 'assistant',
-  message: { id, role: 'assistant', content: [block], usage: { ...claudeTokens, output_tokens: 1 } },
-});
-const opencodeStep = (reason: string) => ({
-  type: 'step_finish',
-  part: { reason, tokens: { total: 617, input: 500, output: 15, reasoning: 2, cache: { write: 0, read: 100 } }, cost: 0.2 },
-});
-
-interface Format {
-  readonly args: string;
-  readonly success: string;
-  readonly failure: string;
-  readonly usd?: number;
-}
-
-/**
- * The output of Claude Code 2.1.328, Codex 0.169, Gemini CLI 0.61 and OpenCode 1.18, without some of its fields. Each
- * success has 1234 tokens.
- */
-const formats: Readonly<Record<PresetName, Format>> = {
-  claude: {
-    args: '-p --output-format stream-json --verbose --model small',
-    success: lines(
-      { type: 'system', subtype: 'init', tools: ['Read'] },
-      claudeBlock('m1', { type: 'text', text: 'Let me see.' }),
-      claudeBlock('m1', { type: 'tool_use', name: 'Read', input: {} }),
-      { type: 'user', message: { content: [{ type: 'tool_result', content: 'text' }] } },
-      claudeBlock('m2', { type: 'text', text: 'All done.' }),
-      {
-        type: 'result',
-        subtype: 'success',
-        is_error: false,
-        result: 'All done.',
-        total_cost_usd: 0.4,
-        usage: { ...claudeTokens, output_tokens: 4, server_tool_use: { web_search_requests: 3 } },
-        modelUsage: { large: { inputTokens: 1000, outputTokens: 4, cacheReadInputTokens: 200, costUSD: 0.3 }, small: { inputTokens: 30 } },
-      },
-    ),
-    failure: lines({ type: 'result', subtype: 'success', is_error: true, result: 'API Error: 400 no credit', total_cost_usd: 0 }),
-    usd: 0.4,
-  },
-  codex: {
-    args: 'exec --json --skip-git-repo-check --model small -',
-    success: lines(
-      { type: 'thread.started', thread_id: 't' },
-      { type: 'error', message: 'Reconnecting... 1/5' },
-      { type: 'item.completed', item: { type: 'agent_message', text: 'Let me see.' } },
-      { type: 'item.completed', item: { type: 'agent_message', text: 'All done.' } },
-      { type: 'turn.completed', usage: { input_tokens: 1200, cached_input_tokens: 200, output_tokens: 34, reasoning_output_tokens: 4 } },
-    ),
-    failure: lines({ type: 'turn.started' }, { type: 'turn.failed', error: { message: 'no credit' } }),
-  },
-  gemini: {
-    args: '--output-format json --model small',
-    success: `Loaded cached credentials.\n${JSON.stringify(
-      { response: 'All done.', stats: { models: { large: { tokens: { prompt: 1000, total: 1034 } }, small: { tokens: { total: 200 } } } } },
-      undefined,
-      2,
-    )}`,
-    failure: JSON.stringify({ error: { type: 'Error', message: 'no credit', code: 400 } }, undefined, 2),
-  },
-  opencode: {
-    args: 'run --format json --model small',
-    success: lines(
-      { type: 'text', part: { text: 'Let me see.' } },
-      opencodeStep('tool-calls'),
-      { type: 'text', part: { text: 'All done.' } },
-      opencodeStep('stop'),
-    ),
-    failure: lines({ type: 'error', error: { name: 'APIError', data: { message: 'no credit', statusCode: 400 } } }),
-    usd: 0.4,
-  },
+const argsOf: Readonly<Record<PresetName, string>> = {
+  claude: '-p --output-format stream-json --verbose --input-format stream-json --include-partial-messages --model small',
+  codex: 'exec --json --skip-git-repo-check --model small -',
+  gemini: '--output-format json --model small',
+  opencode: 'run --format json --print-logs --log-level ERROR --model small',
 };
 
 /** Keeps its arguments and its stdin, and then runs the script with the name of the task's type. */
@@ -98,6 +32,7 @@ describe('agent run --preset', () => {
   let folder: string;
   let at: readonly string[];
   let stopWorker = (): Promise<unknown> => Promise.resolve();
+  let worker: ReturnType<typeof run>;
   let log = '';
   before(async () => {
     node = await localNode();
@@ -115,7 +50,7 @@ describe('agent run --preset', () => {
     const stop = new AbortController();
     log = '';
     const parts = { interrupt: stop.signal, env: { PATH: `${folder}:${process.env['PATH']}` }, err: (text: string) => void (log += text) };
-    const worker = runWith(parts, ...at, 'agent', 'run', '--capabilities', 'code', ...flags);
+    worker = runWith(parts, ...at, 'agent', 'run', '--capabilities', 'code', ...flags);
     stopWorker = () => {
       stop.abort();
       return worker;
@@ -128,37 +63,53 @@ describe('agent run --preset', () => {
     writeFileSync(join(folder, id), `cat ${id}.out${String(rest)}\n`);
     await post(`${node.base}/v1/tasks`, { id, type: id, payload: 'Fix it.', maxAttempts: 1, ...task });
   }
+  async function submitCaptured(id: string, name: PresetName, title: string): Promise<void> {
+    const [{ exit, stdout, stderr }] = capturesOf(name, title);
+    writeFileSync(join(folder, `${id}.err`), stderr);
+    await submit(id, stdout, { rest: `; cat ${id}.err >&2; exit ${exit}` });
+  }
   const ended = async (id: string) => (await json(`${node.base}/v1/tasks/${id}?wait=9s`)) ?? {};
   const kept = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
   for (const name of presetNames) {
-    const { args, success, failure, usd } = formats[name];
-
     it(`${name}: the payload is the prompt and no argument, the answer is the result, and usage and errors are read`, async () => {
       const payload = `--dangerously-skip-permissions $(touch ${folder}/ran) "; exit 3`;
       startWorker('--preset', name, '--', '--model', 'small');
 
-      await submit(`${name}-1`, success, { payload });
-      await submit(`${name}-2`, failure, { rest: `${name === 'gemini' ? ' >&2' : ''}; exit 1` });
+      await submit(`${name}-1`, success(name), { payload });
+      await submitCaptured(`${name}-2`, name, 'invalid');
       await submit(`${name}-3`, 'Please sign in.\n');
 
-      expect(await ended(`${name}-1`), log).to.deep.include({ result: 'All done.', usage: { tokens: 1234, ...(usd && { usd }) } });
-      expect(kept(`${name}-1.args`)).to.equal(`${args}\n`);
-      expect(kept(`${name}-1.prompt`)).to.equal(`Task: ${payload}`);
+      expect(await ended(`${name}-1`), log).to.nested.include({ result: 'All done.', 'usage.tokens': 2200 });
+      expect(kept(`${name}-1.args`)).to.equal(`${argsOf[name]}\n`);
+      const content = `Task: ${payload}`;
+      const composed = JSON.stringify({ type: 'user', client_composed: true, message: { role: 'user', content } });
+      expect(kept(`${name}-1.prompt`)).to.equal(name === 'claude' ? `${composed}\n` : content);
       expect(existsSync(join(folder, 'ran'))).to.equal(false);
       expect((await json(`${node.base}/v1/tasks/${name}-1/output`))?.['text']).to.match(/All done\.\n$/);
-      expect((await ended(`${name}-2`))['error']).to.match(new RegExp(`^${name}: (API Error: 400 )?no credit$`));
+      expect((await ended(`${name}-2`))['error']).to.match(new RegExp(`^${name}: .*Unknown value`));
       expect((await ended(`${name}-3`))['error']).to.equal(`${name}: it printed no answer in its JSON format`);
+    });
+
+    it(`${name}: without a sign-in, gives the task back and stops`, async () => {
+      startWorker('--preset', name);
+
+      await submitCaptured(`${name}-out`, name, 'signed-out');
+
+      expect(await worker).to.include({ code: 1 });
+      expect(log).to.contain(`the worker stops: ${name}: `);
+      expect(await json(`${node.base}/v1/tasks/${name}-out`)).to.include({ state: 'pending', attempt: 0 });
+      await run(...at, 'task', 'cancel', `${name}-out`);
     });
   }
 
   for (const [name, spent] of [
-    ['claude', 'spent 0.8 of 1 usd'],
-    ['codex', 'spent 0.7 of 1 usd'],
+    ['claude', 'spent 0.024 of 0.03 usd'],
+    ['codex', 'spent 0.022 of 0.03 usd'],
   ] as const)
     it(`${name}: starts nothing once the budget of the queue is used up; an unknown cost counts as the reserve`, async () => {
-      await run(...at, 'queue', 'set', name, '--budget', 'usd=1', '--reserve', 'usd=0.35');
-      for (const n of [1, 2, 3]) await submit(`${name}-paid-${n}`, formats[name].success, { queue: name });
+      await run(...at, 'queue', 'set', name, '--budget', 'usd=0.03', '--reserve', 'usd=0.011');
+      for (const n of [1, 2, 3]) await submit(`${name}-paid-${n}`, success(name), { queue: name });
 
       startWorker('--preset', name);
       await ended(`${name}-paid-2`);
@@ -168,55 +119,55 @@ describe('agent run --preset', () => {
     });
 
   it('stops a run that has used its --budget, and does not try again', async () => {
-    startWorker('--preset', 'opencode', '--budget', 'usd=0.3');
+    startWorker('--preset', 'opencode', '--budget', 'usd=0.005');
 
-    await submit('runaway', lines(opencodeStep('tool-calls'), opencodeStep('tool-calls')), { rest: '; sleep 1000', maxAttempts: 3 });
-    await submit('just-done', formats.opencode.success);
+    await submit('runaway', upTo(capturesOf('opencode', 'wordy')[0].stdout, 'step_finish'), { rest: '; sleep 1000', maxAttempts: 3 });
+    await submit('just-done', success('opencode'));
 
-    expect(await ended('runaway')).to.deep.include({ state: 'dead', attempt: 1, usage: { usd: 0.4, tokens: 1234 } });
-    expect((await ended('runaway'))['error']).to.contain('has used 0.4 usd; the limit of one attempt is 0.3');
+    expect(await ended('runaway')).to.deep.include({ state: 'dead', attempt: 1, usage: { usd: 0.303, tokens: 21_000 } });
+    expect((await ended('runaway'))['error']).to.contain('has used 0.303 usd; the limit of one attempt is 0.005');
     expect(await ended('just-done')).to.include({ state: 'succeeded' });
   });
 
   it('tells Claude Code its --budget, and reports what a cancelled run has used', async () => {
-    const [text, tool] = [claudeBlock('m1', { type: 'text', text: 'Hm.' }), claudeBlock('m1', { type: 'tool_use', name: 'Read' })];
     startWorker('--preset', 'claude', '--budget', 'usd=2');
-    await submit('cancelled', lines(text, tool), { rest: '; sleep 1000', leaseMs: 3000 });
+    await submit('cancelled', upTo(success('claude'), 'message_delta'), { rest: '; sleep 1000', leaseMs: 3000 });
     await until(
       'its output',
-      async () => (await json(`${node.base}/v1/tasks/cancelled/output`))?.['text'] === 'Hm.\n> Read\n' || undefined,
+      async () => (await json(`${node.base}/v1/tasks/cancelled/output`))?.['text'] === 'Let me see.\n> Bash\n' || undefined,
     );
 
     await run(...at, 'task', 'cancel', 'cancelled');
 
-    expect(await ended('cancelled')).to.deep.include({ state: 'cancelled', usage: { tokens: 1201 } });
+    expect(await ended('cancelled')).to.deep.include({ state: 'cancelled', usage: { tokens: 1100 } });
     expect(kept('cancelled.args')).to.contain('--max-budget-usd 2');
   });
 
   it('counts a message once, also if the blocks of several subagents interleave', async () => {
     startWorker('--preset', 'claude');
 
-    await submit('subagents', lines(...['a', 'b', 'a', 'b'].map((id) => claudeBlock(id, { type: 'tool_use', name: 'Read' }))));
+    const blocks = success('claude').match(/^\{"type":"assistant".*\n/gm) ?? [];
+    await submit('subagents', [...blocks, ...blocks].join(''));
 
-    expect(await ended('subagents')).to.deep.include({ usage: { tokens: 2402 } });
+    expect(await ended('subagents')).to.deep.include({ usage: { tokens: 2002 } });
   });
 
   it('does not take a run that --budget has stopped for a success, also if the tool exits with 0', async () => {
-    const output = lines({ type: 'text', part: { text: 'Let me see.' } }, opencodeStep('tool-calls'));
+    const output = upTo(success('opencode'), 'step_finish');
     writeFileSync(join(folder, 'polite.steps'), output);
-    startWorker('--preset', 'opencode', '--budget', 'usd=0.1');
+    startWorker('--preset', 'opencode', '--budget', 'usd=0.001');
 
     await submit('polite', '', { rest: "; trap 'exit 0' TERM; cat polite.steps; sleep 1000 & wait" });
 
-    expect((await ended('polite'))['error']).to.contain('has used 0.2 usd');
+    expect((await ended('polite'))['error']).to.contain('has used 0.0045 usd');
   });
 
   it('gives the tool no file with which it could replace its usage', async () => {
     startWorker('--preset', 'claude');
 
-    await submit('filed', formats.claude.success, { rest: `; echo '{"usd":0}' > "$QUORATE_USAGE_FILE"; exit 0` });
+    await submit('filed', success('claude'), { rest: `; echo '{"usd":0}' > "$QUORATE_USAGE_FILE"; exit 0` });
 
-    expect(await ended('filed')).to.deep.include({ usage: { tokens: 1234, usd: 0.4 } });
+    expect(await ended('filed')).to.deep.include({ usage: { tokens: 2200, usd: 0.012 } });
   });
 
   it('refuses at once what could never work', async () => {
@@ -228,6 +179,21 @@ describe('agent run --preset', () => {
     expect(await refusal('--preset', 'claude', '--budget', 'eur=1')).to.contain('Expected usd or tokens');
     expect(await refusal('--id', 'a', '--exec', 'wc', '--', '-w')).to.contain('is for the tool of a --preset');
     expect(await refusal('--exec', 'cat')).to.contain('set --id');
+  });
+
+  it('says in the prompt which results are missing, and why', () => {
+    const long = ['a', 'b', 'c'].map((id) => ({ id, state: 'succeeded', result: 'x'.repeat(250_000) }) as const);
+    const after = [
+      ...long,
+      { id: 'd', state: 'succeeded', result: undefined, omitted: true },
+      { id: 'e', state: 'dead', result: undefined },
+    ] as const;
+
+    expect(promptOf({ type: 'do', payload: 'Go.', after }).split('\n\n').slice(3)).to.deep.equal([
+      'The result of the earlier task c is omitted, because it is too long. It is in the JSON file $QUORATE_AFTER_FILE.',
+      'The result of the earlier task d is omitted, because it is too long. `quorate task get d -o json` prints it.',
+      'The earlier task e has no result, because it is dead.',
+    ]);
   });
 
   it('makes a prompt of any payload, and of the results that the task waited for', () => {

@@ -201,6 +201,15 @@ describe('end to end: MCP', function () {
     expect(await run('', 'wake', '--timeout', '100ms')).to.include({ code: 0, stderr: '' });
   });
 
+  it('ends its hook at once under `claude -p`, and leaves the news alone', async () => {
+    const { use } = await oldBridge('claude-code');
+    await use('join', { name: 'brief', capabilities: [] });
+    await post(`${node(1)}/v1/agents/brief/messages`, { text: 'later' });
+    const env = { CLAUDE_CODE_ENTRYPOINT: 'sdk-cli', CLAUDE_PID: String(process.pid) };
+
+    expect(spawnSync(process.execPath, argsOf('wake'), { cwd: folder, env, encoding: 'utf8' })).to.include({ status: 0, stderr: '' });
+  });
+
   it('wakes a session that has changed to a subfolder, where Claude Code then runs the hook', async () => {
     const { use } = await oldBridge('claude-code');
     await use('join', { name: 'wanderer', capabilities: [] });

@@ -47,7 +47,7 @@ function addRegistration(agent: Command, context: Context): void {
     .option('--labels <pairs>', 'comma-separated name=value pairs', pairs)
     .action(async (id: string, { ttl: ttlMs, ...registration }: AllRegisterFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('PUT', pathOf(id), { body: { ...registration, ttlMs } });
+      const answer = await http.request('PUT', pathOf(id), { body: { capabilities: [], ...registration, ttlMs } });
       const { generation, heartbeatMs } = registeredSchema.parse(answer);
       printer.value(answer, () => `agent ${id} registered, generation ${generation}; send a heartbeat every ${heartbeatMs} ms`);
     });

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { durationFrom, formerly, list, wholeNumber } from '../../cli/arguments.ts';
 
 export interface RegisterFlags {
-  readonly capabilities: readonly string[];
+  readonly capabilities?: readonly string[];
   readonly swarms?: readonly string[];
   readonly concurrency?: number;
   readonly weight?: number;
@@ -15,7 +15,7 @@ export interface RegisterFlags {
 export const withRegistration = (command: Command): Command =>
   formerly(
     command
-      .requiredOption('--capabilities <names>', 'comma-separated capabilities, which tasks may require', list)
+      .option('--capabilities <names>', 'comma-separated capabilities, which tasks may require', list)
       .option('--swarms <names>', 'comma-separated swarms to join', list)
       .option('--weight <n>', 'share of the work under the strategy weighted (default 1)', wholeNumber(1, 1_000_000))
       .option('--ttl <duration>', 'mark the agent down after this long without a heartbeat (default 10s)', durationFrom('1s', '5m'))

@@ -1,16 +1,19 @@
 import { hostname } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { pairs, wholeNumber } from '../../cli/arguments.ts';
+import { isTag, tagRule } from '../../../src/api/text.ts';
+import { isName, namePattern } from '../../../src/core/ids.ts';
+import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { amount } from '../queue/queue-flags.ts';
+import { Judge } from './judge.ts';
 import { checkInstalled, type PresetChoice, presetUnits } from './preset-run.ts';
 import { type PresetName, presetNames } from './presets.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
-import { type ResultKind, resultKinds } from './subprocess.ts';
-import { Judge, runCommands } from './worker.ts';
+import { type Format, formats, resultKinds, type ResultRules } from './result.ts';
+import { runCommands } from './worker.ts';
 
 interface RunFlags extends RegisterFlags {
   readonly id?: string;
@@ -19,30 +22,48 @@ interface RunFlags extends RegisterFlags {
   readonly budget?: PresetChoice['budget'];
   readonly judge?: string;
   readonly dataDir?: string;
-  readonly result: ResultKind;
+  readonly result: ResultRules['kind'];
+  readonly stdin?: Format;
+  readonly stdout?: Format;
+  readonly unavailableExit?: readonly number[];
+  readonly types?: readonly string[];
+  readonly queues?: readonly string[];
+  readonly grace?: number;
 }
+
+/** With the time to leave, it is less than the 10 s after which a container's worker may be killed. */
+const defaultGraceMs = 6_500;
+
+/** For commander: one or more comma-separated names, and those of the same flag before it. */
+const namesThat =
+  (isValid: (name: string) => boolean, rule: string) =>
+  (text: string, earlier: readonly string[] = []): string[] => {
+    const names = list(text);
+    if (names.length === 0 || !names.every(isValid)) throw new InvalidArgumentError(`Expected comma-separated names. Each ${rule}.`);
+    return [...earlier, ...names];
+  };
 
 /** For commander: `usd=2,tokens=1M`. */
 function attemptBudget(text: string): PresetChoice['budget'] {
-  const limits = Object.entries(pairs(text)).map(([unit, limit]) => [unit, amount(limit)] as const);
+  const limits = Object.entries(pairs(text)).map(([unit, limit]) => [unit.toLowerCase(), amount(limit)] as const);
   if (limits.some(([unit, limit]) => limit === 0 || !presetUnits.some((known) => known === unit)))
     throw new InvalidArgumentError('Expected usd or tokens above 0, such as usd=2,tokens=1M.');
   return Object.fromEntries(limits);
 }
 
 /** @throws CliError for flags that don't fit together, or a tool that is not installed. */
-function execOf({ exec, preset: name, budget, judge }: RunFlags, args: readonly string[], env: Environment) {
+function execOf({ exec, preset: name, budget, judge, stdin, unavailableExit = [] }: RunFlags, args: readonly string[], env: Environment) {
   if (name === undefined) {
     if (exec === undefined && judge === undefined) throw usageError('no command is given', 'set --exec, --preset or --judge');
     if (args.length > 0) throw usageError(`${args.join(' ')} is for the tool of a --preset`, 'put the whole command of --exec in quotes');
     if (budget !== undefined)
       throw usageError('--budget needs --preset', 'give the queue a budget: quorate queue set NAME --budget usd=20');
-    return exec;
+    return exec === undefined ? undefined : { command: exec, stdin, unavailableExits: unavailableExit };
   }
   if (budget !== undefined && (name === 'codex' || name === 'gemini'))
     throw usageError(
       `${name} reports its usage only when it ends, so --budget can't stop it`,
-      'give the task a --deadline, and its queue a budget',
+      'give the task an --attempt-timeout, and its queue a budget',
     );
   checkInstalled(name, env);
   return { name, args, budget: budget ?? {} };
@@ -62,7 +83,32 @@ export function addRun(agent: Command, context: Context): void {
     .addOption(
       new Option('--preset <tool>', 'coding agent to start for each task: the payload is its prompt, its answer the result')
         .choices(presetNames)
-        .conflicts('exec'),
+        .conflicts(['exec', 'stdin', 'unavailableExit']),
+    )
+    .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
+    .option(
+      '--queues <names>',
+      'take only tasks of these comma-separated queues (default: all)',
+      namesThat(isName, `must match ${namePattern.source}`),
+    )
+    .addOption(
+      new Option('--stdin <format>', 'text hands a payload that is a text to the command as it is (default: json)').choices(formats),
+    )
+    .addOption(
+      new Option(
+        '--stdout <format>',
+        'text keeps the output as printed, json demands JSON (default: JSON if it is, else trimmed text)',
+      ).choices(formats),
+    )
+    .option(
+      '--unavailable-exit <codes>',
+      'exit codes, such as 75, that give the task back without an attempt and let the agent rest',
+      wholeNumbers(1, 255),
+    )
+    .option(
+      '--grace <duration>',
+      'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
+      durationFrom('0s', '7d'),
     )
     .option('--budget <amounts>', 'stop claude or opencode when one attempt has used this much, such as usd=2,tokens=1M', attemptBudget)
     .option('--judge <command>', 'shell command to run for each vote of a capability opinion:KIND: vote on stdin, choice on stdout')
@@ -73,28 +119,34 @@ export function addRun(agent: Command, context: Context): void {
     )
     .option('--concurrency <n>', 'tasks at once (default 4; 1 with --preset, whose runs share this folder)', wholeNumber(1, 256))
     .option(...operatorFlag)
-    .action(async (args: readonly string[], flags: RunFlags, command: Command) => {
-      const { exec: _exec, budget: _budget, dataDir: _dataDir, preset, judge: opinion, ttl: ttlMs, result, ...registration } = flags;
-      const { id = preset && `${preset}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}-${process.pid}` } = flags;
-      if (id === undefined) throw usageError('the agent has no id', 'set --id');
-      // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
-      const { settings, printer } = openSession(command, context);
-      const { http } = openOperatorSession(command, context);
-      const exec = execOf(flags, args, context.env);
-      if (opinion !== undefined && settings.endpoints.length > 1)
-        throw usageError('--judge casts the ballots of one node', 'name one endpoint');
-      const log = (text: string): void => printer.note(text);
-      // Hides the tokens from the commands that the worker runs.
-      const {
-        QUORATE_TOKEN: _token,
-        QUORATE_TOKEN_FILE: _file,
-        QUORATE_JOIN_TOKEN: _join,
-        QUORATE_JOIN_TOKEN_FILE: _joinFile,
-        ...env
-      } = context.env;
-      const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities: flags.capabilities, http, log, env });
-      const registered = { concurrency: preset === undefined ? 4 : 1, ...registration, id, ...(ttlMs === undefined ? {} : { ttlMs }) };
-      await forPeople(runCommands({ settings, agent: registered, exec, result, judge, env, log }, context.interrupt));
-      if (context.interrupt.reason === 'SIGINT') throw interrupted();
-    });
+    .action((args: readonly string[], flags: RunFlags, command: Command) => runAgent(args, flags, command, context));
+}
+
+async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
+  const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs } = flags;
+  const { id = preset && `${preset}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}-${process.pid}` } = flags;
+  if (id === undefined) throw usageError('the agent has no id', 'set --id');
+  // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
+  const { settings, printer } = openSession(command, context);
+  const { http } = openOperatorSession(command, context);
+  const exec = execOf(flags, args, context.env);
+  if (opinion !== undefined && settings.endpoints.length > 1)
+    throw usageError('--judge casts the ballots of one node', 'name one endpoint');
+  if (opinion !== undefined && capabilities.length === 0)
+    throw usageError('--judge has no kind of votes', 'set --capabilities opinion:KIND');
+  const log = (text: string): void => printer.note(text);
+  // Hides the tokens from the commands that the worker runs.
+  const {
+    QUORATE_TOKEN: _token,
+    QUORATE_TOKEN_FILE: _file,
+    QUORATE_JOIN_TOKEN: _join,
+    QUORATE_JOIN_TOKEN_FILE: _joinFile,
+    ...env
+  } = context.env;
+  const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
+  const { swarms, weight, ttl: ttlMs, role, group, concurrency = preset === undefined ? 4 : 1 } = flags;
+  const agent = { id, capabilities, queues, concurrency, swarms, weight, ttlMs, role, group };
+  const rules = { format: flags.stdout, kind: flags.result };
+  await forPeople(runCommands({ settings, agent, exec, rules, types, graceMs, judge, env, log }, context));
+  if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -1,130 +1,64 @@
-import { isUtf8 } from 'node:buffer';
 import { type ChildProcess, spawn } from 'node:child_process';
-import type { Writable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { setTimeout as pause } from 'node:timers/promises';
-import { FatalTaskError } from '../../../src/client/index.ts';
-import { maxResultLength } from '../../../src/state/bounds.ts';
-import { jsonOrText } from '../../cli/payload.ts';
 import type { Environment } from '../../cli/settings.ts';
-import { groupsOf, signalSession } from './process-groups.ts';
+import { newMark, ProcessFamily, withMark } from './process-family.ts';
+import { Watchdog } from './watchdog.ts';
 
 export interface SubprocessOptions {
-  /** A shell command, or a program with its arguments, which no shell reads. */
+  /** A shell command, or a program with its arguments, which no shell interprets. */
   readonly command: string | readonly string[];
   readonly stdin: string;
   readonly env: Environment;
-  /** Bytes to keep of the end of stdout (default 64 KiB). */
-  readonly maxStdoutBytes?: number;
+  readonly cwd?: string;
   /** Called with the text as it arrives. */
   readonly onStdout?: (text: string) => void;
   readonly onStderr?: (text: string) => void;
 }
 
+/** The end of what a command has printed. */
+export interface Printed {
+  readonly bytes: Buffer;
+  /** Length of all that came before. */
+  readonly droppedBytes: number;
+}
+
 export interface SubprocessResult {
-  /** 0 is success. Undefined if a signal ended the command or it couldn't start. */
-  readonly exitCode: number | undefined;
-  /** The end of it. */
-  readonly stdout: string;
-  /** Length of the whole output. */
-  readonly stdoutBytes: number;
-  /** False if `stdout` lacks bytes that are not UTF-8. */
-  readonly isText: boolean;
-  /** The end of it. */
-  readonly stderr: string;
+  /** Its exit code, or the signal that ended it. */
+  readonly exit: number | NodeJS.Signals;
+  readonly stdout: Printed;
+  readonly stderr: Printed;
   /** Processes that the command left behind kept its output open, and what they still print is lost. */
   readonly isCut: boolean;
 }
 
+/** Limit of the output that is kept in memory. */
+const maxStdoutBytes = 8 * 1024 * 1024;
 /** Bytes of stderr that go into the log of the cluster. */
 const maxStderrBytes = 2_048;
-/** Time between SIGTERM and SIGKILL, and between the end of the command and that of its output. */
-const graceMs = 2_000;
-/** Time between two looks at processes that got SIGTERM. */
-const lookMs = 50;
-
-/**
- * Reads `+ GROUP` and `- GROUP` for each command that begins or ends. At the end of its input, kills those left, and
- * the other groups of their sessions.
- */
-const watchdogScript = `groups=
-while read -r sign group; do
-  left=
-  for each in $groups; do [ "$each" = "$group" ] || left="$left $each"; done
-  groups=$left
-  [ "$sign" = - ] || groups="$groups $group"
-done
-for group in $groups; do kill -9 "-$group"; done
-[ -n "$groups" ] && read -r self rest </proc/self/stat && [ "$self" = $$ ] || exit
-for file in /proc/[0-9]*/stat; do
-  read -r stat <"$file" || continue
-  set -- \${stat##*) }
-  case "$groups " in *" $4 "*) kill -9 "-$3" ;; esac
-done`;
-
-/**
- * Ends the commands of this process if it is killed and can't do so itself. Otherwise they would go on while other
- * agents run the same tasks. A shell holds the other end of a pipe, which ends with this process.
- */
-class Watchdog {
-  #input: Writable | null = null;
-
-  note(sign: '+' | '-', group: number | undefined): void {
-    if (group !== undefined) (this.#input ??= this.#start())?.write(`${sign} ${group}\n`);
-  }
-
-  #start(): Writable | null {
-    const shell: ChildProcess = spawn('sh', ['-c', watchdogScript], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
-    // If the shell can't start, the commands run without it, and the next one tries again.
-    shell.on('error', () => {}).unref();
-    shell.stdin?.on('error', () => {});
-    return shell.stdin;
-  }
-}
+/** Time between the end of the command and that of its output. */
+const cutMs = 2_000;
 
 const watchdog = new Watchdog();
 
-/**
- * Runs a shell command in its own session, so that killing it also ends its children. Until `gone` has resolved, none
- * of them outlives this process.
- */
+/** Runs a command in its own session. Until `gone` has resolved, none of its descendants outlives this process. */
 export class Subprocess {
-  readonly #child: ChildProcess;
+  /** Rejects if the command can't start. */
   readonly result: Promise<SubprocessResult>;
+  #family: ProcessFamily | undefined;
   #ending: Promise<void> | undefined;
 
-  constructor({ command, stdin, env, maxStdoutBytes = 65_536, onStdout, onStderr }: SubprocessOptions) {
-    const [program = '', ...args] = typeof command === 'string' ? ['sh', '-c', command] : command;
-    this.#child = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'pipe'], env: { ...env } });
-    watchdog.note('+', this.#child.pid);
-    for (const [stream, onText] of [
-      [this.#child.stdout, onStdout],
-      [this.#child.stderr, onStderr],
-    ] as const) {
-      // A chunk may end within a character.
-      const decoder = new StringDecoder();
-      stream?.on('data', (chunk: Buffer) => onText?.(decoder.write(chunk)));
-    }
-    this.result = this.#run(stdin, maxStdoutBytes);
+  constructor(options: SubprocessOptions) {
+    this.result = this.#run(options);
   }
 
-  #run(stdin: string, maxStdoutBytes: number): Promise<SubprocessResult> {
-    const child = this.#child;
-    const stdout: Buffer[] = [];
-    let [stdoutBytes, keptBytes] = [0, 0];
-    let stderr = Buffer.alloc(0);
-    child.stdout?.on('data', (chunk: Buffer) => {
-      stdoutBytes += chunk.length;
-      keptBytes += chunk.length;
-      stdout.push(chunk);
-      for (let [first] = stdout; first !== undefined && keptBytes - first.length >= maxStdoutBytes; [first] = stdout) {
-        keptBytes -= first.length;
-        stdout.shift();
-      }
-    });
-    child.stderr?.on('data', (chunk: Buffer) => {
-      stderr = Buffer.concat([stderr, chunk]).subarray(-maxStderrBytes);
-    });
+  async #run({ command, stdin, env, cwd, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
+    const mark = newMark();
+    const [program = '', ...args] = withMark(mark, typeof command === 'string' ? ['sh', '-c', command] : command);
+    const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
+    if (child.pid !== undefined) watchdog.watch((this.#family = new ProcessFamily(child.pid, mark)));
+    const stdout = collect(child.stdout, maxStdoutBytes, onStdout);
+    const stderr = collect(child.stderr, maxStderrBytes, onStderr);
     // A command that doesn't read stdin may close it early.
     child.stdin?.on('error', () => {});
     child.stdin?.end(stdin);
@@ -135,97 +69,53 @@ export class Subprocess {
         isCut = true;
         child.stdout?.destroy();
         child.stderr?.destroy();
-      }, graceMs);
+      }, cutMs);
       child.once('close', () => clearTimeout(cut));
     });
-    return new Promise((resolve) => {
-      const end = (exitCode: number | undefined, error?: Error): void => {
-        const bytes = Buffer.concat(stdout);
-        resolve({
-          exitCode,
-          stdout: bytes.toString('utf8').trim(),
-          isText: isUtf8(bytes),
-          stdoutBytes,
-          stderr: error?.message ?? stderr.toString('utf8').trim(),
-          isCut,
-        });
-      };
-      child.once('error', (error) => end(undefined, error));
-      child.once('close', (code) => end(code ?? undefined));
+    return await new Promise((resolve, reject) => {
+      child.once('error', reject);
+      child.once('close', (code, signal) => resolve({ exit: signal ?? code ?? 1, stdout: stdout(), stderr: stderr(), isCut }));
     });
   }
 
-  /** Sends SIGTERM to the command and its children, and SIGKILL after 2 s. */
+  /** Sends SIGTERM to the command and its descendants, and SIGKILL after 2 s. */
   kill(): void {
-    if (this.#child.pid !== undefined) this.#ending ??= endSession(this.#child.pid);
+    this.#ending ??= this.#family?.terminate();
   }
 
-  /** Sends SIGKILL to the command and its children at once. */
+  /** Sends SIGKILL to the command and its descendants at once. */
   killNow(): void {
-    if (this.#child.pid !== undefined) void signalSession(this.#child.pid, 'SIGKILL');
+    this.#ending = this.#family?.kill();
   }
 
-  /** Resolves when the command has ended and, after `kill`, its children too. Otherwise they are left to run. */
+  /** Resolves when the command has ended and, after a kill, its descendants too. Otherwise they are left to run. */
   async gone(): Promise<void> {
+    if (this.#family === undefined) return;
     await this.result;
     await this.#ending;
-    watchdog.note('-', this.#child.pid);
+    watchdog.forget(this.#family);
+    this.#family = undefined;
   }
 }
 
-async function endSession(leader: number): Promise<void> {
-  const endMs = performance.now() + graceMs;
-  let runs = await signalSession(leader, 'SIGTERM');
-  while (runs && performance.now() < endMs) {
-    await pause(lookMs);
-    runs = (await groupsOf(leader)).length > 0;
-  }
-  await signalSession(leader, 'SIGKILL');
-}
-
-/** Result if a command's output is too long: `all` fails the task, `tail` keeps the end. */
-export const resultKinds = ['all', 'tail'] as const;
-export type ResultKind = (typeof resultKinds)[number];
-
-/** Limit of the output that is kept. Longer output can't fit, because a character has at most three bytes. */
-export const maxOutputBytes = 3 * maxResultLength;
-
-export type Output = Pick<SubprocessResult, 'stdout' | 'stdoutBytes' | 'isText'>;
-
-/** The command of one attempt, and how its output is read. */
-export interface Job extends Pick<SubprocessOptions, 'command' | 'stdin'> {
-  /** Aborts if the command is to be killed. */
-  readonly stop?: AbortSignal;
-  onStdout(text: string): void;
-  /** The text that becomes the result. @throws Error if the attempt has failed. */
-  outputOf(ended: SubprocessResult): Output;
-}
-
-/**
- * Converts the output of a command to the result of a task: JSON if it is valid JSON, else text. A tail is always text.
- *
- * @throws FatalTaskError if the output is too long or no text. A retry would print the same again.
- */
-export function resultOf({ stdout, stdoutBytes, isText }: Output, kind: ResultKind): unknown {
-  const result = stdout === '' ? null : jsonOrText(stdout);
-  const length = Math.max(JSON.stringify(result).length, stdoutBytes > maxOutputBytes ? stdoutBytes : 0);
-  if (length <= maxResultLength) {
-    if (isText || kind === 'tail') return result;
-    throw new FatalTaskError('the output is not text in UTF-8. Encode it, for example with base64, or run the agent with --result tail');
-  }
-  if (kind === 'tail') return tailOf(stdout);
-  const detail = `the result is ${Math.ceil(length / 1024)} KiB; the limit is ${maxResultLength / 1024} KiB of JSON`;
-  throw new FatalTaskError(`${detail}. Print less, or run the agent with --result tail`);
-}
-
-/** Returns the longest end of a text whose JSON fits. */
-function tailOf(text: string): string {
-  let tail = text;
-  for (let excess = 1; excess > 0; ) {
-    excess = JSON.stringify(tail).length - maxResultLength;
-    // A character has up to six characters in JSON, so a sixth of the excess never cuts too much.
-    if (excess > 0) tail = tail.slice(Math.ceil(excess / 6));
-  }
-  // Doesn't begin with half of a surrogate pair.
-  return /^[\uDC00-\uDFFF]/.test(tail) ? tail.slice(1) : tail;
+/** Passes on the text of a stream. Returns a function that gives its last `maxBytes`. */
+function collect(stream: Readable | null, maxBytes: number, onText?: (text: string) => void): () => Printed {
+  // A chunk may end within a character.
+  const decoder = new StringDecoder();
+  let chunks: Buffer[] = [];
+  let [totalBytes, droppedBytes] = [0, 0];
+  const end = (): Printed => {
+    let bytes = Buffer.concat(chunks).subarray(-maxBytes);
+    // Skips the continuation bytes of a character that was cut.
+    if (bytes.length < totalBytes) bytes = bytes.subarray(bytes.findIndex((byte, at) => at === 3 || byte >> 6 !== 0b10));
+    [chunks, droppedBytes] = [[bytes], totalBytes - bytes.length];
+    return { bytes, droppedBytes };
+  };
+  stream?.on('data', (chunk: Buffer) => {
+    chunks.push(chunk);
+    totalBytes += chunk.length;
+    if (totalBytes - droppedBytes > 2 * maxBytes) end();
+    onText?.(decoder.write(chunk));
+  });
+  return end;
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -7,6 +7,7 @@ import type { WorkerTask } from '../../../src/client/index.ts';
 import { messageOf } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { readSettingsSync } from '../../cli/user-file.ts';
+import { unavailable } from './job.ts';
 
 /** Time between two looks at the usage of a running command. */
 const lookMs = 1000;
@@ -27,12 +28,13 @@ export class TaskFiles {
   readonly #usageFile: string;
   readonly #timer: NodeJS.Timeout;
 
+  /** @throws WorkerUnavailableError if the folder for temporary files is full or gone. */
   constructor(task: WorkerTask) {
     const stem = join(tmpdir(), `quorate-task-${randomUUID()}`);
     this.#task = task;
     this.#usageFile = `${stem}-usage.json`;
     this.#afterFile = task.after.length === 0 ? undefined : `${stem}-after.json`;
-    if (this.#afterFile !== undefined) writeFileSync(this.#afterFile, JSON.stringify(task.after), { flag: 'wx', mode: 0o600 });
+    if (this.#afterFile !== undefined) this.#writeAfter(this.#afterFile);
     this.env = {
       QUORATE_QUEUE: task.queue,
       QUORATE_CORRELATION: task.correlation,
@@ -49,8 +51,18 @@ export class TaskFiles {
   close(): string | undefined {
     clearInterval(this.#timer);
     const flaw = this.#report();
-    for (const file of [this.#usageFile, this.#afterFile]) if (file !== undefined) rmSync(file, { force: true, recursive: true });
+    for (const file of [this.#usageFile, this.#afterFile])
+      if (file !== undefined && existsSync(file)) rmSync(file, { force: true, recursive: true });
     return flaw;
+  }
+
+  #writeAfter(file: string): void {
+    try {
+      writeFileSync(file, JSON.stringify(this.#task.after), { flag: 'wx', mode: 0o600 });
+    } catch (error) {
+      if (existsSync(file)) rmSync(file);
+      throw unavailable(this.#task, `no file can be written in ${tmpdir()}: ${messageOf(error)}`);
+    }
   }
 
   #report(): string | undefined {

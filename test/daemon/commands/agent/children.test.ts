@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { listByPs } from '../../../../daemon/commands/agent/process-list.ts';
 import { Subprocess } from '../../../../daemon/commands/agent/subprocess.ts';
 import { localNode } from '../../../api/local-node.ts';
 import { until } from '../../../end-to-end/dev-cluster.ts';
@@ -38,6 +39,25 @@ function runs(pid: number): boolean {
 
   it('end with it, though `timeout` gives them a process group of their own', async () => {
     expect(runs(await killed(`timeout 20 sh -c 'echo $$ >pid; exec sleep 20'`))).to.equal(false);
+  });
+
+  it('end with it, though they have left its session, parent and variables; those of another command stay', async () => {
+    const escaping = (file: string): string => `(setsid env -i sh -c 'echo $$ >${file}; exec sleep 20' >/dev/null 2>&1 &); sleep 20`;
+    const other = new Subprocess({ command: escaping('other'), stdin: '', env: process.env, cwd: dir });
+
+    const running = [await pidIn('other'), await killed(escaping('pid'))].map(runs);
+    other.killNow();
+    await other.gone();
+
+    expect(running).to.deep.equal([true, false]);
+  });
+
+  it('are found by their parent if they lack the mark', async () => {
+    expect(runs(await killed(`setsid -w sh -c 'ulimit -m unlimited; echo $$ >pid; exec sleep 20'`))).to.equal(false);
+  });
+
+  it('are listed by `ps` on other systems', () => {
+    expect(listByPs().find(({ pid }) => pid === process.pid)).to.include({ parent: process.ppid });
   });
 
   it('have time to tidy up after SIGTERM, though their output goes elsewhere', async () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { ApiError } from '../../../../daemon/cli/http.ts';
-import { Judge } from '../../../../daemon/commands/agent/worker.ts';
+import { Judge } from '../../../../daemon/commands/agent/judge.ts';
 
 /** How often a judge takes up a vote that two heartbeats ask about, if its node refuses the ballot. */
 async function timesJudged(kind: string, refusal: ApiError): Promise<number> {

@@ -1,56 +1,95 @@
+import { readFileSync, rmSync } from 'node:fs';
 import { expect } from 'chai';
-import { resultOf, Subprocess } from '../../../../daemon/commands/agent/subprocess.ts';
+import { ExitError } from '../../../../daemon/commands/agent/job.ts';
+import { resultOf, type ResultRules } from '../../../../daemon/commands/agent/result.ts';
+import { Subprocess } from '../../../../daemon/commands/agent/subprocess.ts';
 import { maxResultLength } from '../../../../src/state/bounds.ts';
 
-const output = (stdout: string) => ({ stdout, stdoutBytes: Buffer.byteLength(stdout), isText: true });
+const of = (output: string | Buffer, rules: Partial<ResultRules> = {}) =>
+  resultOf({ bytes: Buffer.from(output), droppedBytes: 0 }, { format: undefined, kind: 'all', ...rules });
+const start = (command: string): Subprocess => new Subprocess({ command, stdin: '', env: process.env });
+
+/** Checks that the output is refused, and is in the file that the error names. */
+function expectSaved(output: Buffer, why: string): void {
+  expect(() => of(output))
+    .to.throw(why)
+    .that.satisfies(({ message }: Error) => {
+      const file = /The output is on \S+ in (.*)$/.exec(message)?.[1] ?? '';
+      const saved = readFileSync(file);
+      rmSync(file);
+      return saved.equals(output);
+    });
+}
 
 describe('agent run: the output of a command becomes the result', () => {
   it('as JSON if it is JSON, else as text; nothing is null', () => {
-    const results = ['{"a":1}', 'done', ''].map((text) => resultOf(output(text), 'all'));
+    const results = ['{ "a": 1, "b": "1.10" }\n', 'done\n', ''].map((text) => of(text));
 
-    expect(results).to.deep.equal([{ a: 1 }, 'done', null]);
+    expect(results.map(({ value }) => value)).to.deep.equal([{ a: 1, b: '1.10' }, 'done', null]);
+    expect(results.flatMap(({ change }) => change ?? [])).to.deep.equal([]);
   });
 
-  it('up to 256 KiB of JSON; beyond, the task fails with the sizes and the way out', () => {
+  for (const text of ['-a\n+b\n \n', '-a\n+b\n', ' M a.txt\n', '4021e17', '1.10\n', '{"v": 1.10}', '\uFEFFa'])
+    it(`as printed with --stdout text, where the guess tells that it changes ${JSON.stringify(text)}`, () => {
+      expect(of(text, { format: 'text' }).value).to.equal(text);
+      expect(of(text).change).to.be.a('string');
+    });
+
+  it('never with other digits', () => {
+    for (const text of ['{"user":1234567824702058496}', '9007199254740993']) {
+      expect(of(text)).to.include({ value: text }).and.have.property('change').that.contains('taken as text');
+      expect(() => of(text, { format: 'json' })).to.throw('as a string');
+    }
+  });
+
+  it('only if it is JSON, with --stdout json', () => {
+    expect(of('"a"\n', { format: 'json' }).value).to.equal('a');
+    for (const text of ['done', '']) expect(() => of(text, { format: 'json' })).to.throw('not JSON');
+  });
+
+  it('up to 256 KiB of JSON; beyond, the task fails with the sizes and the way out, and the output is saved', () => {
     const longest = 'x'.repeat(maxResultLength - 2);
 
-    expect(resultOf(output(longest), 'all')).to.equal(longest);
-    expect(() => resultOf(output(`${longest}x`), 'all')).to.throw(
-      'the result is 257 KiB; the limit is 256 KiB of JSON. Print less, or run',
-    );
+    expect(of(longest).value).to.equal(longest);
+    expectSaved(Buffer.from(`${longest}x`), 'the result is 257 KiB; the limit is 256 KiB of JSON. Print less, or run');
   });
 
-  it('but not if it is no text, unless a tail is enough', async () => {
-    const printed = await new Subprocess({ command: "printf 'caf\\351'", stdin: '', env: process.env }).result;
+  it('but not if it is no text, unless a tail is enough', () => {
+    const latin = Buffer.from('café', 'latin1');
 
-    expect(() => resultOf(printed, 'all')).to.throw('the output is not text in UTF-8');
-    expect(resultOf(printed, 'tail')).to.match(/^caf/);
+    expectSaved(latin, 'the output is not text in UTF-8');
+    expect(of(latin, { kind: 'tail' }))
+      .to.include({ value: 'caf\uFFFD' })
+      .and.have.property('loss')
+      .that.contains('not UTF-8');
   });
 
   it('with `tail`, the longest end that fits, in whole characters', () => {
     const lines = `${'"\n😀'.repeat(100_000)}end`;
 
-    const tail = resultOf(output(lines), 'tail');
+    const { value, loss } = of(lines, { kind: 'tail' });
 
-    expect(tail)
-      .to.be.a('string')
-      .that.satisfies((text: string) => lines.endsWith(text) && !/^[\uDC00-\uDFFF]/.test(text));
-    expect(JSON.stringify(tail).length).to.be.within(maxResultLength - 8, maxResultLength);
+    expect(value).to.satisfy((text: string) => lines.endsWith(text) && !/^[\uDC00-\uDFFF]/.test(text));
+    expect(JSON.stringify(value).length).to.be.within(maxResultLength - 8, maxResultLength);
+    expect(loss).to.contain('only its end is kept');
   });
 
-  it('keeps the end of a long output, and tells how long it was', async () => {
-    const command = 'head -c 1000000 /dev/zero | tr "\\\\0" x; printf end';
+  it('keeps the end of a long output in whole characters, and tells how much is cut', async () => {
+    const command = start('yes é | head -n 100000 | tr -d "\\n" >&2; printf end >&2; exit 3');
 
-    const { stdout, stdoutBytes } = await new Subprocess({ command, stdin: '', env: process.env, maxStdoutBytes: 100_000 }).result;
+    const { message } = new ExitError(await command.result, 't');
+    await command.gone();
 
-    expect(stdoutBytes).to.equal(1_000_003);
-    expect(stdout).to.match(/xend$/).and.to.have.length.within(100_000, 200_000);
+    expect(message).to.equal(`exit 3: [197956 bytes of stderr are cut; \`quorate task output t\` has more] ${'é'.repeat(1022)}end`);
   });
 
   it('ends with the command, though a process in the background keeps the output open', async () => {
-    const command = new Subprocess({ command: 'sleep 1000 & echo started', stdin: '', env: process.env });
+    const command = start('sleep 1000 & echo started');
 
-    expect(await command.result).to.deep.include({ exitCode: 0, stdout: 'started', isCut: true });
+    const { exit, stdout, isCut } = await command.result;
     command.killNow();
+    await command.gone();
+
+    expect([exit, String(stdout.bytes), isCut]).to.deep.equal([0, 'started\n', true]);
   });
 });

@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { expect } from 'chai';
 import { type LocalNode, localNode } from '../../../api/local-node.ts';
 import { until } from '../../../end-to-end/dev-cluster.ts';
@@ -23,6 +24,7 @@ describe('agent run: the log of the worker', () => {
     await worker;
 
     expect(log).to.contain('task long  attempt 1  failed: the result is');
+    rmSync(/The output is on \S+ in (.*)/.exec(log)?.[1] ?? '');
   });
 });
 

@@ -1,0 +1,74 @@
+import { type TaskContext, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
+import type { Environment } from '../../cli/settings.ts';
+import type { Format } from './result.ts';
+import type { Printed, SubprocessOptions, SubprocessResult } from './subprocess.ts';
+
+/** The command of one attempt, and how its output is read. */
+export interface Job extends Pick<SubprocessOptions, 'command' | 'stdin'> {
+  /** Variables that replace those of the worker and the task. */
+  readonly env?: Environment;
+  /** Aborts if the command is to be killed. */
+  readonly stop?: AbortSignal;
+  /** The fate of the processes that a successful command leaves behind. */
+  readonly leftovers: 'stay' | 'end';
+  onStdout(text: string): void;
+  onStderr?(text: string): void;
+  /** The bytes that become the result. @throws Error if the attempt has failed. */
+  outputOf(ended: SubprocessResult): Printed;
+}
+
+export interface Attempt {
+  readonly task: WorkerTask;
+  readonly context: TaskContext;
+  /** Adds a remark to the worker's log and the task's output. */
+  readonly note: (text: string) => void;
+}
+
+export type JobOf = (attempt: Attempt) => Promise<Job> | Job;
+
+/** No task can succeed at this worker until a person acts. The task goes back, and the worker stops. */
+export class WorkerBrokenError extends WorkerUnavailableError {}
+
+/** A command has ended with another exit code than 0. */
+export class ExitError extends Error {
+  /** Such as "exit 3". */
+  readonly exit: string;
+
+  constructor({ exit, stderr: { bytes, droppedBytes } }: SubprocessResult, taskId: string) {
+    const how = typeof exit === 'number' ? `exit ${exit}` : `exit by signal ${exit}`;
+    const cut = droppedBytes === 0 ? '' : `[${droppedBytes} bytes of stderr are cut; \`quorate task output ${taskId}\` has more] `;
+    const said = `${cut}${bytes.toString('utf8').trim()}`;
+    super(said === '' ? how : `${how}: ${said}`);
+    this.exit = how;
+  }
+}
+
+export interface ShellChoice {
+  readonly command: string;
+  readonly stdin: Format | undefined;
+  /** Exit codes by which the command says that no task could succeed for now. */
+  readonly unavailableExits: readonly number[];
+}
+
+/** Text as it is, and other values as JSON. */
+export const plainTextOf = (payload: unknown): string => (typeof payload === 'string' ? payload : JSON.stringify(payload));
+
+export const shellJobs =
+  ({ command, stdin, unavailableExits }: ShellChoice): JobOf =>
+  ({ task, context }) => ({
+    command,
+    stdin: stdin === 'text' ? plainTextOf(task.payload ?? '') : JSON.stringify(task.payload),
+    leftovers: 'stay',
+    onStdout: (text) => context.output(text),
+    outputOf(ended) {
+      if (ended.exit === 0) return ended.stdout;
+      const error = new ExitError(ended, task.id);
+      throw unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message) : error;
+    },
+  });
+
+/** Gives a task back. It costs only the usage that was reported, and not its queue's reserve. */
+export function unavailable(task: WorkerTask, reason: string, retryAfterMs?: number): WorkerUnavailableError {
+  task.usage({});
+  return new WorkerUnavailableError(reason, { retryAfterMs });
+}

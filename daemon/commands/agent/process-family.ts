@@ -1,0 +1,76 @@
+import { randomInt } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
+import { listProcesses } from './process-list.ts';
+
+/** Time that processes have to end after each of SIGTERM and SIGKILL. */
+const patienceMs = 2_000;
+/** Time between two looks at them. */
+const lookMs = 20;
+
+/**
+ * A number by which the descendants of one command are recognised on Linux. It is their `RLIMIT_RSS` in KiB, which
+ * Linux ignores (getrlimit(2)). Unlike a session, a parent or a variable, a limit survives `setsid`, a double fork and
+ * `env -i`. Unlike a cgroup, it needs no privilege. It is at least a pebibyte, in case a program obeys it.
+ */
+export const newMark = (): number => randomInt(2 ** 40, 2 ** 43);
+
+/** A command line that runs this one with the mark, in the same process. */
+export const withMark = (mark: number, command: readonly string[]): readonly string[] =>
+  process.platform === 'linux' ? ['/bin/sh', '-c', `ulimit -S -m ${mark} 2>/dev/null; exec "$@"`, 'sh', ...command] : command;
+
+/** A command that leads a session, and its descendants: all that have its mark, or a session or parent among them. */
+export class ProcessFamily {
+  readonly leader: number;
+  readonly mark: number;
+  /** They are remembered, because the first signal may end the parent by which one was found. */
+  readonly #sessions: Set<number>;
+
+  constructor(leader: number, mark: number) {
+    this.leader = leader;
+    this.mark = mark;
+    this.#sessions = new Set([leader]);
+  }
+
+  /** Sends SIGTERM, and 2 s later SIGKILL. Resolves when all have ended. */
+  async terminate(): Promise<void> {
+    if (!(await this.#signal('SIGTERM'))) return;
+    await this.#repeat(0);
+    await this.kill();
+  }
+
+  /** Sends SIGKILL, also to those that are started meanwhile. */
+  kill(): Promise<void> {
+    return this.#repeat('SIGKILL');
+  }
+
+  async #repeat(signal: 'SIGKILL' | 0): Promise<void> {
+    const endMs = performance.now() + patienceMs;
+    while ((await this.#signal(signal)) && performance.now() < endMs) await pause(lookMs);
+  }
+
+  /** False if no process got it. */
+  async #signal(signal: NodeJS.Signals | 0): Promise<boolean> {
+    return [...(await this.#groups())].filter((group) => signalGroup(group, signal)).length > 0;
+  }
+
+  async #groups(): Promise<ReadonlySet<number>> {
+    const all = await listProcesses();
+    if (all === undefined) return new Set([this.leader]);
+    const found = new Set(all.filter((each) => each.residentLimitKiB === this.mark || this.#sessions.has(each.session)));
+    // The loop also visits those that it adds.
+    for (const { pid, session } of found) {
+      this.#sessions.add(session);
+      for (const other of all) if (other.parent === pid || other.session === session) found.add(other);
+    }
+    return new Set([...found].map(({ group }) => group));
+  }
+}
+
+/** False if the group has ended, or belongs to another user. */
+function signalGroup(group: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-group, signal);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,55 @@
+import * as z from 'zod';
+import type { Trouble } from './trouble.ts';
+
+export type Phase =
+  | { readonly is: 'working' | 'answered' }
+  /** `unfinished`: it may go on, but has failed if it ends here. `retrying`: it waits for its provider. */
+  | { readonly is: 'unfinished' | 'retrying' | 'failed'; readonly trouble: Trouble };
+
+/** The facts that a tool has printed so far. */
+export interface Report {
+  /** Undefined until it has shown that it runs. */
+  phase?: Phase;
+  /** Its last message. */
+  answer?: string | undefined;
+  usd?: number | undefined;
+  /** Read and written, cached ones included. */
+  tokens?: number | undefined;
+  /** Set if these amounts are the totals of a session, which may have begun before this run. */
+  session?: string | undefined;
+  /** Remarks for the worker's log and the task's output. */
+  readonly notes: Set<string>;
+}
+
+/** A coding agent's headless mode. Each reads its prompt from stdin, so no text of a task is on a command line. */
+export interface Preset {
+  /** The arguments after the tool's name, around those of the user. */
+  readonly args: (own: readonly string[], maxUsd: number | undefined) => readonly string[];
+  /** Its stdin, if that is not the plain prompt. */
+  readonly stdin?: (prompt: string) => string;
+  /** Matches an argument with which it continues a session. */
+  readonly resuming?: RegExp;
+  /** Matches its stderr if it refuses its arguments or settings. */
+  readonly refusal: RegExp;
+  /** Returns a function that adds one JSON value of stdout to the report, and returns the text in it for people. */
+  readonly reader: (report: Report) => (value: unknown) => string | undefined;
+  /** Adds a line of stderr to the report. */
+  readonly onLogLine?: (report: Report, line: string) => void;
+  /** The error in the stderr of a failed run, if that says more than stdout. */
+  readonly troubleIn?: (stderr: string) => Trouble | undefined;
+}
+
+export const uncountedSubagents = "it has used a subagent, whose usage it doesn't report, so no budget counts that";
+
+// The tools add fields and events with each release. A field of another type counts as missing, so that it doesn't cost
+// the rest of its event.
+export const maybe = <T extends z.ZodType>(schema: T) => schema.optional().catch(undefined);
+export const text = maybe(z.string());
+export const amount = maybe(z.number().min(0));
+export const fields = <T extends z.ZodRawShape>(shape: T) => maybe(z.object(shape));
+export const models = <T extends z.ZodType>(model: T) => maybe(z.record(z.string(), model));
+
+/** Undefined if there is no amount, because an unknown cost is not a cost of 0. */
+export const sum = (amounts: readonly (number | undefined)[]): number | undefined =>
+  amounts.reduce<number | undefined>((total, each) => (each === undefined ? total : (total ?? 0) + each), undefined);
+export const sumOf = (counts: Readonly<Record<string, number | undefined>> = {}): number | undefined => sum(Object.values(counts));
