@@ -28,8 +28,8 @@ export function isKeptNumber(written: string): boolean {
 
 const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
 const number = /[-+.\de]+/iy;
-/** Only numbers with 16 digits or an exponent can change. */
-const riskyNumber = /[\d.]{16}|\de/i;
+/** Only numbers with 16 digits or an exponent of three can change. */
+const riskyNumber = /[\d.]{16}|\de[-+]?\d{3}/i;
 
 /** Checks well-formed JSON. @throws InexactJson for a number that would change, or a field that an object has twice. */
 export function checkExact(text: string): void {

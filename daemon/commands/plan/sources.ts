@@ -3,6 +3,7 @@ import { type HttpAnswer, secureFetch } from '../../../src/client/secure-fetch.t
 import * as z from 'zod';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
+import { noteTo } from '../../cli/output.ts';
 import { jsonIn, readRecord } from '../../cli/record-file.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import { bytesWithin, type Reader } from '../../cli/user-file.ts';
@@ -38,6 +39,8 @@ export async function fromFiles(files: readonly string[], reader: Reader): Promi
     const part = { scrapes: scrapesIn(text), benched: benchedIn(text) };
     if (part.scrapes.length + part.benched.length === 0)
       throw usageError(`${file} has no figures of a node`, "save a node's /metrics, or the output of `quorate bench kv -o json`");
+    for (const [line] of text.matchAll(/^\{.*\}$/gm))
+      if (jsonIn(line) === undefined) noteTo(reader, `${file}: a line that is not JSON is left out: ${line.slice(0, 80)}`);
     parts.push(part);
   }
   return { scrapes: parts.flatMap(({ scrapes }) => scrapes), benched: parts.flatMap(({ benched }) => benched) };

@@ -160,6 +160,12 @@ describe('input of commands', () => {
     expect(out).to.contain('"id":7').and.to.contain('send it as a string');
   });
 
+  it('says which line of a benchmark a plan leaves out', async () => {
+    const file = saved('{"outstanding":1,"opsPerSecond":500}\n{"outstanding":8,}\n');
+
+    expect((await quorate('plan --from', file)).err).to.contain('left out: {"outstanding":8,}');
+  });
+
   it('changes no byte of a value in UTF-8, or of a secret', async () => {
     await quorate('kv put bytes', `@${saved('\uFEFFa\r\n')}`);
 
