@@ -26,16 +26,23 @@ export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers:
 export const distrusts = (task: Task, agent: Agent): boolean =>
   agent.breaker !== undefined && hasLeft(task, agent) && (isBroken(agent) || task.attempt + 1 >= task.maxAttempts);
 
-/** True if the task distrusts this agent, for as long as another one is at work and so will come to it. */
+/**
+ * True if the task distrusts this agent, for as long as a better one is at work and so will come to it. Among those
+ * that it has left, that is one with fewer failures in a row.
+ */
 export function waitsForOther(facts: RoundFacts, task: StoredTask, agent: Agent, takers: Takers): boolean {
   if (!distrusts(task, agent)) return false;
-  for (const id of takers()) if (!task.excluded.includes(id) && isAtWork(facts, id)) return true;
+  for (const id of takers()) {
+    const other = facts.work.registry.get(id);
+    if (other !== undefined && (!hasLeft(task, other) || failuresOf(other) < failuresOf(agent)) && isAtWork(facts, other)) return true;
+  }
   return false;
 }
 
-function isAtWork({ work, demand, memory, ts }: RoundFacts, id: AgentId): boolean {
-  const agent = work.registry.get(id);
-  if (agent === undefined) return false;
+const failuresOf = ({ breaker }: Agent): number => breaker?.failures ?? 0;
+
+function isAtWork({ demand, memory, ts }: RoundFacts, agent: Agent): boolean {
+  const { id } = agent;
   const isBetweenTasks = ts < memory.ofAgent(id).activeTs + nextClaimMs;
   return agent.load > 0 || isBetweenTasks || restAt(agent, ts - nextClaimMs) !== undefined || (demand.get(id)?.slots ?? 0) > 0;
 }

@@ -103,6 +103,17 @@ describe("replica: the log's time", () => {
     expect(time.now(0, voters)).to.equal(clock.unix);
   });
 
+  it('of a sole voter is the wall clock at once after a night of sleep, but not after a jump of years', () => {
+    const { clock, time } = leader();
+    const now = () => time.now(0, voters.slice(0, 1));
+    now();
+
+    const morning = (clock.unix += 9 * 3_600_000);
+    expect(now()).to.equal(morning);
+    clock.unix = Date.UTC(2099, 0);
+    expect(now()).to.equal(morning);
+  });
+
   it('is not dragged away by a leader whose clock shows 2099 for a second', () => {
     const { clock, pass, time } = leader();
     const ahead = Date.UTC(2099, 0) - clock.unix;

@@ -58,6 +58,19 @@ describe('tasks: a broken agent', () => {
     expect(Math.max(...Array.from(leader.state.tasks, ({ attempt }) => attempt))).to.equal(2);
   });
 
+  it("doesn't get the last attempt of a task that has failed once at the healthy one, too", () => {
+    const leader = withAgents('broken', 'healthy');
+    fill(leader, 2);
+    pass(leader, 10_000, 500, (task, agent) => (agent === 'broken' ? leader.fail(task) : leader.complete(task)));
+    const flaky = leader.submit();
+
+    pass(leader, 20_000, 500, (task, agent) =>
+      agent === 'broken' || leader.state.tasks.get(task)?.attempt !== 3 ? leader.fail(task) : leader.complete(task),
+    );
+
+    expect(leader.state.tasks.get(flaky)).to.include({ state: 'succeeded', attempt: 3 });
+  });
+
   it('gets all attempts if the only other agent has stopped asking', () => {
     const leader = withAgents('broken', 'idle');
     leader.demand.set(agentId('idle'), { slots: 0, types: undefined });

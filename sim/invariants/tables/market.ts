@@ -63,7 +63,7 @@ export class Market {
 
   /** The same, and the scheduler has no leeway: only it knows whether another agent is between two tasks. */
   isOwed(task: StoredTask, agent: Agent): boolean {
-    return this.suits(task, agent) && !(isDistrusted(task, agent) && this.#othersFor(task).length > 0);
+    return this.suits(task, agent) && !(isDistrusted(task, agent) && this.#takersFor(task).some((other) => isBetter(task, other, agent)));
   }
 
   /** The agents beside which the task must not wait. */
@@ -82,26 +82,29 @@ export class Market {
 
   #avoids(task: StoredTask, agent: Agent): boolean {
     const { ts } = this.#state;
-    const others = task.excluded.includes(agent.id) ? this.#othersFor(task) : [];
+    const others = task.excluded.includes(agent.id) ? this.#takersFor(task).filter(({ id }) => !task.excluded.includes(id)) : [];
     const isAtWork = ({ id, load, rest }: Agent): boolean => load > 0 || ts < (rest?.untilTs ?? 0) || (this.claims.get(id)?.slots ?? 0) > 0;
     return others.length > 0 && (ts < task.exclusionEndsTs || (isDistrusted(task, agent) && others.every(isAtWork)));
   }
 
-  /** The agents that could take the task, and have neither lost nor failed it. */
-  #othersFor(task: StoredTask): readonly Agent[] {
+  /** The agents that could take the task. */
+  #takersFor(task: StoredTask): readonly Agent[] {
     const state = this.#state;
     return this.agents.filter((other) => {
       const claim = this.claims.get(other.id);
       const asks =
         claim === undefined ? other.soft === true || other.load > 0 || other.rest !== undefined : claim.types?.has(task.type) !== false;
       const mayTake = other.state === 'up' && !isBackup(state, other) && isAble(state, task, other) && !isForOther(state, task, other);
-      return asks && mayTake && !task.excluded.includes(other.id);
+      return asks && mayTake;
     });
   }
 }
 
 const isDistrusted = ({ excluded, attempt, maxAttempts }: Task, { id, breaker }: Agent): boolean =>
   excluded.includes(id) && breaker !== undefined && (breaker.trialTs !== undefined || attempt === maxAttempts - 1);
+
+const isBetter = ({ excluded }: Task, other: Agent, agent: Agent): boolean =>
+  !excluded.includes(other.id) || (other.breaker?.failures ?? 0) < (agent.breaker?.failures ?? 0);
 
 /** The tasks with open gates, longest due first. Of those with one key and of one kind, only the first counts. */
 export function readyTasks(state: ClusterState): readonly StoredTask[] {

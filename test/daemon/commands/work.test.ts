@@ -229,6 +229,7 @@ describe('work: commands', () => {
         '├─ b  t  blocked',
         '│  └─ a  t  dead at killer',
         '└─ c  t  blocked',
+        '   └─ a  t  dead at killer  (also under b)',
         '',
         'it blocks 1 task: 1 blocked',
         '└─ e  t  blocked',

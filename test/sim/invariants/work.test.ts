@@ -86,6 +86,13 @@ const checkpoint = ({ log }: Story, seq: number): Command => ({
   ref: `${seq}`,
 });
 
+const rest = ({ log }: Story, task: TaskId): Command => ({
+  op: 'ReleaseTask',
+  task,
+  fence: log.task(task).fence,
+  rest: { reason: 'limit' },
+});
+
 function loseTwice(story: Story, task: TaskId): Story {
   story.submit(task);
   for (let i = 0; i < 2; i++) {
@@ -152,6 +159,30 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   'due-on-time': [(s) => s.run(t1).do(submission({ task: t2, delayMs: 1000 })), start],
   'attempts-end-rightly': [(s) => s.run(t1).fail(t1, false).run(t2), (s) => s.forge(tick, s.event(t2, 'dead'))],
   'suspects-run-apart': [(s) => loseTwice(loseTwice(s, t1), t2).do({ op: 'TakeTask', task: t1, agent: a1, generation: 1 }), start],
+  'only-own-faults-count': [(s) => s.run(t1).run(t2).do(rest(s, t1)), (s) => s.forge(rest(s, t2), s.event(t2, 'pending'))],
+  'rests-hold': [(s) => s.run(t2).do(rest(s, t2)), start],
+  'timeouts-hold': [
+    (s) =>
+      s
+        .run(t1, { attemptTimeoutMs: 1000 })
+        .do({ op: 'StartTask', task: t1, fence: s.log.task(t1).fence })
+        .do(tick),
+    (s) => {
+      s.log.later(1000);
+      s.log.tick();
+      s.forge(tick);
+    },
+  ],
+  'failures-are-remembered': [(s) => s.run(t1).fail(t1, true), (s) => s.forge(tick, s.event(t1, 'retry_wait'))],
+  'retries-have-their-results': [
+    (s) =>
+      s
+        .run(t1)
+        .do({ op: 'CompleteTask', task: t1, fence: s.log.task(t1).fence, result: '1' })
+        .run(t2, { after: [t1] })
+        .fail(t2, false),
+    ({ log: { state } }) => state.tasks.needed.first && state.tasks.purge(state.tasks.needed.first, state.ts),
+  ],
   'within-intake': [
     (s) => s.set({ intake: { count: 1, perMs: 1000 } }).submit(t1),
     (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending')),

@@ -1,0 +1,80 @@
+import { expect } from 'chai';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { type TaskHandler, WorkerUnavailableError } from '../../src/client/handler.ts';
+import { outcomeOfThrown } from '../../src/client/outcome.ts';
+import { realSurroundings } from '../../src/client/surroundings.ts';
+import { createWorker } from '../../src/client/worker.ts';
+import { MemoryCluster } from './memory-cluster.ts';
+
+describe('client: the end of a handler', () => {
+  let cluster: MemoryCluster;
+  let client: QuorateClient;
+
+  beforeEach(() => {
+    cluster = new MemoryCluster();
+    client = cluster.client();
+  });
+  afterEach(() => client.close());
+
+  async function run(count: number, fields: object, handler: TaskHandler) {
+    await cluster.outcome(client.tasks.submitAll(Array.from({ length: count }, () => ({ type: 't', ...fields }))));
+    await cluster.outcome(
+      createWorker({ client, agent: { id: 'w', capabilities: [] } })
+        .onTask('t', handler)
+        .start(),
+    );
+  }
+
+  it('at a usage limit costs no task an attempt, and no handler begins until the reset', async () => {
+    let calls = 0;
+    await run(50, { maxAttempts: 1 }, async () => {
+      if (++calls === 10) throw new WorkerUnavailableError('usage limit', { retryAfterMs: 20_000 });
+    });
+
+    await cluster.run(19_000);
+    const resting = calls;
+    await cluster.run(5000);
+
+    expect([resting, cluster.state.tasks.counts().succeeded]).to.deep.equal([10, 50]);
+  });
+
+  it('comes at the timeout of an attempt that hangs, and all eight tasks succeed', async () => {
+    const reasons: string[] = [];
+    let calls = 0;
+    await run(
+      8,
+      { attemptTimeoutMs: 3000 },
+      (_task, { signal }) =>
+        new Promise((resolve) => {
+          if (++calls !== 2) cluster.after(2000, () => resolve('done'));
+          signal.addEventListener('abort', () => resolve(reasons.push(String(signal.reason))));
+        }),
+    );
+
+    await cluster.run(22_000);
+
+    expect([reasons, cluster.state.tasks.counts().succeeded]).to.deep.equal([['Error: the attempt timed out'], 8]);
+  });
+
+  it('by an error keeps its stack and all its causes, but none of their fields', () => {
+    const refused = Object.assign(new Error('connect ECONNREFUSED'), { authorization: 'secret' });
+    const thrown = new TypeError('fetch failed', { cause: new AggregateError([refused]) });
+    refused.cause = thrown;
+
+    const outcome = outcomeOfThrown(thrown, realSurroundings);
+
+    expect(outcome.error).to.equal('fetch failed');
+    expect(outcome)
+      .to.have.property('stack')
+      .that.matches(/^TypeError: fetch failed\n +at .*outcomes\.test[^]*Caused by: Error: connect ECONNREFUSED/);
+    expect(JSON.stringify(outcome)).to.not.contain('secret');
+  });
+
+  it('by a long error keeps both its ends, and says what is missing', () => {
+    const { error } = outcomeOfThrown(new Error(`first${'x'.repeat(9991)}last`), {});
+
+    expect(error)
+      .to.match(/^firstx+ \[… cut from 10000 characters …\] x+last$/)
+      .and.have.length(4096);
+  });
+});
