@@ -86,13 +86,20 @@ function planned(
   const waitsFor: TaskId[] = [];
   for (const id of after) {
     const before = find(id);
-    if (before === undefined)
-      return refused('unknown_task', `${task.id} is to run after ${id}, but there is no such task; submit that first`);
+    if (before === undefined) return refused('unknown_task', `${task.id} is to run after ${id}, but ${absenceOf(machine, id)}`);
     // The command cancels it right afterwards, if that is what a failure means.
     if (!isDecidedBy(task, before) || (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel')) waitsFor.push(id);
   }
   const state = waitsFor.length > 0 ? 'blocked' : task.state;
   return { ...task, extras: { ...task.extras, waitsFor }, state, history: [historyItem(machine, state, undefined, undefined)] };
+}
+
+/** A removed task can't be submitted again while its id is remembered. */
+function absenceOf({ version, tasks }: Machine, id: TaskId): string {
+  const purged = version < 6 ? undefined : tasks.purged(id);
+  return purged === undefined
+    ? 'there is no such task; submit that first'
+    : `that ended as ${purged.state} and was removed; leave it out, or submit it under a new id`;
 }
 
 /** Why a queue can't take its part of the tasks now, or why they name too many others. */

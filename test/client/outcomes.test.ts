@@ -51,7 +51,10 @@ describe('client: the end of a handler', () => {
         }),
     );
 
-    await cluster.run(22_000);
+    for (let second = 0; second < 22; second++) {
+      await cluster.run(1000);
+      cluster.apply({ op: 'Tick' });
+    }
 
     expect([reasons, cluster.state.tasks.counts().succeeded]).to.deep.equal([['Error: the attempt timed out'], 8]);
   });

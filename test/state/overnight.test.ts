@@ -62,6 +62,16 @@ describe('state: ended tasks', () => {
     expect(textsOf(log.task(taskId('build')), log.state.tasks).after).to.deep.equal([{ id: 'fetch', state: 'succeeded', result: '1' }]);
   });
 
+  it('are not advised to be submitted again after their removal, which would do nothing', () => {
+    const log = new WorkLog();
+    succeed(log, 'fetch');
+    sleep(log, 8 * dayMs);
+
+    expect(log.apply(work('build', { after: ['fetch'] })))
+      .to.have.nested.property('failure.detail')
+      .that.contains('was removed; leave it out');
+  });
+
   it('take no more than their bound for such retries', () => {
     const log = new WorkLog({ maxTerminal: 4 });
 
