@@ -55,7 +55,11 @@ export function changeQueue(office: Desk): void {
     () => ({ maxWaiting: office.pick([3, 10, 40]) }),
     () => ({ breaker: { failures: some(4), openMs: 200 + some(2000), trialMs: 100 + some(800) } }),
     () => ({ dead: { keep: office.below(4), forMs: orNone(some(5000)) } }),
-    () => ({ agingMs: orNone(office.below(3) * 500), task: { attemptTimeoutMs: orNone(300 + some(2000)) } }),
+    // The route of an earlier release would refuse these.
+    () =>
+      (office.state?.version ?? 0) < 6
+        ? {}
+        : { agingMs: orNone(office.below(3) * 500), task: { attemptTimeoutMs: orNone(300 + some(2000)) } },
   ];
   if (office.oneIn(20)) office.send({ op: 'DeleteQueue', queue });
   else put(office, queue, office.pick(changes)(), office.oneIn(2) ? office.oneIn(4) : undefined);
