@@ -1,7 +1,7 @@
 /** Time that the effects of a fault, such as an election, may outlast it. */
 const aftermathUs = 5_000_000;
 /**
- * After three losses in ten seconds, a link stays down for ten more (`src/detector/link-watch.ts`). Meanwhile leaders
+ * After three losses in ten seconds, a link may stay down for ten more (`src/core/flapping.ts`). Meanwhile leaders
  * move and clients are sent to other nodes.
  */
 const [flapFaults, flapWindowUs, flapHoldUs] = [3, 10_000_000, 10_000_000];

@@ -1,3 +1,4 @@
+import { flapHoldMs, flapLosses, withLoss } from '../core/flapping.ts';
 import type { NodeId } from '../core/ids.ts';
 import { PhiAccrual } from './phi-accrual.ts';
 
@@ -156,22 +157,17 @@ export class LinkWatch {
   }
 }
 
-const windowMs = 10_000;
-const maxLosses = 3;
-const holdMs = 10_000;
-
 /**
- * Damps a flapping link, as routers damp a flapping route (RFC 2439). At the third loss in ten seconds, when `Matrix`
- * calls the link flapping, it stays down for ten more seconds. Only the recovery is delayed, never the news of a loss.
+ * Damps a flapping link, as routers damp a flapping route (RFC 2439). At the third loss without a rest, when `Matrix`
+ * calls the link flapping, it stays down for ten seconds. Only the recovery is delayed, never the news of a loss.
  */
 class Damping {
-  /** Times of the latest losses, the newest last; at most `maxLosses`. */
-  #losses: number[] = [];
+  #losses: readonly number[] = [];
   #heldUntilMs = -Infinity;
 
   onLoss(nowMs: number): void {
-    this.#losses = [...this.#losses.filter((lostMs) => nowMs - lostMs < windowMs), nowMs].slice(-maxLosses);
-    if (this.#losses.length === maxLosses) this.#heldUntilMs = nowMs + holdMs;
+    this.#losses = withLoss(this.#losses, nowMs);
+    if (this.#losses.length === flapLosses) this.#heldUntilMs = nowMs + flapHoldMs;
   }
 
   isHeld(nowMs: number): boolean {

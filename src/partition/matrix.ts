@@ -1,3 +1,4 @@
+import { flapHoldMs, flapLosses, flapWindowMs, withLoss } from '../core/flapping.ts';
 import type { NodeId } from '../core/ids.ts';
 import { ReachGraph } from './reach-graph.ts';
 import { directPace, isSameList, type Row, type RowPace } from './row.ts';
@@ -25,11 +26,6 @@ interface Links {
   readonly uneven: readonly OneWay[];
 }
 
-/** An edge flaps if it is lost three times in ten seconds. The detector then holds it down for ten more. */
-const flapWindowMs = 10_000;
-const flapLosses = 3;
-const heldMs = 10_000;
-
 /**
  * The newest known row of every member. Rows arrive directly and through other nodes; an older one never replaces a
  * newer one.
@@ -39,7 +35,7 @@ export class Matrix {
   pace: RowPace = directPace;
   readonly #rows = new Map<NodeId, Kept>();
   /** Times of the latest losses of each edge, by its two nodes. */
-  readonly #losses = new Map<string, number[]>();
+  readonly #losses = new Map<string, readonly number[]>();
   /** The result of the last look. Most looks find the same, and comparing all pairs takes long in a large cluster. */
   #links: Links | undefined;
 
@@ -140,9 +136,9 @@ export class Matrix {
    */
   misses(node: NodeId, peer: NodeId, nowMs: number): boolean {
     if (!this.isFresh(node, nowMs) || this.names(node, peer)) return false;
-    const [first = 0, , last] = this.#losses.get(edgeOf(node, peer)) ?? [];
+    const [, , last] = this.#losses.get(edgeOf(node, peer)) ?? [];
     // The row that says that the link is back may take a while.
-    return last === undefined || last - first > flapWindowMs || nowMs - last > heldMs + this.pace.staleMs;
+    return last === undefined || nowMs - last > flapHoldMs + this.pace.staleMs;
   }
 
   /** True if the newest row of `node` names `peer`. */
@@ -165,7 +161,7 @@ export class Matrix {
 
   #noteLoss(node: NodeId, peer: NodeId, nowMs: number): void {
     const edge = edgeOf(node, peer);
-    this.#losses.set(edge, [...(this.#losses.get(edge) ?? []), nowMs].slice(-flapLosses));
+    this.#losses.set(edge, withLoss(this.#losses.get(edge) ?? [], nowMs));
   }
 
   #forgetLosses(which: (edge: readonly string[]) => boolean): void {

@@ -1,6 +1,5 @@
 // oxlint-disable-next-line import/no-unassigned-import -- it patches a global, and must do so before libp2p is loaded
 import '../core/polyfill.ts';
-import { setTimeout } from 'node:timers/promises';
 import { createLibp2p } from 'libp2p';
 import type { Libp2p } from 'libp2p';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -25,6 +24,7 @@ import {
 import { PeerLink, type TransportCounters, type TransportHandlers, type TransportStats } from './link.ts';
 import { PeerAddresses, type ReachedAddresses } from './peer-addresses.ts';
 import type { Pubsub, PubsubChanges, PubsubOptions, PubsubParts } from './pubsub.ts';
+import { knockAt, lastChance, replaceSilent } from './replacement.ts';
 import type { TransportLimits } from './send-queue.ts';
 import { defaultTransportLimits } from './send-queue.ts';
 
@@ -35,8 +35,6 @@ import { defaultTransportLimits } from './send-queue.ts';
 const maxConnectionsPerMember = 4;
 
 const strangerLogIntervalMs = 1000;
-/** One heartbeat: the time in which a connection that is about to be replaced may show that it works again. */
-const lastChanceMs = 100;
 
 export interface TransportMember extends HostPort {
   readonly nodeId: NodeId;
@@ -359,16 +357,21 @@ export class PeerTransport {
 
   /** The peer may connect first: a dial at an address that it has left can take its whole time. */
   async #nextConnection(peer: NodeId, signal: AbortSignal): Promise<Connection> {
+    const address = this.#nextAddress(peer);
     const inbound = new Promise<Connection>((resolve) => this.#waiting.set(peer, resolve));
-    return await Promise.race([this.#dial(peer, signal), inbound]).finally(() => this.#waiting.delete(peer));
+    return await Promise.race([this.#dial(peer, address, signal), inbound]).finally(() => this.#waiting.delete(peer));
   }
 
-  async #dial(peer: NodeId, signal: AbortSignal): Promise<Connection> {
-    const node = this.#node;
-    assert(node !== undefined, 'members are dialled once libp2p runs');
+  /** @throws if the peer must not be dialled. */
+  #nextAddress(peer: NodeId): HostPort {
     this.#checkUnimpaired(peer);
     if (this.#addresses.told(peer)?.listenOnly === true) throw new Error('the peer must connect itself');
-    const address = this.#addresses.next(peer, performance.now());
+    return this.#addresses.next(peer, performance.now());
+  }
+
+  async #dial(peer: NodeId, address: HostPort, signal: AbortSignal): Promise<Connection> {
+    const node = this.#node;
+    assert(node !== undefined, 'members are dialled once libp2p runs');
     // Without `force` libp2p would return an existing connection, which may be half dead.
     const connection = await node.dial(toMultiaddr(address, peer), { signal, force: true });
     this.#addresses.onReached(peer, address);
@@ -383,19 +386,16 @@ export class PeerTransport {
   async #replaceConnection(peer: NodeId, link: PeerLink): Promise<void> {
     this.#redialling.add(peer);
     const received = link.framesReceived;
-    const before = this.#connections(peer);
     try {
-      const fresh = await this.#dial(peer, AbortSignal.timeout(openTimeoutMs));
-      // The network works again, so frames in flight on the old connection get a last chance.
-      await setTimeout(lastChanceMs);
-      // A peer whose link is down opens its stream on the fresh one. Frames from there say nothing about the old one.
-      if (link.framesReceived !== received && !link.readsFrom(fresh)) {
-        fresh.abort(new Error('the previous connection works again'));
-        return;
-      }
-      // The link notices and opens its stream on the new connection. If the peer dialled at the same time, its
-      // connection is as new.
-      for (const old of before) old.abort(new Error('replaced by a fresh connection'));
+      const address = this.#nextAddress(peer);
+      await replaceSilent({
+        connections: this.#connections(peer),
+        isHeard: () => link.framesReceived !== received,
+        readsFrom: (connection: Connection) => link.readsFrom(connection),
+        knock: () => knockAt(address),
+        dial: () => this.#dial(peer, address, AbortSignal.timeout(openTimeoutMs)),
+        listen: lastChance,
+      });
     } catch (error) {
       this.#init.logger.debug({ peer, reason: String(error) }, 'could not replace a connection');
     } finally {

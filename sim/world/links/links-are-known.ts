@@ -18,8 +18,10 @@ export interface LinkedWorld extends Pick<MachineWorld, 'queue' | 'observer' | '
 const lookUs = 100_000;
 /** Time without a change after which a node knows its own links, and those of its side. */
 const [linksUs, sideUs] = [2_000_000, 4_000_000];
-/** A link that is lost three times in this time is held for as long. A new node may report `suspect` for as long. */
+/** A link that flaps is held for this long. A new node may report `suspect` for as long. */
 const holdMs = 10_000;
+/** Losses that are this far apart are no flapping. */
+const restMs = 5000;
 /** The same on a slow clock, and until the view is stable. */
 const slowHoldUs = 15_000_000;
 /** After a hold, the link is up with its next frame. */
@@ -143,8 +145,8 @@ export class LinksAreKnown implements Invariant {
 
   /** How much longer the link is held for flapping, unless its peer is new or has restarted. */
   #heldMs(process: NodeProcess, peer: NodeId): number {
-    const [first = 0, , last = Infinity] = this.#losses.get(process)?.get(peer)?.slice(-3) ?? [];
-    return last - first < holdMs ? last + holdMs - listenedMs(process) : -Infinity;
+    const [first = 0, second = 0, last = Infinity] = this.#losses.get(process)?.get(peer)?.slice(-3) ?? [];
+    return Math.max(second - first, last - second) < restMs ? last + holdMs - listenedMs(process) : -Infinity;
   }
 
   #checkLinks(process: NodeProcess, network: TrueNetwork): void {
