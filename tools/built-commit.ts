@@ -11,21 +11,38 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Builds a commit in a temporary directory, and calls `use` with the path of its executable. */
 export async function withCommit<T>(commit: string, signal: AbortSignal, use: (executable: string) => Promise<T>): Promise<T> {
+  const { tree, remove } = await buildCommit(commit, signal);
+  try {
+    return await use(join(tree, 'bin', 'quorate.js'));
+  } finally {
+    await remove();
+  }
+}
+
+/** Builds a commit in a temporary directory, which the caller removes. */
+export async function buildCommit(
+  commit: string,
+  signal: AbortSignal,
+): Promise<{ readonly tree: string; readonly remove: () => Promise<void> }> {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-commit-'));
   const tree = join(directory, 'tree');
   const run = (cwd: string, file: string, ...args: readonly string[]): Promise<unknown> =>
     execute(file, args, { signal, cwd, maxBuffer: 2 ** 26 }).catch((error: unknown) => {
       throw signal.aborted ? interrupted() : new CliError(exitCodes.error, `${commit} can't be built: ${messageOf(error).trim()}`);
     });
+  const remove = async (): Promise<void> => {
+    await execute('git', ['worktree', 'remove', '--force', tree], { cwd: root }).catch(() => {});
+    await rm(directory, { recursive: true, force: true });
+  };
   try {
     await run(root, 'git', 'worktree', 'add', '--detach', tree, commit);
     const [own, other] = await Promise.all([root, tree].map((path) => readFile(join(path, 'package-lock.json'), 'utf8')));
     if (own === other) await symlink(join(root, 'node_modules'), join(tree, 'node_modules'));
     // An installation builds too.
     await run(tree, 'npm', ...(own === other ? ['run', 'build'] : ['ci', '--no-audit', '--no-fund']));
-    return await use(join(tree, 'bin', 'quorate.js'));
-  } finally {
-    await execute('git', ['worktree', 'remove', '--force', tree], { cwd: root }).catch(() => {});
-    await rm(directory, { recursive: true, force: true });
+    return { tree, remove };
+  } catch (error) {
+    await remove();
+    throw error;
   }
 }

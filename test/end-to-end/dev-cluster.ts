@@ -10,6 +10,9 @@ import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
 import { exitCodes } from '../../daemon/cli/errors.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { codeOf } from '../../src/core/errors.ts';
+import { json, served, until } from './polling.ts';
+
+export { json, served, until };
 
 const execute = promisify(execFile);
 export const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
@@ -40,18 +43,6 @@ export async function inProcess(...args: string[]): Promise<Outcome> {
   return { code, stdout: out, stderr: err };
 }
 
-/** Polls until the probe returns a value. Fails after a minute, far longer than any healthy run takes. */
-export async function until<T>(what: string, probe: () => Promise<T | undefined> | T | undefined): Promise<T> {
-  const endMs = performance.now() + 60_000;
-  for (let pauseMs = 10; ; pauseMs = Math.min(100, pauseMs + 2)) {
-    const found = await probe();
-    if (found !== undefined) return found;
-    if (performance.now() > endMs) throw new Error(`waited a minute for ${what}`);
-    // A tight loop would take the processor from the process that it waits for.
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
-  }
-}
-
 /** Like `until`, for a probe that costs more than a request. */
 export const untilSlowly = <T>(what: string, probe: () => Promise<T | undefined>): Promise<T> =>
   until(what, async () => (await probe()) ?? new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), 300)));
@@ -66,15 +57,6 @@ export async function freePorts(size: number): Promise<number> {
   }
 }
 
-export async function json(url: string, init?: RequestInit): Promise<Record<string, unknown> | undefined> {
-  try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(10_000), ...init });
-    return (await response.json()) as Record<string, unknown>;
-  } catch {
-    return undefined;
-  }
-}
-
 export const posting = (body: unknown): RequestInit => ({
   method: 'POST',
   headers: { 'content-type': 'application/json' },
@@ -83,14 +65,7 @@ export const posting = (body: unknown): RequestInit => ({
 
 export const post = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> => json(url, posting(body));
 
-/** The answer to a request that may be repeated. A stall can cause an election at any time, and nodes refuse meanwhile. */
-export const served = (url: string, init?: RequestInit): Promise<Record<string, unknown>> =>
-  until(`${url} to be served`, async () => {
-    const answer = await json(url, init);
-    return answer?.['status'] === 503 || answer?.['status'] === 504 ? undefined : answer;
-  });
-
-/** The same for a command line. */
+/** Like `served`, for a command line. */
 export const servedCommand = (...args: string[]): Promise<Outcome> =>
   untilSlowly(`\`${args.join(' ')}\` to be served`, async () => {
     const outcome = await inProcess(...args);

@@ -1,0 +1,183 @@
+// `npm run test:releases`: the two promises of docs/compatibility.md, against a build of each release.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { verifyCertificate } from '../../src/verify/index.ts';
+import { buildCommit } from '../../tools/built-commit.ts';
+import { freeRange } from '../../daemon/node/addresses.ts';
+import { until } from '../end-to-end/polling.ts';
+import { Build, today } from './build.ts';
+import { missing, textOf } from './facts.ts';
+import { commands, embeddedNode, namedCalls, positionalCalls, type Program, python, type Seen, worker } from './programs.ts';
+import { call, libraryTask, readAll, store, type Storing, storingTask } from './stored-data.ts';
+import { surfaceOf } from './surface.ts';
+
+interface Release {
+  readonly version: string;
+  readonly commit: string;
+  readonly programs: Readonly<Record<string, Program>>;
+  /** Data that not every release can store. */
+  readonly data: readonly Storing[];
+  /** Parts of its surface that are not compared. */
+  readonly exempt: readonly RegExp[];
+}
+
+const releases: readonly Release[] = [
+  {
+    version: '0.1.0',
+    commit: '59d5173',
+    programs: { worker, positionalCalls, commands, embeddedNode },
+    data: [
+      storingTask('deep', { payload: JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`) }),
+      storingTask('cut', { payload: ['\ud83d'] }),
+    ],
+    exempt: [
+      // Many of its answers are `unknown`, and its other types lead into the node's insides. The programs stand for them.
+      /^signature /,
+      // The refusals in docs/upgrades.md.
+      /^route \/v1\/members\/join POST body \.token:/,
+      /^route \/v1\/secrets\/\{\} PUT body \.value:/,
+    ],
+  },
+  {
+    version: '1.0.0',
+    commit: 'fb8c23c5',
+    programs: { worker, namedCalls, commands, python },
+    data: [
+      ['PUT', 'queues/kept', { weight: 5, maxRunning: 3, rate: { count: 2, perMs: 1000 }, budget: { usd: { limit: 20, reserve: 0.5 } } }],
+      ['PUT', 'routes', { rules: [{ id: 'acme', when: { tenant: 'acme' }, to: 'kept' }] }],
+      ['PUT', 'schedules/kept', { cron: '0 2 29 2 *', tz: 'Europe/Berlin', task: { type: 'report', queue: 'kept' } }],
+      ['PUT', 'sessions/kept', { data: { cart: [1] }, ttlMs: 3_600_000 }],
+      ['POST', 'agents/holder/messages', { text: 'hello' }],
+      ['POST', 'reservations', { agent: 'holder', paths: ['lib/**'], why: 'mine' }],
+      storingTask('gated', { after: ['pending'], approval: 'person', title: 'Gated', labels: { tenant: 'acme' } }),
+    ],
+    exempt: [],
+  },
+];
+
+/** Fields that a node measures or words anew, or has only at times. */
+const fleeting = /^(lastSeenMs|heardBy|reported(Ms)?|evidence|expiresInMs|waitsFor|detail|ageMs|12D3Koo.*)$/;
+
+/** The fields of `before` that `now` has lost or changed. New fields are no change. */
+function changes(before: unknown, now: unknown, compared: keyof Seen, path = ''): readonly string[] {
+  if (before === undefined || (compared === 'shapes' && (before === null || now === null))) return [];
+  if (typeof before !== 'object' || typeof now !== 'object' || before === null || now === null) {
+    const isKept = compared === 'values' ? before === now : typeof before === typeof now;
+    return isKept ? [] : [`${path} was ${JSON.stringify(before)}, and is ${JSON.stringify(now)}`];
+  }
+  const fields = Array.isArray(before) && compared === 'shapes' ? ['0'] : Object.getOwnPropertyNames(before);
+  return fields
+    .filter((name) => !fleeting.test(name))
+    .flatMap((name) => changes(Reflect.get(before, name), Reflect.get(now, name), compared, `${path}.${name}`));
+}
+
+/** With these flags, a stall of the machine causes no election. */
+const steady = ['--election-timeout-ms', '3000'];
+
+for (const { version, commit, programs, data, exempt } of releases)
+  describe(`release ${version}`, () => {
+    let release: Build;
+    let removeBuild: (() => Promise<void>) | undefined;
+    let directory: string;
+    let urls: readonly string[];
+    let url: string;
+    let stored: Awaited<ReturnType<typeof readAll>>;
+    let votes: { readonly open: string; readonly certificate: unknown };
+    const seen = new Map<string, Seen>();
+
+    const openVote = async (subject: string) => String((await call(url, 'POST', 'votes', { subject, timeoutMs: 3_600_000 }))['id']);
+    const approve = async (build: Build, vote: string, voters: readonly string[]): Promise<void> => {
+      for (const voter of voters) {
+        await until('the proposal', () => call(voter, 'GET', `votes/${vote}`).catch(() => undefined));
+        await build.run('vote', 'cast', vote, 'approve', '--endpoints', voter);
+      }
+    };
+    const expectStored = async (at: string) => expect(changes(stored, await readAll(at, Object.keys(stored)), 'values')).to.deep.equal([]);
+
+    before('is built', async () => {
+      directory = mkdtempSync(join(tmpdir(), 'quorate-release-'));
+      const given = process.env[`BUILT_${commit}`];
+      const { tree, remove } = given === undefined ? await buildCommit(commit, new AbortController().signal) : { tree: given };
+      [release, removeBuild] = [new Build(tree), remove];
+    });
+
+    before('stores data and runs its programs', async () => {
+      urls = await release.createCluster(directory, 4, ...steady);
+      [url = ''] = urls;
+      stored = await readAll(url, await store(release, url, data));
+      await release.run('snapshot', 'save', join(directory, 'snapshot'), '--endpoints', url);
+      for (const [name, program] of Object.entries(programs)) {
+        seen.set(name, await program({ build: release, url, name, directory }));
+        // On a slow machine, the programs together outlast the agent's time to live.
+        await call(url, 'POST', 'agents/holder/heartbeat', { generation: stored['agents/holder']?.['generation'] });
+      }
+      const [open, decided] = [await openVote('open'), await openVote('decided')];
+      await approve(release, open, [url]);
+      await approve(release, decided, urls.slice(0, 3));
+      votes = { open, certificate: (await call(url, 'GET', `votes/${decided}?wait=60s`))['certificate'] };
+      await release.run('dev', 'kill', '4', '--dir', directory);
+      await release.run('dev', 'down', '--dir', directory);
+    });
+
+    before("has its directories opened by today's nodes", () => today.run('dev', 'up', '--detach', '--dir', directory, ...steady));
+
+    after(async () => {
+      await today.run('dev', 'down', '--dir', directory);
+      rmSync(directory, { recursive: true });
+      await removeBuild?.();
+    });
+
+    it('keeps all its data on each node, without a repair, also once the upgrade is finished', async () => {
+      for (const each of urls) {
+        await expectStored(each);
+        expect(await call(each, 'GET', 'status')).to.nested.include({ lost: null, 'disk.damagedStores': 0 });
+      }
+
+      await today.run('upgrade', 'finish', '--endpoints', urls.join());
+
+      await expectStored(url);
+    });
+
+    it('has its work continued', async () => {
+      await using client = (await today.library()).createClient({ endpoints: urls });
+      const genesis = readFileSync(join(directory, 'genesis.json'), 'utf8');
+
+      await approve(today, votes.open, urls.slice(1, 3));
+
+      expect(await call(url, 'GET', `votes/${votes.open}?wait=60s`)).to.include({ outcome: 'approve' });
+      expect(verifyCertificate(JSON.stringify(votes.certificate), genesis, { subject: 'decided' })).to.include({ valid: true });
+      expect(await client.tasks.submit(libraryTask)).to.include({ created: false });
+      expect(await client.tasks.complete('running', Number(stored['tasks/running']?.['fence']), 1)).to.include({ state: 'succeeded' });
+      expect(await client.tasks.retry('dead')).to.include({ state: 'pending' });
+    });
+
+    for (const [name, program] of Object.entries(programs))
+      for (const [i, whose] of ["today's", 'its own'].entries())
+        it(`runs its program ${name} with ${whose} package`, async () => {
+          const now = await program({ build: i === 0 ? today : release, url, name: `${name}${i}`, directory });
+
+          expect((['values', 'shapes'] as const).flatMap((part) => changes(seen.get(name)?.[part], now[part], part))).to.deep.equal([]);
+        });
+
+    it('has its snapshot file restored', async () => {
+      const [place, port] = [`--data-dir=${join(directory, 'restored')}`, await freeRange(2)];
+      await today.run('snapshot', 'restore', join(directory, 'snapshot'), place, `--http-port=${port}`, `--peer-port=${port + 1}`);
+      const node = spawn(process.execPath, [today.executable, 'start', place], { stdio: 'ignore' });
+      try {
+        await expectStored(`http://127.0.0.1:${port}`);
+      } finally {
+        if (node.kill()) await once(node, 'exit');
+      }
+    });
+
+    it('has lost nothing of its surface', async () => {
+      const lost = missing(await surfaceOf(release), await surfaceOf(today));
+
+      expect(textOf(lost.filter((fact) => !exempt.some((pattern) => pattern.test(fact.join(' ')))))).to.equal('');
+    });
+  });
