@@ -88,7 +88,7 @@ function wrappedIn(
 
 function itemsOfYaml(file: ListFile): readonly Item[] {
   if (file.text.length > maxValueBytes) throw tooLarge(`${file.name}, which is not JSON,`, maxValueBytes);
-  const { documents, lineAt } = parseYaml(file.text, file.name);
+  const { documents, lineAt } = parseYaml(file.text, file.name, (text) => noteTo(file.reader, text));
   const lists = documents.map((document) => listOf(document, lineAt, file)).filter((list) => list !== undefined);
   if (lists.length === 0) throw usageError(`${file.name} has no list of ${file.field}`, `write for example ${file.example}`);
   return lists.flat().map((item, at) => ({ ...item, place: at + 1 }));

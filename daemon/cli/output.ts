@@ -3,6 +3,7 @@ import Table from 'cli-table3';
 import pc from 'picocolors';
 import { isObject } from '../../src/core/object-of.ts';
 import type { Format } from './settings.ts';
+import { escapeUnseen } from '../../src/core/unseen.ts';
 import type { Context } from './context.ts';
 import { quoted } from './suggestions.ts';
 
@@ -20,18 +21,15 @@ export function colorsFor({ env, stdoutIsTerminal }: Pick<Context, 'env' | 'stdo
   return { bold: marked('bold'), dim: marked('dim'), red: marked('red'), green: marked('green'), yellow: marked('yellow') };
 }
 
-/** Matches control and invisible characters, except in our own colours. */
-const unseen = new RegExp(`[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}](?!\\[${mark};)`, 'gu');
-
 /** Makes untrusted text safe for a terminal: escapes control and invisible characters as in JSON, except `kept`. */
 export const visible = (text: string, kept = ''): string =>
-  text.replaceAll(unseen, (found) => (kept.includes(found) ? found : escaped(found)));
+  text
+    .split(ownColour)
+    .map((part) => escapeUnseen(part, kept))
+    .join(ownColour);
 
 /** Prints a remark for people to stderr, so that it never disturbs a pipe. */
 export const noteTo = ({ err }: Pick<Context, 'err'>, text: string): void => err(`${visible(text, '\n\t')}\n`);
-
-const escaped = (text: string): string =>
-  text.replaceAll(/[^\x20-\x7e]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** Formats `name=value`. Quotes a value that could pass for further fields or lines: clients choose keys. */
 export const fieldText = (name: string, value: unknown): string =>

@@ -30,19 +30,25 @@ interface Surprise {
   readonly at: Scalar;
   readonly why: string;
   readonly next?: string;
+  /** It is most likely meant as it is read, so it only gets a remark. */
+  readonly isLikely?: boolean;
 }
 
 /** Parses YAML. @throws CliError with the line, if it is malformed, or would change or drop a part of the text. */
-export function parseYaml(text: string, name: string): YamlFile {
+export function parseYaml(text: string, name: string, remark: (text: string) => void): YamlFile {
   const lines = new LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   // The library's check of unique keys takes quadratic time, and lets 1 and "1" pass.
   const composer = new Composer({ merge: true, uniqueKeys: false, resolveKnownTags: false, logLevel: 'error' });
   const documents = [...composer.compose(tokensOf(text, name, lines))];
+  const remarked = new Set<string>();
   const refuse = (surprise: Surprise | undefined): void => {
     if (surprise === undefined) return;
     const { at, why, next = 'put the text in quotes' } = surprise;
-    throw usageError(`${name}: line ${lineAt(at.range?.[0] ?? 0)}: ${why}`, next);
+    const what = `${name}: line ${lineAt(at.range?.[0] ?? 0)}: ${why}`;
+    if (surprise.isLikely !== true) throw usageError(what, next);
+    if (!remarked.has(why)) remark(`${what}; ${next}`);
+    remarked.add(why);
   };
   for (const document of documents) {
     const error = document.errors[0] ?? document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
@@ -97,6 +103,9 @@ const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?$/i;
 /** Numbers that are no postcode, version, phone number or hash: no zero or sign to lose, and a sign in an exponent. */
 const plainNumber = /^-?(0|[1-9]\d*)(\.\d*[1-9]|(\.\d+)?e[-+]\d+)?$/i;
 
+/** People write a fraction as `1.0` or `0.50`. */
+const usualFraction = /^-?([1-9]\d*\.0+|0\.\d+)$/;
+
 /** @param keys those of the objects around the scalar, the innermost last */
 function scalarSurprise(at: Scalar, keys: readonly Scalar[]): Surprise | undefined {
   const { type, tag, value, source = '', comment } = at;
@@ -110,5 +119,10 @@ function scalarSurprise(at: Scalar, keys: readonly Scalar[]): Surprise | undefin
   if (!Number.isFinite(value) || (jsonNumber.test(source) && !isKeptNumber(source)))
     return { at, why: `the number ${source} doesn't fit into a 64-bit float`, next: 'put it in quotes' };
   if ((isJson ? jsonNumber : plainNumber).test(source) || numberPath.test(keys.map((key) => key.source).join('.'))) return undefined;
-  return { at, why: `${source} would be read as the number ${value}`, next: `quote it as "${source}", or write ${value}` };
+  return {
+    at,
+    why: `${source} would be read as the number ${value}`,
+    next: `quote it as "${source}", or write ${value}`,
+    isLikely: usualFraction.test(source),
+  };
 }

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../core/errors.ts';
-import { exactJsonOf } from '../core/exact-json.ts';
+import { watchedJsonOf } from '../core/exact-json.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
 import type { CommandOf } from '../state/commands.ts';
@@ -8,6 +8,7 @@ import { Flaw } from '../state/field.ts';
 import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
 import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
+import { warnOnce } from './warnings.ts';
 import { ownFields } from './legacy.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
@@ -151,7 +152,7 @@ function checkSpelling(what: string, given: object, known: readonly string[]): v
 /** JSON text within the cluster's limit. @throws QuorateError */
 export function jsonOf(what: string, value: unknown, maxLength: number): string {
   try {
-    const text = exactJsonOf(value ?? null);
+    const text = watchedJsonOf(value ?? null, (loss) => warnOnce(`quorate sends JSON: ${loss}`));
     if (text === undefined) throw new TypeError(`it is a ${typeof value}`);
     checkLength(what, text, maxLength);
     return text;

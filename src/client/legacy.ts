@@ -3,6 +3,7 @@
 import { editDistance } from '../core/edit-distance.ts';
 import type { ResultValue } from '../state/results.ts';
 import type { CallOptions, ClaimedTask, ClaimOptions, KeyRecord } from './types.ts';
+import { warnOnce } from './warnings.ts';
 
 /** The answer of the log, as a part of the answer to a write. */
 export interface LegacyAnswer {
@@ -70,10 +71,6 @@ export const withPutWith = <Keys extends { put(key: string, value: string): Prom
     ),
 });
 
-/** Warnings that this process has given. Limited, because the names of fields may come from data. */
-const warnings = new Set<string>();
-const maxWarnings = 100;
-
 /**
  * @deprecated Returns the program's own fields of a task, an agent or a write, which are ignored with a warning. A
  * field that resembles an absent one is not among them, because the call would get the default of that.
@@ -83,12 +80,7 @@ export function ownFields(what: string, given: object, known: readonly string[])
   const isOwn = (field: string): boolean =>
     !known.includes(field) && has(field) && known.every((name) => has(name) || !resembles(field, name));
   const own = Object.keys(given).filter(isOwn);
-  for (const field of own) {
-    const warning = `quorate ignores the field ${field} of the ${what}; known are ${known.join(', ')}`;
-    if (warnings.has(warning) || warnings.size >= maxWarnings) continue;
-    warnings.add(warning);
-    process.emitWarning(warning);
-  }
+  for (const field of own) warnOnce(`quorate ignores the field ${field} of the ${what}; known are ${known.join(', ')}`);
   return own;
 }
 

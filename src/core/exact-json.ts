@@ -61,16 +61,15 @@ function addName(names: Set<string>, written: string, position: number): void {
   names.add(name);
 }
 
-/** Like `JSON.stringify`. @throws TypeError for a part that JSON would turn into null or an empty object. */
-export function exactJsonOf(value: unknown): string | undefined {
+/** Like `JSON.stringify`, but calls `onLoss` for each part that JSON turns into null or an empty object. */
+export function watchedJsonOf(value: unknown, onLoss: (loss: string) => void): string | undefined {
   const text: string | undefined = JSON.stringify(value);
   // A replacer is slow, so it runs only if the text may have lost something.
-  return text !== undefined && /null|\{\}/.test(text) ? JSON.stringify(value, keptPart) : text;
-}
-
-function keptPart(name: string, part: unknown): unknown {
-  if (typeof part === 'number' && !Number.isFinite(part)) throw new TypeError(`${name || 'it'} is ${part}; send null or a string`);
-  if ((part instanceof Map || part instanceof Set) && part.size > 0)
-    throw new TypeError(`${name || 'it'} is a ${part.constructor.name}; send an object or an array`);
-  return part;
+  if (text === undefined || !/null|\{\}/.test(text)) return text;
+  return JSON.stringify(value, (name, part: unknown) => {
+    if (typeof part === 'number' && !Number.isFinite(part)) onLoss(`${name || 'it'} is ${part}, and arrives as null; send a string`);
+    if ((part instanceof Map || part instanceof Set) && part.size > 0)
+      onLoss(`${name || 'it'} is a ${part.constructor.name}, and arrives empty; send an object or an array`);
+    return part;
+  });
 }

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { parseJson, shownJson } from '../../src/api/text.ts';
-import { exactJsonOf } from '../../src/core/exact-json.ts';
+import { watchedJsonOf } from '../../src/core/exact-json.ts';
 
 describe('api: JSON', () => {
   const whole = [String.raw`"\ud83d\ude00"`, String.raw`"\\ud83d"`, String.raw`"\\\ud83d\uDE00\n"`, String.raw`{"\ud83d\ude00":"\u0041"}`];
@@ -34,10 +34,13 @@ describe('api: JSON', () => {
   for (const text of ['{"a":1,"b":{},"a":2}', String.raw`[{"a":1,"\u0061":2}]`])
     it(`refuses ${text}`, () => expect(() => parseJson(text)).to.throw(SyntaxError, 'the field "a" twice'));
 
-  it('writes no null for NaN, and no empty object for a Map', () => {
-    expect(() => exactJsonOf({ mean: Number.NaN })).to.throw('mean is NaN');
-    expect(() => exactJsonOf({ seen: new Map([[1, 2]]) })).to.throw('seen is a Map');
-    expect(exactJsonOf({ a: null, b: {}, c: undefined })).to.equal('{"a":null,"b":{}}');
+  it('tells of the null for NaN, and of the empty object for a Map', () => {
+    const losses: string[] = [];
+
+    const text = watchedJsonOf({ mean: Number.NaN, seen: new Map([[1, 2]]), a: null, b: {} }, (loss) => losses.push(loss));
+
+    expect(text).to.equal('{"mean":null,"seen":{},"a":null,"b":{}}');
+    expect(losses.map((loss) => loss.split(',')[0])).to.deep.equal(['mean is NaN', 'seen is a Map']);
   });
 
   it('shows such numbers where an older release let them in', () => {

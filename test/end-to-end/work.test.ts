@@ -57,7 +57,7 @@ describe('end to end: queues, gates and graphs', function () {
     await quorate(`${queueSet} --lease 5m`);
     await quorate('route set -', rules);
     expect(await quorate(`flow submit ${file('plan.yaml', plan)}`)).to.equal('submitted 3 tasks: 1 pending, 2 blocked\n');
-    expect(await gatesOf('plan-7')).to.equal('gate agent: no agent is up\nnext: quorate agent run');
+    expect(await gatesOf('plan-7')).to.equal('gate agent: no agent is up\nnext: quorate agent run --help');
     for (const agent of ['a1', 'a3']) await quorate(`agent register ${agent} --capabilities text --ttl 5m`);
 
     const planning = await begin('a1', 'plan-7');
@@ -163,7 +163,7 @@ describe('end to end: queues, gates and graphs', function () {
       expect(await quorate(`flow submit ${graph}`)).to.equal('submitted 1000 tasks: 1 pending, 999 blocked\n');
       await worker.start();
       await counts({ succeeded: 488, dead: 1, blocked: 511 });
-      expect(await gatesOf('n4')).to.match(/^gate after: n2 died .* ago: "disk full"\nnext: quorate task retry n2, or /);
+      expect(await gatesOf('n4')).to.match(/^gate after: task n2 died .* ago: "disk full"\nnext: quorate task retry n2/);
       const drawn = await quorate('task tree last');
       expect(drawn).to.contain('it runs after 512 tasks: 510 blocked, 1 dead, 1 succeeded').and.contain('next: quorate task retry n2');
       expect(drawn.split('\n')).to.have.length.below(50);

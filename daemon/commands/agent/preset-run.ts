@@ -226,7 +226,7 @@ export class PresetRun implements Job {
   #chargeUnreported(): void {
     const used = this.#used();
     const { length } = Object.keys(used);
-    const missing = Object.entries(this.#parts.reserves).filter(([unit]) => used[unit] === undefined);
+    const missing = Object.entries(this.#parts.reserves).filter(([unit]) => used[unit.toLowerCase()] === undefined);
     if (length > 0) this.#attempt.task.usage(Object.fromEntries(missing.slice(0, maxUnits - length)));
   }
 }
