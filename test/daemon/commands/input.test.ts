@@ -93,6 +93,12 @@ describe('input of commands', () => {
           expect(code).to.equal(2);
         });
 
+      it('takes a fraction as people write it, with one remark', async () => {
+        const { code, err } = await submit('- { type: t, payload: { temperature: 1.0 } }\n'.repeat(2));
+
+        expect([code, err.match(/line \d: 1\.0 would be read/g)]).to.deep.equal([0, ['line 1: 1.0 would be read']]);
+      });
+
       it('names the line of each task that differs from the one with its id', async () => {
         const id = randomUUID();
         await submit('{"type":"a"}\n'.repeat(3), id);
