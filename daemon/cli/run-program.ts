@@ -1,6 +1,7 @@
 import { existsSync, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
+import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { codeOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';
@@ -85,10 +86,11 @@ process.stdout.on('error', (error) => process.exit(codeOf(error) === 'EPIPE' ? p
 // Remarks may be lost, but not work: Ctrl-C ends a worker's `tee` at once, while its tasks finish.
 process.stderr.on('error', () => {});
 
-const stdout = fstatSync(1);
+/** Whether a person or a program reads this descriptor as it is written. */
+const isWatched = (fd: number): boolean => fstatSync(fd).isFIFO() || fstatSync(fd).isSocket() || isatty(fd);
+
 /** Writes synchronously to files, so that a full disk is an error. Node's stream for files ignores short writes. */
-const writeOut: (text: string) => void =
-  stdout.isFIFO() || stdout.isSocket() || process.stdout.isTTY ? (text) => process.stdout.write(text) : (text) => writeFileSync(1, text);
+const writeOut: (text: string) => void = isWatched(1) ? (text) => process.stdout.write(text) : (text) => writeFileSync(1, text);
 
 async function readAll(maxBytes: number): Promise<Buffer> {
   if (process.stdin.readableEnded) throw usageError('- is given twice, but stdin has only one value', 'name a file with @');
@@ -123,7 +125,8 @@ const context: Context = {
   interrupt: interrupt.signal,
   stopSlowly: (graceMs) => {
     slowStop = { graceMs, hurry: new AbortController() };
-    process.on('SIGHUP', hurry);
+    // Node.js undoes what `nohup` does to the signal, so that shows only in where input and output go.
+    process.on('SIGHUP', isatty(0) || isWatched(1) || isWatched(2) ? hurry : () => {});
     return slowStop.hurry.signal;
   },
   blocking: (job) => {

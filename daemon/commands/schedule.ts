@@ -93,5 +93,10 @@ function addSet(schedule: Command, context: Context): void {
     const body = { cron, tz, overlap, missed, task: await taskFieldsOf(task, context) };
     const answer = await http.request('PUT', pathOf(name), { body, isRepeatable: true, idempotencyKey: randomUUID() });
     printer.value(answer, () => `schedule ${name} set; its next date is ${scheduleSchema.parse(answer).nextAt}`);
+    if (missed === 'all' && overlap === undefined)
+      printer.note('a missed date is skipped while the task of the one before is unfinished; add --overlap queue to run them all');
+    const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+    if (tz === undefined && new Date().getTimezoneOffset() !== 0)
+      printer.note(`its times are in UTC; add --tz ${timeZone} for those of this machine`);
   });
 }

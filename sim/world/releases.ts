@@ -50,7 +50,10 @@ export function upgradeStragglers(world: World): void {
  * that must be before the step ends.
  */
 export function finishUpgrade(world: World, nodes: readonly number[], isDue: boolean): (() => void) | undefined {
-  const behind = (): readonly number[] => nodes.filter((node) => world.replica(node)?.state.version !== newestVersion);
+  // The newest of the plan, which may be older than this build.
+  const installed = world.plan.steps.flatMap(({ action }) => (action.kind === 'install' ? action.release : []));
+  const goal = Math.max(world.plan.release ?? newestVersion, ...installed);
+  const behind = (): readonly number[] => nodes.filter((node) => (world.replica(node)?.state.version ?? 0) < goal);
   const ask = (): void => {
     lookAtStatus(world);
     for (const replica of behind().flatMap((node) => world.replica(node) ?? [])) {

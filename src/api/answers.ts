@@ -302,6 +302,7 @@ const taskFields = {
   position: text.optional().describe('in the list of one of several cells: the cursor after this task'),
   createdAt: z.iso.datetime(),
   assignedAt: z.iso.datetime().optional().describe('since when its agent holds it'),
+  endedAt: z.iso.datetime().optional(),
   deadlineAt: z.iso.datetime().optional(),
   notBeforeAt: z.iso.datetime().optional().describe('the next attempt waits until then, after a delay or a failure'),
   checkpoint: z.object({ seq: z.int(), digest: text, ref: text }).optional(),

@@ -75,6 +75,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     retriedIndex: task.extras?.retriedIndex,
     createdAt: dateOf(task.createdTs),
     assignedAt: dateOf(task.assignedTs),
+    endedAt: dateOf(task.endedTs),
     deadlineAt: dateOf(task.deadlineTs),
     notBeforeAt: waits && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
     checkpoint,

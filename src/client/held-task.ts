@@ -5,6 +5,7 @@ import { failedWith } from './answers.ts';
 import { checkUsage, jsonOf } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
 import type { TaskContext, WorkerTask } from './handler.ts';
+import type { Surroundings } from './surroundings.ts';
 import { TaskNews } from './task-news.ts';
 import type { ClaimedTask, Usage } from './types.ts';
 
@@ -124,6 +125,22 @@ export async function withOmittedResults(task: WorkerTask, { tasks }: QuorateCli
     if (!failedWith(error, 'forbidden')) throw error;
   }
   return { ...task, after };
+}
+
+/** Time that a handler has to end after its attempt has timed out. It allows for killing a command. */
+const abandonMs = 3000;
+
+/** Stops waiting for a handler that hangs beyond its timeout. With its slot, it could stop a whole list. */
+export function withinTimeout<T>(work: Promise<T>, { timesOutMs, abort }: Held, surroundings: Surroundings): Promise<T> {
+  if (timesOutMs === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const ended = Promise.resolve(work).then(resolve, reject);
+    abort.signal.addEventListener('abort', () => {
+      // The cluster may refuse a renewal just before this worker's clock gets there.
+      if (surroundings.now() >= timesOutMs - abandonMs)
+        void ended.then(surroundings.after(abandonMs, () => reject(new Error('the attempt timed out'))));
+    });
+  });
 }
 
 /** Names the task, and why its lease may have ended before the report. */

@@ -20,7 +20,8 @@ export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings
   try {
     if (thrown instanceof WorkerUnavailableError)
       return { is: 'unavailable', error, rest: { reason: shortened(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs) } };
-    return { is: 'failure', error, isRetryable: !(thrown instanceof FatalTaskError), stack: stackWithCauses(thrown, surroundings) };
+    const stack = stackWithCauses(thrown, surroundings);
+    return { is: 'failure', error, isRetryable: !(thrown instanceof FatalTaskError), stack: stack === error ? undefined : stack };
   } catch {
     return { is: 'failure', error, isRetryable: true };
   }

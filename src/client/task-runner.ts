@@ -4,7 +4,18 @@ import { maxAhead } from '../state/bounds.ts';
 import { isOfEarlierRelease, isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import type { TaskHandler } from './handler.ts';
-import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, withOmittedResults, workerTask } from './held-task.ts';
+import {
+  taskContext,
+  copyOf,
+  extend,
+  type Held,
+  newlyHeld,
+  renewalMs,
+  reportError,
+  withinTimeout,
+  withOmittedResults,
+  workerTask,
+} from './held-task.ts';
 import { LeavingResults } from './leaving-results.ts';
 import { type HandlerOutcome as Outcome, outcomeOfThrown } from './outcome.ts';
 import { repeatReport, waitForCell } from './repeat-report.ts';
@@ -341,7 +352,7 @@ export class TaskRunner {
       const whole = given.after.some(({ omitted }) => omitted)
         ? await withOmittedResults(given, this.#parts.client, held.abort.signal)
         : given;
-      const { result, length } = copyOf(await handler(whole, taskContext(held)));
+      const { result, length } = copyOf(await withinTimeout(handler(whole, taskContext(held)), held, this.#surroundings));
       held.untaken = length;
       return { is: 'result', result };
     } catch (thrown) {

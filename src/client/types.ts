@@ -206,6 +206,7 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   readonly backoff: { readonly baseMs: number; readonly factor: number; readonly maxMs: number };
   readonly createdIndex: number;
   readonly createdAt: string;
+  readonly endedAt?: string;
   readonly deadlineAt?: string;
   /** A waiting task's next attempt doesn't begin before this time, because of its delay or a failure. */
   readonly notBeforeAt?: string;

@@ -13,7 +13,7 @@ interface FailedAttempt {
 }
 
 /** Ends the attempt of a held task. If it may have another one, it waits for that; otherwise it is dead. */
-export function failAttempt(machine: Machine, task: StoredTask, failure: FailedAttempt): void {
+export function failAttempt(machine: Machine, task: StoredTask, failure: FailedAttempt, note?: string): void {
   const { retryable } = failure;
   const isTrial = sparesAttempts(machine.queues.of(task), machine.ts);
   const last = keptOf(
@@ -33,16 +33,16 @@ export function failAttempt(machine: Machine, task: StoredTask, failure: FailedA
         excluded: remembered(task.excluded, task.agent),
         exclusionEndsTs: notBeforeTs + machine.limits.exclusionMs,
       };
-    become(machine, task, 'retry_wait', { agent: undefined, notBeforeTs, ...kept, ...spared, ...avoided }, 'failed');
+    become(machine, task, 'retry_wait', { agent: undefined, notBeforeTs, ...kept, ...spared, ...avoided }, 'failed', note);
   } else {
-    end(machine, task, 'dead', last, retryable ? 'attempts_exhausted' : 'not_retryable');
+    end(machine, task, 'dead', last, retryable ? 'attempts_exhausted' : 'not_retryable', note);
   }
 }
 
 /** Fails an attempt that has run for its `attemptTimeoutMs`. It needs no answer of the agent, which may hang. */
 export function timeOut(machine: Machine, task: StoredTask): void {
-  const error = `the attempt timed out after ${spanText(task.extras?.attemptTimeoutMs ?? 0)} (attemptTimeoutMs)`;
-  failAttempt(machine, task, { error, retryable: true });
+  const error = `the attempt timed out after ${spanText(task.extras?.attemptTimeoutMs ?? 0)}; a retry by hand gets the queue's --attempt-timeout if that is longer`;
+  failAttempt(machine, task, { error, retryable: true }, 'timed out');
 }
 
 /** As much of the failure's text as fits. The stack is the first to go. */

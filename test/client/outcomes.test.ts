@@ -25,6 +25,13 @@ describe('client: the end of a handler', () => {
     );
   }
 
+  async function pass(seconds: number) {
+    for (let second = 0; second < seconds; second++) {
+      await cluster.run(1000);
+      cluster.apply({ op: 'Tick' });
+    }
+  }
+
   it('at a usage limit costs no task an attempt, and no handler begins until the reset', async () => {
     let calls = 0;
     await run(50, { maxAttempts: 1 }, async () => {
@@ -51,12 +58,18 @@ describe('client: the end of a handler', () => {
         }),
     );
 
-    for (let second = 0; second < 22; second++) {
-      await cluster.run(1000);
-      cluster.apply({ op: 'Tick' });
-    }
+    await pass(22);
 
     expect([reasons, cluster.state.tasks.counts().succeeded]).to.deep.equal([['Error: the attempt timed out'], 8]);
+  });
+
+  it('is not waited for if it ignores its timeout', async () => {
+    let calls = 0;
+    await run(3, { attemptTimeoutMs: 1000 }, async () => (++calls === 1 ? await new Promise(() => {}) : 'done'));
+
+    await pass(10);
+
+    expect(cluster.state.tasks.counts().succeeded).to.equal(3);
   });
 
   it('by an error keeps its stack and all its causes, but none of their fields', () => {

@@ -1,10 +1,11 @@
+import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { WorkerProcess } from '../agents/worker-process.ts';
 import { type LocalNode, localNode } from '../api/local-node.ts';
-import { inProcess, json, post, until } from './dev-cluster.ts';
+import { executable, inProcess, json, post, until } from './dev-cluster.ts';
 
 describe('agent run, as a process', () => {
   let node: LocalNode;
@@ -40,6 +41,28 @@ describe('agent run, as a process', () => {
     await submit('t', { payload: 'file 1.txt' });
 
     expect(await resultOf('t')).to.equal(' M a.txt\n \n');
+  });
+
+  it('outlives its terminal under nohup', async () => {
+    await start('cat', '--types', 'other');
+    const args = [
+      process.execPath,
+      executable,
+      'agent',
+      'run',
+      '--endpoints',
+      node.base,
+      '--id',
+      'b',
+      '--exec',
+      'kill -HUP $PPID; sleep 1; echo 1',
+    ];
+    const child = spawn('nohup', args, { cwd, stdio: 'ignore' });
+    try {
+      for (const id of ['a', 'b']) expect(await submit(id).then(() => resultOf(id))).to.equal(1);
+    } finally {
+      child.kill('SIGKILL');
+    }
   });
 
   it('warns once if its guess changes an output', async () => {

@@ -97,13 +97,14 @@ describe('state: ended tasks', () => {
 });
 
 describe('state: a failed predecessor', () => {
-  it('is passed over, while one that runs is still waited for', () => {
+  it('is passed over, while one that runs is still waited for, also after a repeat', () => {
     const log = new WorkLog();
     log.failNew('unit');
     log.submit('e2e');
     log.starts('e2e');
     log.submit('package', { after: ['unit', 'e2e'] });
 
+    openAfter(log, 'package');
     openAfter(log, 'package');
     const opened = log.stateOf('package');
     log.complete('e2e');
@@ -143,6 +144,16 @@ describe('state: the timeout of an attempt', () => {
     expect(log.refusal({ op: 'CompleteTask', ...log.holding('t'), result: '1' })).to.equal('stale_fence');
     expect(hang()).to.deep.equal(['running', 'dead']);
     expect(log.task(taskId('t')).error).to.contain('timed out after 5 s');
+  });
+
+  it('rises with that of the queue when a person retries the task', () => {
+    const log = new WorkLog();
+    log.failNew('t', 'a1', { attemptTimeoutMs: 2000 });
+    log.must(settings('default', { task: { attemptTimeoutMs: hourMs } }));
+
+    log.must({ op: 'RetryTask', task: taskId('t') });
+
+    expect(log.task(taskId('t')).extras?.attemptTimeoutMs).to.equal(hourMs);
   });
 
   it("is the task's own before its queue's", () => {

@@ -56,6 +56,8 @@ export class Attempts {
       return value;
     } catch (error) {
       say(signal.aborted ? messageOf(signal.reason) : outcomeOf(error));
+      // The frames are this program's, and say nothing about the command.
+      if (error instanceof Error) delete error.stack;
       throw error;
     }
   }

@@ -212,7 +212,11 @@ const causesOf = ({ stack = '' }: TaskAnswer): string[] => stack.split('\n').fil
 const lastError = (error: unknown): string[] => (typeof error === 'string' ? [`the last error: ${error}`] : []);
 
 /** Explains why no agent has a pending task yet, with the agents that could take it. */
-function waiting({ type, requires, swarm, waitsFor = [] }: TaskAnswer, { able, others }: Agents, waitMs: number): string[] {
+function waiting(
+  { type, requires, swarm, queue = 'default', waitsFor = [] }: TaskAnswer,
+  { able, others }: Agents,
+  waitMs: number,
+): string[] {
   // The closed gate has said all that there is to say.
   if (waitsFor.length > 0 && able.length === 0 && (others.length === 0 || requires.includes('person'))) return [];
   const wanted = `an agent${requires.length === 0 ? '' : ` with ${requires.join(', ')}`}${typeof swarm === 'string' ? ` of the swarm ${swarm}` : ''}`;
@@ -221,11 +225,19 @@ function waiting({ type, requires, swarm, waitsFor = [] }: TaskAnswer, { able, o
   return [
     `it needs ${wanted}; registered:`,
     ...statuses.map((status) => `  ${status}: ${few(able.filter((agent) => statusOf(agent) === status).map(nameWithLoad))}`),
+    // The gate has no word of these while some other agent is free, which may never claim this type.
+    ...(waitsFor.length > 0 ? [] : able.flatMap((agent) => hindranceOf(agent, queue)).slice(0, 8)),
     // An available agent may be a backup, or have an open breaker. Then the closed gate has said so.
     ...(waitsFor.length > 0 && statuses.includes('available')
       ? []
       : [waitMs > 0 ? `its delay ends in ${ms(waitMs)}` : nextChance(type, statuses)]),
   ];
+}
+
+function hindranceOf({ id, queues, rest, breaker }: AgentAnswer, queue: string): string[] {
+  if (queues?.includes(queue) === false) return [`${id} serves only the queues ${few(queues)}`];
+  if (rest !== undefined) return [`${id} rests ${restText(rest)}`];
+  return breaker?.state === 'open' ? [`${id} has an open breaker until ${breaker.trialAt}`] : [];
 }
 
 /** Shows what the registered agents offer, because a name may be misspelt. */

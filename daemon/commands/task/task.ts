@@ -86,14 +86,17 @@ function addGraphCommands(task: Command, context: Context): void {
     .command('open')
     .description('let a blocked task go on without its failed predecessors, or without all if none has failed')
     .argument('<id>')
-    .addOption(new Option('--gate <gate>', 'the gate to open; for approval see `quorate approve`').choices(['after']).makeOptionMandatory())
+    .addOption(new Option('--gate <gate>', 'the gate to open; for approval see `quorate approve`').choices(['after']))
     .option('--reason <text>', "kept in the task's history")
     .option(...byFlag)
     .action(
       onTask(context, 'changes', async (id, { http, printer }, { reason, by }: { readonly reason?: string; readonly by?: string }) => {
         const body = { open: true, by: personOf(by, context.env), reason };
         const answer = await http.request('POST', `${taskPath(id)}/gates/after`, { body });
-        printer.value(answer, () => `task ${id} no longer waits for its predecessors, ${stateText(submittedSchema.parse(answer))}`);
+        printer.value(
+          answer,
+          () => `task ${id} passes over its failed predecessors (all, if none has failed), ${stateText(submittedSchema.parse(answer))}`,
+        );
       }),
     );
 }

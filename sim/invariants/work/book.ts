@@ -25,7 +25,7 @@ export interface BookedTask {
   /** Rises with every task. */
   readonly number: number;
   options: TaskOptions;
-  readonly terms: Terms;
+  terms: Terms;
   readonly waitsFor: Set<TaskId>;
   isApproved: boolean;
   /** Its newest event. */
@@ -187,8 +187,8 @@ export class Book {
     }
   }
 
-  #passOver({ waitsFor }: BookedTask): void {
-    const failed = [...waitsFor].filter((id) => isFailure(this.tasks.get(id)?.last.state ?? 'blocked'));
+  #passOver({ waitsFor, options: { after = [] } }: BookedTask): void {
+    const failed = after.filter((id) => isFailure(this.tasks.get(id)?.last.state ?? 'blocked'));
     for (const id of this.version >= 6 && failed.length > 0 ? failed : waitsFor) waitsFor.delete(id);
   }
 
@@ -218,6 +218,8 @@ export class Book {
     const isNamed = (id: TaskId): boolean =>
       this.version < 6 || task.waitsFor.has(id) || kept.get(id) !== undefined || this.tasks.get(id)?.last.state === 'succeeded';
     task.options = { ...task.options, after: task.options.after?.filter(isNamed) };
+    const [own, usual = 0] = [task.terms.attemptTimeoutMs, this.queue(task.queue).settings.task.attemptTimeoutMs];
+    task.terms = { ...task.terms, attemptTimeoutMs: own && Math.max(own, usual) };
     [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
   }
 

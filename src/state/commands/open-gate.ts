@@ -27,7 +27,7 @@ export const openGate = command({
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'blocked') return wrongState(task);
-    const { waitsFor = [], asked, approval } = task.extras ?? {};
+    const { after = [], waitsFor = [], asked, approval } = task.extras ?? {};
     if (gate === 'after' ? waitsFor.length === 0 : asked === undefined)
       return refused('wrong_state', `the gate ${gate} of the task is open`, { state: task.state });
     if (gate === 'approval' && open && approval === 'vote')
@@ -37,8 +37,9 @@ export const openGate = command({
     else if (gate === 'approval') approve(machine, task, note);
     else {
       const awaited = awaitedBy(machine, task);
-      const failed = awaited.filter(({ state }) => isFailure(state));
-      for (const before of machine.version >= 6 && failed.length > 0 ? failed : awaited) tasks.open({ before, task });
+      // Those that are passed over already count too, so that a repeat changes nothing.
+      const hasFailed = machine.version >= 6 && after.some((each) => isFailure(tasks.get(each)?.state ?? 'succeeded'));
+      for (const before of hasFailed ? awaited.filter(({ state }) => isFailure(state)) : awaited) tasks.open({ before, task });
       onGateOpened(machine, task, 'opened', note);
     }
     return taskAccepted(task);

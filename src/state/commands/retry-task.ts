@@ -27,6 +27,9 @@ export const retryTask = command({
     const kept = task.extras && {
       ...task.extras,
       after: after?.length === 0 ? undefined : after,
+      // Otherwise nothing could save a task whose timeout is too short.
+      attemptTimeoutMs:
+        task.extras.attemptTimeoutMs && Math.max(task.extras.attemptTimeoutMs, machine.queues.of(task).settings.task.attemptTimeoutMs ?? 0),
       losses: undefined,
       trials: undefined,
       stack: undefined,
