@@ -1,7 +1,6 @@
 import { existsSync, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
-import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { codeOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';

@@ -49,10 +49,7 @@ export function upgradeStragglers(world: World): void {
  * Asks the nodes to finish an upgrade until they have done so, and leaves out the voters that are down. If it is due,
  * that must be before the step ends.
  */
-export function finishUpgrade(world: World, nodes: readonly number[], isDue: boolean): (() => void) | undefined {
-  // The newest of the plan, which may be older than this build.
-  const installed = world.plan.steps.flatMap(({ action }) => (action.kind === 'install' ? action.release : []));
-  const goal = Math.max(world.plan.release ?? newestVersion, ...installed);
+export function finishUpgrade(world: World, nodes: readonly number[], goal: number, isDue: boolean): (() => void) | undefined {
   const behind = (): readonly number[] => nodes.filter((node) => (world.replica(node)?.state.version ?? 0) < goal);
   const ask = (): void => {
     lookAtStatus(world);

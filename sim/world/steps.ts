@@ -1,4 +1,5 @@
 import { isAsNew } from '../../src/raft/raft-log.ts';
+import { newestVersion } from '../../src/state/versions.ts';
 import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
 import { chatter } from '../clients/chatter.ts';
 import type { Action, Chore, Plan, Step, Target } from '../plan/plan.ts';
@@ -14,14 +15,20 @@ type Outcome = 'begun' | 'skipped' | 'idle';
 
 interface Scheduled extends Step {
   readonly isExact: boolean;
+  /** The newest release of its plan, which may be older than this build. */
+  readonly lastRelease?: number;
   readonly report?: (outcome: Outcome) => void;
 }
 
 /** Schedules the steps of a plan. `onStep` is called whenever the time of one has come. */
 export function schedule(world: World, { steps, release, isExact = false }: Plan, onStep?: (step: Step, outcome: Outcome) => void): void {
   if (release !== undefined || steps.some(({ action }) => action.kind === 'install')) upgradeStragglers(world);
+  const lastRelease = Math.max(
+    release ?? newestVersion,
+    ...steps.flatMap(({ action }) => (action.kind === 'install' ? action.release : [])),
+  );
   for (const written of steps) {
-    const step: Scheduled = { ...fromItsCopy(written), isExact, report: (outcome) => onStep?.(written, outcome) };
+    const step: Scheduled = { ...fromItsCopy(written), isExact, lastRelease, report: (outcome) => onStep?.(written, outcome) };
     world.queue.after(step.atMs * 1000, () => (step.on === undefined ? begin(world, step) : follow(world, step, step.on, true)));
   }
 }
@@ -87,7 +94,7 @@ function needsNoEvent(world: World, action: Action): boolean {
 }
 
 /** Applies the fault and returns the function that ends it. */
-function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) | undefined {
+function act(world: World, { action, forMs, isExact, lastRelease = newestVersion }: Scheduled): (() => void) | undefined {
   if ('groups' in action) return actOnLinks(world, action);
   switch (action.kind) {
     case 'shatter':
@@ -122,7 +129,7 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'rot':
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
-      return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
+      return finishUpgrade(world, resolve(world, action.who, []), lastRelease, forMs > 0);
     case 'restore':
     case 'install':
       return replace(world, action, forMs);

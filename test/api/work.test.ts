@@ -190,7 +190,7 @@ describe('api: queues, gates and groups', () => {
 
     expect(await client.tasks.result('sum')).to.deep.include({ state: 'succeeded', usage: { usd: 0.12 } });
     expect(seen.get('sum')).to.include({ queue: 'paid', correlation: 'run-2' });
-    expect(seen.get('sum')?.after.map(({ result }) => result)).to.deep.equal([undefined, 'small']);
+    expect(seen.get('sum')?.after.map(({ result }) => result)).to.deep.equal(['x'.repeat(70_000), 'small']);
     expect((await client.queues.get('paid')).spent).to.deep.equal({ usd: 0.36 });
     await worker.drain();
   });
