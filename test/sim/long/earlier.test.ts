@@ -58,8 +58,11 @@ describe('sim run --earlier', () => {
 
   it("doesn't judge the other build's reports of splits, which may have other fields", () => {
     change('node/partition/partition-views.js', 'bftOk:', 'canVote:');
+    // Long enough for the reports to settle.
+    const plan = join(folder, 'long-crash.txt');
+    writeFileSync(plan, 'title a node stays away\nnodes 3\nseconds 10\nat 1s for 8s crash n3\n');
 
-    const { verdict, violation, evaluations } = JSON.parse(sim('kill-leader', '--earlier', folder, '-o', 'json').stdout) as RunResult;
+    const { verdict, violation, evaluations } = JSON.parse(sim(plan, '--earlier', folder, '-o', 'json').stdout) as RunResult;
 
     expect(verdict, violation).to.equal('ok');
     expect(evaluations['reports-are-true']).to.be.above(0);
