@@ -191,10 +191,11 @@ describe('deployment files', () => {
         expect(readFileSync(join(dataDir, 'cells.json'), 'utf8'))
           .to.contain('quorate-a-c0-0')
           .and.to.contain('quorate-a-c1-0');
-        for (const prefix of ['external-dns.kubernetes.io', 'external-dns.alpha.kubernetes.io'])
-          expect(JSON.stringify(found))
-            .to.contain(`${prefix}/hostname":"${release}.nodes.example.org"`)
-            .and.contain(`${prefix}/set-identifier":"${region}"`);
+        for (const prefix of ['external-dns.kubernetes.io', 'external-dns.alpha.kubernetes.io']) {
+          expect(JSON.stringify(found)).to.contain(`${prefix}/hostname":"${release}.nodes.example.org"`);
+          // The name for clients leads to cell 0.
+          expect(JSON.stringify(found).includes(`${prefix}/set-identifier":"${region}"`)).to.equal(cell === 0);
+        }
         expect(await runWith({ env }, 'config', 'check', '--data-dir', dataDir)).to.include({ code: 0 });
       }
     });

@@ -14,9 +14,14 @@ const lookMs = 20;
  */
 export const newMark = (): number => randomInt(2 ** 40, 2 ** 43);
 
-/** A command line that runs this one with the mark, in the same process. */
-export const withMark = (mark: number, command: readonly string[]): readonly string[] =>
-  process.platform === 'linux' ? ['/bin/sh', '-c', `ulimit -S -m ${mark} 2>/dev/null; exec "$@"`, 'sh', ...command] : command;
+/**
+ * A command line that runs this one with the mark, in the same process. It first waits for a line on stdin, so that it
+ * never runs if the worker dies before the watchdog knows of it.
+ */
+export function withMark(mark: number, command: readonly string[]): readonly string[] {
+  const marking = process.platform === 'linux' ? `ulimit -S -m ${mark} 2>/dev/null; ` : '';
+  return ['/bin/sh', '-c', `${marking}read -r quorate_go && exec "$@"`, 'sh', ...command];
+}
 
 /** A command that leads a session, and its descendants: all that have its mark, or a session or parent among them. */
 export class ProcessFamily {

@@ -61,7 +61,7 @@ export class Subprocess {
     const stderr = collect(child.stderr, maxStderrBytes, onStderr);
     // A command that doesn't read stdin may close it early.
     child.stdin?.on('error', () => {});
-    child.stdin?.end(stdin);
+    child.stdin?.end(`\n${stdin}`);
     let isCut = false;
     child.once('exit', () => {
       // A process that the command left in the background may keep the output open without end.
