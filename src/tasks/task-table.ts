@@ -265,7 +265,7 @@ export class TaskTable {
 
   /** Approximate memory of all tasks and their indexes, besides the text that the limits count. */
   get memory(): number {
-    return this.#memory + this.#pending.memory + 800 * this.#byQueue.size;
+    return this.#memory + this.#pending.memory + 1200 * this.#byQueue.size;
   }
 
   /** When the next timer of an unfinished task is due. */

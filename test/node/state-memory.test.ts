@@ -107,7 +107,7 @@ describe('node: the memory that it counts for its state', () => {
       const restored = new Log();
       [restored.state, restored.index] = [ClusterState.restore(decodeSnapshot(chunks)), log.index];
       for (const id of ids) restored.must({ op: 'CancelTask', task: id });
-      restored.later(2 * 3_600_000);
+      restored.later(restored.state.limits.retentionMs);
       while (restored.state.tasks.size > 0) restored.tick();
       return restored.state;
     });
