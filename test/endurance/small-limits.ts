@@ -8,7 +8,7 @@ export function withSmallLimits(): ReleaseCopy {
   const release = new ReleaseCopy();
   release.edit(
     'dist/src/tasks/limits.js',
-    ['retentionMs: 3_600_000', 'retentionMs: 180_000'],
+    ['retentionMs: 7 * 86_400_000', 'retentionMs: 180_000'],
     ['maxPurgedIds: 100_000', 'maxPurgedIds: 500'],
     ['maxSessions: 10_000', 'maxSessions: 500'],
     ['maxResults: 250_000', 'maxResults: 10_000'],
