@@ -6,7 +6,6 @@ import { defined } from '../../../src/core/assert.ts';
 import { firstSeed } from '../seeds.ts';
 import { unreached } from './coverage-floors.ts';
 import { broadScenarios, rarelyEvaluated } from './evaluation-floors.ts';
-import { shareTime } from './time-share.ts';
 
 /** The count of a run that shows each kind of fault. A scenario whose faults never happened proves nothing. */
 const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
@@ -116,9 +115,7 @@ describe('simulated scenarios', () => {
       });
   });
 
-  describe('that take turns if the suite has a time limit', function () {
+  describe('that are narrow', () => {
     for (const scenario of otherScenarios) testScenario(scenario, () => first);
-
-    if (process.env['LAST_START_MS'] !== undefined) shareTime(this, 30);
   });
 });
