@@ -32,6 +32,10 @@ const taskOf = ({ tasks }: ClusterState, id: TaskId): StoredTask => defined(task
 const isFirstOfLane = (task: StoredTask, ready: readonly StoredTask[]): boolean =>
   ready.find(({ signature, priority }) => signature === task.signature && priority === task.priority) === task;
 
+/** A task past its deadline keeps its place in its lane until a `Tick` ends it. */
+const overdueTasks = ({ tasks, ts }: ClusterState): readonly StoredTask[] =>
+  [...tasks].filter(({ state, deadlineTs }) => state === 'pending' && (deadlineTs ?? Infinity) <= ts);
+
 /**
  * Runs the scheduler with drawn claims, and judges each choice by docs/work.md, "Which task is next" and "Strategies".
  * A world's log can't show a wrong choice, because claims and assignments in flight are not in it.
@@ -69,7 +73,7 @@ export class Rounds {
       this.#count(state, task, agent);
       this.#overtakings.onStart(
         task,
-        readyTasks(state).filter((other, _, all) => isFirstOfLane(other, all) && market.suits(other, agent)),
+        readyTasks(state).filter((other, _, all) => isFirstOfLane(other, [...overdueTasks(state), ...all]) && market.suits(other, agent)),
         state.ts,
       );
       market.give(task, agent.id);
