@@ -18,6 +18,8 @@ const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires,
  */
 export function onlyAbleAgents(): WorkInvariant {
   const passedTo = new Map<TaskId, string>();
+  /** The agents whose token is for one swarm. They can't take a task that is of none. */
+  const confined = new Set<AgentId>();
   return {
     name: 'only-able-agents',
     onCommand(_book, command) {
@@ -34,7 +36,16 @@ export function onlyAbleAgents(): WorkInvariant {
       const named = [...agents.values()].find(({ registration }) => to === `agent:${registration.agent}`);
       if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
       const { agent: name, role, group = '' } = named.registration;
+      if (terms.swarm === undefined && confined.has(name)) return undefined;
       return unless(role !== undefined && seats.get(group)?.holder !== name, () => `it was passed to ${name}`);
+    },
+    afterCommand({ agents }, { registry, tokens }) {
+      confined.clear();
+      for (const id of agents.keys()) {
+        const by = registry.get(id)?.by;
+        if (by !== undefined && tokens.get(by)?.swarm !== undefined) confined.add(id);
+      }
+      return undefined;
     },
   };
 }
