@@ -128,7 +128,7 @@ const patienceMs = 60_000;
 
 /**
  * The same under attack: over two rounds in which each of seven voters has its turn to stand
- * (`src/replica/certificates/rotation.ts`).
+ * (`src/replica/liars/rotation.ts`).
  */
 const attackedMs = 180_000;
 

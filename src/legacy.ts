@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import type { ApiOptions } from './api/server.ts';
 import { isLoopback } from './core/loopback.ts';
 import type * as Server from './index.ts';
-import type { SavedState } from './node/founding-writes.ts';
+import type { SavedState } from './node/disk/founding-writes.ts';
 import type { NodeService } from './node/service.ts';
 
 export { InvariantError } from './core/assert.ts';

@@ -6,7 +6,7 @@ const simulation = require('./simulation.mocharc.json');
 function filesOf(pattern) {
   const folder = /^(.*?)\/[*!]/.exec(pattern)?.[1];
   if (folder === undefined) return pattern;
-  return readdirSync(folder).flatMap((name) => (name.endsWith('.test.js') ? `${folder}/${name}` : []));
+  return readdirSync(folder, { recursive: true }).flatMap((name) => (name.endsWith('.test.js') ? `${folder}/${name}` : []));
 }
 
 const spec = [...new Set([...simulation.spec, ...cluster.spec].flatMap(filesOf))];

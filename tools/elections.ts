@@ -7,8 +7,8 @@ import { nodeHashes, signingKey, verifySignature } from '../src/crypto/node.ts';
 import { configurationOf } from '../src/raft/configuration.ts';
 import type { RaftMessage } from '../src/raft/messages.ts';
 import { nodeKeys } from '../src/replica/audit/log-head.ts';
-import { Elections } from '../src/replica/certificates/elections.ts';
-import { Guard } from '../src/replica/certificates/guard.ts';
+import { Elections } from '../src/replica/liars/elections.ts';
+import { Guard } from '../src/replica/guarded/guard.ts';
 
 export interface ElectionFigures {
   readonly bench: 'elections';

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
-import { merged } from '../../src/client/merge.ts';
+import { merged } from '../../src/client/link/merge.ts';
 import { type Cell, cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { usageError } from './errors.ts';
 import type { Session } from './session.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { anySignal } from '../../src/core/any-signal.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
-import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/http.ts';
-import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts';
+import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/link/http.ts';
+import { type HttpsOptions, secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';

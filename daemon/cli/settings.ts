@@ -1,4 +1,4 @@
-import { endpointOf } from '../../src/client/http.ts';
+import { endpointOf } from '../../src/client/link/http.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import { choiceIn, durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';

@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import { basename, join, resolve } from 'node:path';
-import type { Tls } from '../../src/api/client-port.ts';
-import { answerStarting } from '../../src/api/starting.ts';
+import type { Tls } from '../../src/api/port/client-port.ts';
+import { answerStarting } from '../../src/api/port/starting.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type * as z from 'zod';
 import { anySignal } from '../../src/core/any-signal.ts';
 import { isTurnedAway } from '../../src/core/connect-errors.ts';
-import { backlog, clientServer, closeServer } from '../../src/api/client-port.ts';
+import { backlog, clientServer, closeServer } from '../../src/api/port/client-port.ts';
 import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
 import { pathOf, problem } from '../../src/api/problem.ts';
 import { maxOldMembers, promotionSchema, standingSchema } from '../../src/api/promotion-schema.ts';

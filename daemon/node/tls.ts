@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import type { Tls } from '../../src/api/client-port.ts';
+import type { Tls } from '../../src/api/port/client-port.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
 import { readSettings } from '../cli/user-file.ts';

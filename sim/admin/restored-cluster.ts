@@ -1,8 +1,8 @@
 import { defined } from '../../src/core/assert.ts';
 import { agentId, type LogIndex, taskId } from '../../src/core/ids.ts';
-import { writeFounding } from '../../src/node/founding-writes.ts';
+import { writeFounding } from '../../src/node/disk/founding-writes.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { loadSnapshot } from '../../src/node/snapshot-file.ts';
+import { loadSnapshot } from '../../src/node/disk/snapshot-file.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import type { Holding } from '../../src/state/holding.ts';
 import type { CommandResult } from '../../src/state/results.ts';

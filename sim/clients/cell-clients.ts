@@ -1,8 +1,8 @@
 import { QuorateClient } from '../../src/client/client.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import { pause } from '../../src/client/timers.ts';
-import { Http } from '../../src/client/http.ts';
-import { Worker } from '../../src/client/worker.ts';
+import { Http } from '../../src/client/link/http.ts';
+import { Worker } from '../../src/client/worker/worker.ts';
 import { cellOf } from '../../src/core/cell.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import type { ClusterState } from '../../src/state/state.ts';

@@ -1,4 +1,4 @@
-import { Worker } from '../../src/client/worker.ts';
+import { Worker } from '../../src/client/worker/worker.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, agentId } from '../../src/core/ids.ts';
 import type { Observer } from '../invariants/observer.ts';

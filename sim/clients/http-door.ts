@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { OpenRequests } from '../../src/api/open-requests.ts';
+import { OpenRequests } from '../../src/api/port/open-requests.ts';
 import { problemOf } from '../../src/api/problem.ts';
 import type { RouteAnswer, Route } from '../../src/api/route.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';

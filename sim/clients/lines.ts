@@ -1,6 +1,6 @@
-import { ClientConnection } from '../../src/api/connection.ts';
+import { ClientConnection } from '../../src/api/stream/connection.ts';
 import { type StreamRoom, streamRoom } from '../../src/api/stream-room.ts';
-import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
+import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { type Logger, silentLogger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';

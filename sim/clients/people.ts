@@ -1,6 +1,6 @@
 import { parseJson } from '../../src/api/text.ts';
 import { QuorateClient } from '../../src/client/client.ts';
-import { Worker } from '../../src/client/worker.ts';
+import { Worker } from '../../src/client/worker/worker.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { isDefinite, QuorateError } from '../../src/core/errors.ts';

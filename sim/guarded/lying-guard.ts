@@ -1,4 +1,4 @@
-import { Guard, type GuardOptions, type Judged } from '../../src/replica/certificates/guard.ts';
+import { Guard, type GuardOptions, type Judged } from '../../src/replica/guarded/guard.ts';
 import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { GuardedEntry } from '../../src/wire/guarded.ts';

@@ -1,4 +1,4 @@
-import type { Roster } from '../../src/node/genesis.ts';
+import type { Roster } from '../../src/node/members/genesis.ts';
 import type { SmallFiles } from '../../src/storage/start-files.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { WorkerTask } from '../../src/client/handler.ts';
+import type { WorkerTask } from '../../src/client/worker/handler.ts';
 import type { Random } from '../../src/core/random.ts';
 import { ScenarioError } from '../plan/line-reader.ts';
 import { formatStep } from '../plan/plan-text.ts';

@@ -1,6 +1,6 @@
 import { QuorateClient } from '../../src/client/client.ts';
-import type { TaskHandler } from '../../src/client/handler.ts';
-import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
+import type { TaskHandler } from '../../src/client/worker/handler.ts';
+import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { StreamSocket } from '../../src/wire/stream.ts';
 import type { Lines } from '../clients/lines.ts';

@@ -1,6 +1,6 @@
-import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
-import { mayPass } from '../../src/client/session.ts';
-import { replyOf } from '../../src/client/stream-connection.ts';
+import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
+import { mayPass } from '../../src/client/link/session.ts';
+import { replyOf } from '../../src/client/link/stream-connection.ts';
 import { decodeReplies } from '../../src/wire/stream.ts';
 import type { Stage } from './life.ts';
 

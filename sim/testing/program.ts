@@ -1,8 +1,8 @@
 import type { QuorateClient } from '../../src/client/client.ts';
-import type { TaskHandler, WorkerTask } from '../../src/client/handler.ts';
+import type { TaskHandler, WorkerTask } from '../../src/client/worker/handler.ts';
 import { isTemporary } from '../../src/client/answers.ts';
 import { checkLimits } from '../../src/client/timers.ts';
-import { Worker } from '../../src/client/worker.ts';
+import { Worker } from '../../src/client/worker/worker.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type Stage } from './life.ts';
 import type { Blow } from './script.ts';

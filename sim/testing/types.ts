@@ -1,5 +1,5 @@
 import type { QuorateClient } from '../../src/client/client.ts';
-import type { TaskHandler } from '../../src/client/handler.ts';
+import type { TaskHandler } from '../../src/client/worker/handler.ts';
 import type { AgentRegistration } from '../../src/client/types.ts';
 
 /** Simulated time: milliseconds, or a text such as `'250 ms'`, `'30 s'`, `'10 min'` or `'1 h'`. */

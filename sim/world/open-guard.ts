@@ -2,7 +2,7 @@ import type { EpochRules } from '../../src/byzantine/certificates/epoch-chain.ts
 import type { Member } from '../../src/byzantine/epoch.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { Guard } from '../../src/replica/certificates/guard.ts';
+import { Guard } from '../../src/replica/guarded/guard.ts';
 
 const keyOf = (node: NodeId): Uint8Array => nodeHashes.sha256(new TextEncoder().encode(node));
 

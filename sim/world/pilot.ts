@@ -1,7 +1,7 @@
 import { byzantineQuorum } from '../../src/byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import { majority } from '../../src/core/quorum.ts';
-import { layoutOf } from '../../src/node/genesis.ts';
+import { layoutOf } from '../../src/node/members/genesis.ts';
 import { countIn, type Layout } from '../../src/placement/layout.ts';
 import type { Policy } from '../../src/placement/policy.ts';
 import { changeConfiguration, isJoint, members } from '../../src/raft/configuration.ts';

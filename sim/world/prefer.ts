@@ -1,4 +1,4 @@
-import { layoutOf } from '../../src/node/genesis.ts';
+import { layoutOf } from '../../src/node/members/genesis.ts';
 import type { World } from './world.ts';
 
 /** Asks the leader, if there is one, to write a layout with these leaders. */

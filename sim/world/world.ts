@@ -1,7 +1,7 @@
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
-import type { Guard } from '../../src/replica/certificates/guard.ts';
+import type { Guard } from '../../src/replica/guarded/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { Attackers, type Manner } from './attackers.ts';
 import type { Build } from './build.ts';

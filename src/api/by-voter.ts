@@ -5,8 +5,8 @@ import { upgradeKeys } from '../core/permit.ts';
 import { tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
 import { bearerOf } from './callers.ts';
-import type { Tls } from './client-port.ts';
-import { type Fetch, fetchAs } from './own-certificate.ts';
+import type { Tls } from './port/client-port.ts';
+import { type Fetch, fetchAs } from './port/own-certificate.ts';
 import { pathOf } from './problem.ts';
 import type { Route, RouteAnswer } from './route.ts';
 

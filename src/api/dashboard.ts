@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { failure, QuorateError } from '../core/errors.ts';
-import type { BrowserRules } from './access.ts';
+import type { BrowserRules } from './port/access.ts';
 
 /** Limits what a page may load. */
 export const pagePolicy =

@@ -13,7 +13,7 @@ import { toolsNamed } from '../mcp/tools.ts';
 import { nameFrom } from '../mcp/tools/agents.ts';
 import type { NodeService } from '../node/service.ts';
 import type { Access } from './callers.ts';
-import { sourceOf } from './source.ts';
+import { sourceOf } from './port/source.ts';
 import { OwnRoutes } from './own-routes.ts';
 import type { Route, RouteAnswer, RouteContext } from './route.ts';
 

@@ -9,7 +9,7 @@ import type { Subject } from '../state/rights.ts';
 import type { Scope } from '../state/tokens.ts';
 import { untilFirstFlaw } from './first-flaw.ts';
 import type { Need } from './needs.ts';
-import type { Fetch } from './own-certificate.ts';
+import type { Fetch } from './port/own-certificate.ts';
 import { emptyBody, maxAgeQuery } from './schemas.ts';
 
 /** A request whose parts were validated by the route's schemas. */

@@ -25,18 +25,18 @@ import {
   submission,
   taskNamed,
 } from './arguments.ts';
-import { Beats } from './beats.ts';
-import { submitInBulk, untilRoom } from './bulk.ts';
-import { ClientCells } from './cells.ts';
-import { endpointsOf, Http, type Method, type RequestOptions } from './http.ts';
-import { type KeyPorts, keyCalls, sessionCalls } from './key-calls.ts';
+import { Beats } from './worker/beats.ts';
+import { submitInBulk, untilRoom } from './calls/bulk.ts';
+import { ClientCells } from './link/cells.ts';
+import { endpointsOf, Http, type Method, type RequestOptions } from './link/http.ts';
+import { type KeyPorts, keyCalls, sessionCalls } from './calls/key-calls.ts';
 import { type LegacyAnswer, withPositionalClaim, withPutWith } from './legacy.ts';
-import { itemsOf } from './pages.ts';
-import { secretCalls } from './secret-calls.ts';
-import { mayPass } from './session.ts';
+import { itemsOf } from './calls/pages.ts';
+import { secretCalls } from './calls/secret-calls.ts';
+import { mayPass } from './link/session.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
-import { laterBeatFields } from './task-news.ts';
-import { messageCalls, reservationCalls } from './teamwork-calls.ts';
+import { laterBeatFields } from './worker/task-news.ts';
+import { messageCalls, reservationCalls } from './calls/teamwork-calls.ts';
 import { pause } from './timers.ts';
 import type {
   AgentQuery,
@@ -68,7 +68,7 @@ import type {
   TaskSubmission,
   WriteOptions,
 } from './types.ts';
-import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls, swarmCalls } from './work-calls.ts';
+import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls, swarmCalls } from './calls/work-calls.ts';
 
 /**
  * How long a blocking read waits at a node: shorter than the timeouts of proxies and NAT, so that a node that hangs is

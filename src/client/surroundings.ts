@@ -4,8 +4,8 @@ import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
 import type { StreamSocket } from '../wire/stream.ts';
 import { systemClock, systemTimers } from '../core/system-time.ts';
-import type { TaskHandler } from './handler.ts';
-import { type HttpAnswer, type HttpInit, secureFetch } from './secure-fetch.ts';
+import type { TaskHandler } from './worker/handler.ts';
+import { type HttpAnswer, type HttpInit, secureFetch } from './link/secure-fetch.ts';
 import type { ClientTls } from './types.ts';
 
 /**
@@ -14,7 +14,7 @@ import type { ClientTls } from './types.ts';
  * production client, its workers included, in virtual time:
  *
  * - `connect` returns a socket whose other end is passed to `new ClientConnection(socket, node, logger, timers)` of
- *   `src/api/connection.ts`;
+ *   `src/api/stream/connection.ts`;
  * - `fetch` answers like the node's routes. In a simulator without HTTP it rejects, and the calls that need it fail
  *   with `unavailable`;
  * - `now`, `after` and `defer` follow the virtual clock;

@@ -13,16 +13,16 @@ import { isOutputFrame } from '../wire/output.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from './assembly-ports.ts';
 import { splitOf } from './autopilot.ts';
-import { Broadcasts, recipientsAt } from './broadcasts.ts';
-import { layoutOf } from './genesis.ts';
+import { Broadcasts, recipientsAt } from './work/broadcasts.ts';
+import { layoutOf } from './members/genesis.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { LocalService } from './local-service.ts';
 import { NodePlacement } from './node-placement.ts';
 import { NodePartition } from './partition/node-partition.ts';
-import { Peers } from './peers.ts';
-import { needsPeople, votesBeside } from './replica-votes.ts';
-import { StartCount } from './start-count.ts';
-import { StoreCheck } from './store-check.ts';
+import { Peers } from './members/peers.ts';
+import { needsPeople, votesBeside } from './votes/replica-votes.ts';
+import { StartCount } from './disk/start-count.ts';
+import { StoreCheck } from './disk/store-check.ts';
 
 /**
  * A node without its sockets, files and clocks: a `Replica`, and beside it the parts that use the same links, such as

@@ -6,11 +6,11 @@ import { stateOf } from '../placement/finding.ts';
 import { beforeAutopilot } from '../replica/leader/autopilot.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { AutopilotReport } from '../wire/autopilot.ts';
-import type { AutopilotStatus } from './autopilot-status.ts';
-import type { Peers } from './peers.ts';
+import type { AutopilotStatus } from './members/autopilot-status.ts';
+import type { Peers } from './members/peers.ts';
 import type { RequestBounds } from './service.ts';
 import { settle } from './waits.ts';
-import { family } from './work-metrics.ts';
+import { family } from './telemetry/work-metrics.ts';
 
 const shownExchanges = 20;
 

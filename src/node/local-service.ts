@@ -16,26 +16,26 @@ import { isPeerId } from '../transport/identity.ts';
 import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
 import type { Question } from '../wire/questions.ts';
-import { agentPage, viewOfAgent } from './agent-views.ts';
+import { agentPage, viewOfAgent } from './work/agent-views.ts';
 import { askAutopilot } from './autopilot.ts';
-import type { Broadcasts } from './broadcasts.ts';
-import { copyMetrics } from './copy-metrics.ts';
+import type { Broadcasts } from './work/broadcasts.ts';
+import { copyMetrics } from './telemetry/copy-metrics.ts';
 import type { Trail } from '../replica/audit/trail.ts';
 import { type ToldEvent, toldOf } from '../replica/event-log.ts';
-import { clusterTag, type Genesis } from './genesis.ts';
-import type { BadGuard } from '../replica/certificates/door.ts';
-import type { Guard } from '../replica/certificates/guard.ts';
+import { clusterTag, type Genesis } from './members/genesis.ts';
+import type { BadGuard } from '../replica/liars/door.ts';
+import type { Guard } from '../replica/guarded/guard.ts';
 import { changeContext, enactment } from '../wire/guarded.ts';
-import type { Metrics } from './metrics.ts';
+import type { Metrics } from './telemetry/metrics.ts';
 import { readinessOf, type StatusParts, statusOf } from './node-status.ts';
 import type { NodePartition } from './partition/node-partition.ts';
-import type { Peers } from './peers.ts';
-import { QueueStats } from './queue-stats.ts';
-import { askReplication } from './replication.ts';
-import { withRetryAfter } from './retry-after.ts';
-import { RoomWaits } from './room-waits.ts';
-import { callsAfter } from './agent-calls.ts';
-import { seatView } from './seat-views.ts';
+import type { Peers } from './members/peers.ts';
+import { QueueStats } from './work/queue-stats.ts';
+import { askReplication } from './members/replication.ts';
+import { withRetryAfter } from './work/retry-after.ts';
+import { RoomWaits } from './work/room-waits.ts';
+import { callsAfter } from './work/agent-calls.ts';
+import { seatView } from './work/seat-views.ts';
 import type {
   AgentFilter,
   HeardReport,
@@ -62,21 +62,21 @@ import type {
   UpgradeStatus,
 } from './service.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { SignedRoster } from './signed-roster.ts';
+import type { SignedRoster } from './members/signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
-import { writeSnapshotFile } from './snapshot-file.ts';
-import { chunksAfter, readChunk, withoutSecrets } from './snapshot-reading.ts';
-import { TaskOutputs } from './task-outputs.ts';
-import { upgradeStatus } from './upgrade-status.ts';
-import { UpgradeSteps } from './upgrade-steps.ts';
+import { writeSnapshotFile } from './disk/snapshot-file.ts';
+import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
+import { TaskOutputs } from './work/task-outputs.ts';
+import { upgradeStatus } from './upgrade/upgrade-status.ts';
+import { UpgradeSteps } from './upgrade/upgrade-steps.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
 import type { Voting } from '../voting/votes.ts';
-import { untilCertified } from './vote-wait.ts';
+import { untilCertified } from './votes/vote-wait.ts';
 import { Deletions, settle, Waits } from './waits.ts';
-import { workMetrics } from './work-metrics.ts';
+import { workMetrics } from './telemetry/work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
 import { doorRefusal } from './door-refusal.ts';
-import { bookOf, type CellBook } from './cell-book.ts';
+import { bookOf, type CellBook } from './members/cell-book.ts';
 import { earlierMaxProgress } from '../state/bounds.ts';
 
 interface ServiceParts extends StatusParts {

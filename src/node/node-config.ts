@@ -1,5 +1,5 @@
 import type { Logger } from '../core/logger.ts';
-import type { Genesis, Roster } from './genesis.ts';
+import type { Genesis, Roster } from './members/genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
 import type { OwnLabels } from './node-placement.ts';
 import type { TelemetrySettings } from './telemetry/telemetry.ts';

@@ -8,9 +8,9 @@ import { defaultPolicy } from '../placement/policy.ts';
 import { isJoint } from '../raft/configuration.ts';
 import { ticksPerHeartbeat } from '../replica/replica-options.ts';
 import type { Replica } from '../replica/replica.ts';
-import { type Genesis, layoutOf } from './genesis.ts';
+import { type Genesis, layoutOf } from './members/genesis.ts';
 import type { Partition } from './partition/partition.ts';
-import type { Peers } from './peers.ts';
+import type { Peers } from './members/peers.ts';
 
 /** The labels that a node's settings ask for. Without a region or a zone, the cluster's stays. */
 export type OwnLabels = { readonly region?: string; readonly zone?: string; readonly lead?: 'last' };

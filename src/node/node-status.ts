@@ -1,7 +1,7 @@
 import type { Cell } from '../core/cell.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
-import type { DiskSpace } from './disk-space.ts';
-import type { Peers } from './peers.ts';
+import type { DiskSpace } from './disk/disk-space.ts';
+import type { Peers } from './members/peers.ts';
 import { isCertainLoss, isEmptyVolume } from '../raft/rejoin.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -9,7 +9,7 @@ import { upgradeThis } from '../state/versions.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { ClusterState } from '../state/state.ts';
 import { decodeEntry } from '../wire/commands.ts';
-import type { GuardedLog } from './certificates/guarded-log.ts';
+import type { GuardedLog } from './guarded/guarded-log.ts';
 import type { ReplicaCounters, ReplicaPorts } from './replica-options.ts';
 import type { Turns } from './turns.ts';
 

@@ -2,7 +2,7 @@ import type { NodeId, Term } from '../core/ids.ts';
 import type { Budgets } from '../intake/budgets.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Applier } from './applier.ts';
-import { Elections } from './certificates/elections.ts';
+import { Elections } from './liars/elections.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { EventLog } from './event-log.ts';
 import type { Links } from './links.ts';

@@ -18,7 +18,7 @@ import type { MemberInfo } from '../state/members.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { ClusterState } from '../state/state.ts';
-import type { Guard } from './certificates/guard.ts';
+import type { Guard } from './guarded/guard.ts';
 import type { NodeKeys } from './audit/log-head.ts';
 import type { FrameOutbox, OutboxPorts } from './outbox.ts';
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { expect } from 'chai';
-import { browserGuard } from '../../src/api/access.ts';
+import { browserGuard } from '../../src/api/port/access.ts';
 
 describe('api: the guard for browsers', () => {
   const guard = browserGuard({

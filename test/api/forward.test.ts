@@ -4,7 +4,7 @@ import { type CellPorts, Forwarder } from '../../src/api/cells/forward.ts';
 import { routingOf } from '../../src/api/cells/ways.ts';
 import type { RouteContext } from '../../src/api/route.ts';
 import { codeOf, failure, QuorateError } from '../../src/core/errors.ts';
-import type { CellBook } from '../../src/node/cell-book.ts';
+import type { CellBook } from '../../src/node/members/cell-book.ts';
 import { MemoryCluster } from '../client/memory-cluster.ts';
 
 describe('api: a read that goes to another cell', () => {

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { newestStateVersion, type Node, startApi, startNode } from '../../src/index.ts';
-import type { BrowserRules } from '../../src/api/access.ts';
+import type { BrowserRules } from '../../src/api/port/access.ts';
 import type { AccessRules } from '../../src/api/callers.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { freePorts, until } from '../end-to-end/dev-cluster.ts';

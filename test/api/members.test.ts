@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
 import { deedsOf } from '../../src/node/audited-log.ts';
-import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/join-token.ts';
+import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
 import { newIdentity } from '../transport/support.ts';

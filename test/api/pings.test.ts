@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect } from 'chai';
-import { answerPings } from '../../src/api/stream.ts';
+import { answerPings } from '../../src/api/stream/stream.ts';
 
 class Client extends EventEmitter {
   readonly pongs: { readonly data: Buffer; readonly onSent: (error: Error) => void }[] = [];

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import * as z from 'zod';
 import { Access } from '../../src/api/callers.ts';
 import type { Need } from '../../src/api/needs.ts';
-import { failureOf } from '../../src/api/stream-requests.ts';
+import { failureOf } from '../../src/api/stream/requests.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService, NodeStatus } from '../../src/node/service.ts';
 import { ClusterState } from '../../src/state/state.ts';

@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { WebSocket } from 'ws';
 import { Access, anyone, type Caller } from '../../src/api/callers.ts';
 import { streamNeeds, writeNeeds } from '../../src/api/needs.ts';
-import { checkRequest, failureOf } from '../../src/api/stream-requests.ts';
+import { checkRequest, failureOf } from '../../src/api/stream/requests.ts';
 import { streamRefusal } from '../../src/api/text.ts';
 import { submission } from '../../src/client/arguments.ts';
 import { createClient, type QuorateError } from '../../src/client/index.ts';

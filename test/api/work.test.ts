@@ -1,9 +1,9 @@
 import { mock } from 'node:test';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
-import type { WorkerTask } from '../../src/client/handler.ts';
+import type { WorkerTask } from '../../src/client/worker/handler.ts';
 import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
-import { createWorker, type Worker } from '../../src/client/worker.ts';
+import { createWorker, type Worker } from '../../src/client/worker/worker.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { served, until } from '../end-to-end/dev-cluster.ts';

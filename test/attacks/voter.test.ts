@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:http';
 import { expect } from 'chai';
 import { entryOf, falseRanges, falseSnapshots, heartbeat, lastTerms, laterAnswer, proposalOf } from '../../sim/attacks/lies.ts';
 import { nodeId } from '../../src/core/ids.ts';
-import { signRoster } from '../../src/node/signed-roster.ts';
+import { signRoster } from '../../src/node/members/signed-roster.ts';
 import type { MemberInfo } from '../../src/state/members.ts';
 import { json, post, posting, served, until } from '../end-to-end/dev-cluster.ts';
 import { AttackedCluster } from './attacked-cluster.ts';

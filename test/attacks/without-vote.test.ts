@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { entryOf, heartbeat, lastTerms, laterAnswer, snapshotOf } from '../../sim/attacks/lies.ts';
-import { joinRequest, readJoinToken } from '../../src/node/join-token.ts';
+import { joinRequest, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
 import { encodeFrame } from '../../src/wire/frames.ts';

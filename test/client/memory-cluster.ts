@@ -1,4 +1,4 @@
-import { ClientConnection, type StreamService } from '../../src/api/connection.ts';
+import { ClientConnection, type StreamService } from '../../src/api/stream/connection.ts';
 import { type StreamRoom, streamRoom } from '../../src/api/stream-room.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
@@ -7,7 +7,7 @@ import type { Timers } from '../../src/core/clock.ts';
 import { failure, type FailureCode, QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, nodeId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
-import { CellBook } from '../../src/node/cell-book.ts';
+import { CellBook } from '../../src/node/members/cell-book.ts';
 import type { Interruption, NodeStatus } from '../../src/node/service.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 import { handedLength, textsOf } from '../../src/tasks/handed-texts.ts';

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
-import { createWorker } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker/worker.ts';
 import { collectGarbage } from '../garbage.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { type TaskHandler, WorkerUnavailableError } from '../../src/client/handler.ts';
-import { outcomeOfThrown } from '../../src/client/outcome.ts';
+import { type TaskHandler, WorkerUnavailableError } from '../../src/client/worker/handler.ts';
+import { outcomeOfThrown } from '../../src/client/worker/outcome.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
-import { createWorker } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 describe('client: the end of a handler', () => {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
-import type { TaskContext } from '../../src/client/handler.ts';
-import { createWorker } from '../../src/client/worker.ts';
+import type { TaskContext } from '../../src/client/worker/handler.ts';
+import { createWorker } from '../../src/client/worker/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 import { SlowLink } from './slow-uplink.ts';
 

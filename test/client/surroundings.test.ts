@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect } from 'chai';
 import { WebSocketServer } from 'ws';
 import { realSurroundings, sleeplessClock } from '../../src/client/surroundings.ts';
-import { createWorker } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker/worker.ts';
 import { assert } from '../../src/core/assert.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';

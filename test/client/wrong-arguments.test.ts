@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { createWorker } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 /** What a program without types may pass. */

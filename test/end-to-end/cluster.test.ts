@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
-import { createWorker } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker/worker.ts';
 import { DevCluster, inProcess, json, putKey, until } from './dev-cluster.ts';
 
 /** More kills for a long run: `KILLS=50 npx mocha -g 'kill -9'`. */

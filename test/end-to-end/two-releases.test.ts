@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
-import { inspectSnapshot } from '../../src/node/snapshot-file.ts';
+import { inspectSnapshot } from '../../src/node/disk/snapshot-file.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { run } from '../daemon/run.ts';
 import { executable, freePorts, json, posting, quorate, served, servedCommand, until, untilSlowly } from './dev-cluster.ts';

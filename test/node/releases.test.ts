@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { version } from '../../src/core/version.ts';
-import { loadSnapshot } from '../../src/node/snapshot-file.ts';
+import { loadSnapshot } from '../../src/node/disk/snapshot-file.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import { commandNames } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';

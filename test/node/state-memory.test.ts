@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { assert } from '../../src/core/assert.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { parsedBytesOf } from '../../src/core/json-text.ts';
-import { stateMemory } from '../../src/node/disk-space.ts';
+import { stateMemory } from '../../src/node/disk/disk-space.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { ClusterState } from '../../src/state/state.ts';

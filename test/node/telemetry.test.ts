@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { QueueStats } from '../../src/node/queue-stats.ts';
+import { QueueStats } from '../../src/node/work/queue-stats.ts';
 import type { TraceSpan } from '../../src/node/telemetry/otlp.ts';
 import { TaskMetrics } from '../../src/node/telemetry/task-metrics.ts';
 import { isChosen, submitterOf, traceparentOf, type TraceShares } from '../../src/node/telemetry/trace-context.ts';

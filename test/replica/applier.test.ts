@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Applier } from '../../src/replica/applier.ts';
-import { GuardedLog } from '../../src/replica/certificates/guarded-log.ts';
+import { GuardedLog } from '../../src/replica/guarded/guarded-log.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { ClusterState } from '../../src/state/state.ts';

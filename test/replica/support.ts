@@ -5,7 +5,7 @@ import { SeededRandom } from '../../src/core/random.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
-import { Elections } from '../../src/replica/certificates/elections.ts';
+import { Elections } from '../../src/replica/liars/elections.ts';
 import type { Context } from '../../src/replica/context.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
 import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';

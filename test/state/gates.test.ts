@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { agentId, taskId } from '../../src/core/ids.ts';
-import { waitingIn } from '../../src/node/waiting.ts';
+import { waitingIn } from '../../src/node/work/waiting.ts';
 import { refusalOf } from '../../src/state/commands.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { BareLeader } from '../../sim/balance/bare-leader.ts';
 import { agentId, type TaskId } from '../../src/core/ids.ts';
-import { waitingIn } from '../../src/node/waiting.ts';
+import { waitingIn } from '../../src/node/work/waiting.ts';
 
 const hourMs = 3_600_000;
 

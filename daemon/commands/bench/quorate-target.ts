@@ -1,4 +1,4 @@
-import { ClientStream } from '../../../src/client/stream.ts';
+import { ClientStream } from '../../../src/client/link/stream.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { createClient, type QuorateClient } from '../../../src/index.ts';
 import { HttpCalls } from './http-calls.ts';

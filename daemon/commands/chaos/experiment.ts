@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { secureFetch } from '../../../src/client/secure-fetch.ts';
+import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import { drawnId } from '../../../src/core/cell.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { budgetMs, budgetShare, percentText } from '../../cli/error-budget.ts';

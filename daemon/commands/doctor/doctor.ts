@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { anySignal } from '../../../src/core/any-signal.ts';
-import { secureFetch } from '../../../src/client/secure-fetch.ts';
+import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
 import { anySignal } from '../../../src/core/any-signal.ts';
-import { Http } from '../../../src/client/http.ts';
-import { secureFetch } from '../../../src/client/secure-fetch.ts';
+import { Http } from '../../../src/client/link/http.ts';
+import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
 import { systemTimers } from '../../../src/core/system-time.ts';

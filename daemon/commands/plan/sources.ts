@@ -1,5 +1,5 @@
 import { anySignal } from '../../../src/core/any-signal.ts';
-import { type HttpAnswer, secureFetch } from '../../../src/client/secure-fetch.ts';
+import { type HttpAnswer, secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import * as z from 'zod';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';

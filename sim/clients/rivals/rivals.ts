@@ -1,6 +1,6 @@
 import { queueRoutes } from '../../../src/api/routes/queues.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
-import { Worker } from '../../../src/client/worker.ts';
+import { Worker } from '../../../src/client/worker/worker.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { agentId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';

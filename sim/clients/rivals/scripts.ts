@@ -1,4 +1,4 @@
-import type { HttpAnswer, HttpInit } from '../../../src/client/secure-fetch.ts';
+import type { HttpAnswer, HttpInit } from '../../../src/client/link/secure-fetch.ts';
 import { failure, failureCode, isDefinite } from '../../../src/core/errors.ts';
 import { ttlMs } from '../../../src/state/bounds.ts';
 import { hold } from '../../violation.ts';

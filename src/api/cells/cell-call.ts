@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { cellsFrom } from '../../core/cell.ts';
 import { type Failure, failure, type FailureCode, QuorateError } from '../../core/errors.ts';
-import type { CellBook } from '../../node/cell-book.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import type { NodeService } from '../../node/service.ts';
 import { problemOf } from '../problem.ts';
 import { isReadQuery, parsePart, type Route, type RouteAnswer, type RouteContext } from '../route.ts';

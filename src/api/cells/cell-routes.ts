@@ -1,13 +1,13 @@
 import * as z from 'zod';
 import { backgroundTimers } from '../../core/system-time.ts';
-import type { Tls } from '../client-port.ts';
+import type { Tls } from '../port/client-port.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import type { CellBook } from '../../node/cell-book.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import type { NodeService } from '../../node/service.ts';
 import { wrongCell } from '../../state/cells.ts';
 import { indexAnswer } from '../answers.ts';
 import { byVoter } from '../by-voter.ts';
-import { fetchAs } from '../own-certificate.ts';
+import { fetchAs } from '../port/own-certificate.ts';
 import { problemOf } from '../problem.ts';
 import { indexHeader, parsePart, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
 import { copiedTokenBody, noQuery, tokenParams } from '../schemas.ts';

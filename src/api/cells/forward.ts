@@ -1,14 +1,14 @@
-import { Http, HttpError } from '../../client/http.ts';
+import { Http, HttpError } from '../../client/link/http.ts';
 import { Lane } from '../../client/lane.ts';
-import type { HttpAnswer } from '../../client/secure-fetch.ts';
+import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { Room } from '../../intake/room.ts';
-import type { CellBook } from '../../node/cell-book.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import { tokenIdIn } from '../../node/client-token.ts';
 import { bearerOf } from '../callers.ts';
-import { smallAnswerBytes, smallBodyBytes } from '../open-requests.ts';
+import { smallAnswerBytes, smallBodyBytes } from '../port/open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';
 
 /** All that a node needs to reach other cells. A simulator has its own. */

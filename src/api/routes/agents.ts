@@ -1,7 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId as taskIdOf } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
-import { seatView } from '../../node/seat-views.ts';
+import { seatView } from '../../node/work/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { heartbeatMsOf } from '../../replica/liveness.ts';
 import { claimed as handedOf, type HandedTask } from '../../replica/requests/claims.ts';

@@ -4,13 +4,13 @@ import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room, Share } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maySee } from '../callers.ts';
-import { type EventsText, eventsText, idLine, newEventsText, unpooled } from '../event-texts.ts';
-import { followInTurns, priceOfTelling } from '../new-events.ts';
-import { RowEvents } from '../row-events.ts';
+import { type EventsText, eventsText, idLine, newEventsText, unpooled } from '../events/event-texts.ts';
+import { followInTurns, priceOfTelling } from '../events/new-events.ts';
+import { RowEvents } from '../events/row-events.ts';
 import { removedNode } from '../problem.ts';
 import { route, type Route } from '../route.ts';
 import { eventsQuery } from '../schemas.ts';
-import { sourceOf } from '../source.ts';
+import { sourceOf } from '../port/source.ts';
 import { eventTurns, SendersRoom } from '../stream-room.ts';
 
 /** Interval between comments, which keep proxies from closing an idle stream and detect readers that are gone. */

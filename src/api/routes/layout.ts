@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { guardsMembership, layoutOf } from '../../node/genesis.ts';
+import { guardsMembership, layoutOf } from '../../node/members/genesis.ts';
 import type { NodeService } from '../../node/service.ts';
 import { flawOfLayout } from '../../placement/layout.ts';
 import { surveyOf } from '../../placement/survey.ts';

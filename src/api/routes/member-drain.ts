@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import type { NodeDrain } from '../node-drain.ts';
+import type { NodeDrain } from '../port/node-drain.ts';
 import { route, type Route } from '../route.ts';
 import { memberParams, noQuery } from '../schemas.ts';
 

@@ -1,7 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type NodeId, nodeId } from '../../core/ids.ts';
-import type { CurrentMember } from '../../node/genesis.ts';
-import { createJoinToken, isProvedJoin, markOfCells, tokenHash } from '../../node/join-token.ts';
+import type { CurrentMember } from '../../node/members/genesis.ts';
+import { createJoinToken, isProvedJoin, markOfCells, tokenHash } from '../../node/members/join-token.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';

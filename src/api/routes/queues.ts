@@ -1,6 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { waitingIn } from '../../node/waiting.ts';
+import { waitingIn } from '../../node/work/waiting.ts';
 import { routeOf } from '../../state/admission.ts';
 import { defaultAgingMs } from '../../tasks/aging.ts';
 import { burstOf, type Rate } from '../../tasks/bucket.ts';

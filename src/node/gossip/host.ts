@@ -5,7 +5,7 @@ import { Budgets, priceOf } from '../../intake/budgets.ts';
 import { loadIdentity } from '../../transport/identity.ts';
 import { type PeerTransport, startLibp2pTransport, type TransportMember } from '../../transport/libp2p-transport.ts';
 import { isGossipFrame } from '../../wire/gossip.ts';
-import { clusterTag } from '../genesis.ts';
+import { clusterTag } from '../members/genesis.ts';
 import { nodeKeys } from '../../replica/audit/log-head.ts';
 import { framedWire, GossipDriver, type GossipSettings } from './driver.ts';
 import { runLater, systemClock } from '../../core/system-time.ts';

@@ -7,7 +7,7 @@ import type { ClusterState } from '../../state/state.ts';
 import { isDecidedBy } from '../../tasks/graph.ts';
 import { isWaiting } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
-import { hasFailed, waitingAtQueue, waitingAtTask, type WaitingItem } from '../waiting.ts';
+import { hasFailed, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
 import type { Receiver } from './courier.ts';
 import type { TaskChange } from './task-spans.ts';
 

@@ -1,9 +1,9 @@
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { Durations } from '../../tasks/figures.ts';
-import type { QueueStats } from '../queue-stats.ts';
-import { oldestTasks } from '../waiting.ts';
-import { bucketsOf, family, type Sample } from '../work-metrics.ts';
+import type { QueueStats } from '../work/queue-stats.ts';
+import { oldestTasks } from '../work/waiting.ts';
+import { bucketsOf, family, type Sample } from './work-metrics.ts';
 import { attemptOutcomeOf, attemptOutcomes, type TaskChange } from './task-spans.ts';
 
 /** Limits of the types and the units that have a label of their own. Submitters and agents choose both freely. */

@@ -12,11 +12,11 @@ import { writeRoster } from '../../../daemon/node/roster.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 import { bareContext } from '../../../daemon/cli/context.ts';
 import { joinBody } from '../../../src/api/schemas.ts';
-import { createJoinToken } from '../../../src/node/join-token.ts';
+import { createJoinToken } from '../../../src/node/members/join-token.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
-import type { CurrentMember } from '../../../src/node/genesis.ts';
-import { signRoster } from '../../../src/node/signed-roster.ts';
+import type { CurrentMember } from '../../../src/node/members/genesis.ts';
+import { signRoster } from '../../../src/node/members/signed-roster.ts';
 import { type Genesis, nodeId } from '../../../src/index.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
 

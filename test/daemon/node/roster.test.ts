@@ -20,7 +20,7 @@ import {
 import { askStanding } from '../../../daemon/node/succession.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
-import { signRoster } from '../../../src/node/signed-roster.ts';
+import { signRoster } from '../../../src/node/members/signed-roster.ts';
 import { nodeId, type Roster } from '../../../src/index.ts';
 import { CliError } from '../../../daemon/cli/errors.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspectFile, saveSnapshot } from '../../../daemon/node/snapshot-file.ts';
 import { nodeId } from '../../../src/core/ids.ts';
-import { writeSnapshotFile } from '../../../src/node/snapshot-file.ts';
+import { writeSnapshotFile } from '../../../src/node/disk/snapshot-file.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { Log } from '../../state/support.ts';
 

@@ -10,7 +10,7 @@ import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { assert, defined } from '../../../src/core/assert.ts';
 import { version } from '../../../src/core/version.ts';
-import { writeSnapshotFile } from '../../../src/node/snapshot-file.ts';
+import { writeSnapshotFile } from '../../../src/node/disk/snapshot-file.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';

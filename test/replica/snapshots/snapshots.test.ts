@@ -4,7 +4,7 @@ import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { isLong } from '../../../src/replica/snapshots/snapshots.ts';
-import { loadState } from '../../../src/node/snapshot-reading.ts';
+import { loadState } from '../../../src/node/disk/snapshot-reading.ts';
 import type { SnapshotMeta } from '../../../src/raft/messages.ts';
 import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
 import { StorageError } from '../../../src/storage/storage-error.ts';

@@ -5,7 +5,7 @@ import { unpackRecords } from '../../../src/byzantine/channel/records.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { maxSnapshotChunks } from '../../../src/wire/limits.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
-import { AddressBook } from '../../../src/node/address-book.ts';
+import { AddressBook } from '../../../src/node/members/address-book.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import { messageTypes } from '../../../src/raft/messages.ts';
 import { isSigned } from '../../../src/replica/audit/log-head.ts';

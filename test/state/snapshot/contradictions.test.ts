@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { ArrivingState } from '../../../src/replica/certificates/arriving-state.ts';
+import { ArrivingState } from '../../../src/replica/liars/arriving-state.ts';
 import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';

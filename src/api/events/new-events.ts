@@ -1,0 +1,43 @@
+import type { NodeService } from '../../node/service.ts';
+import type { ToldEvent } from '../../replica/event-log.ts';
+import type { ClientTurns } from '../fair-turns.ts';
+
+/** Telling so many bytes takes as long as telling one more event. */
+const bytesPerEvent = 1024;
+/** So many events that a reader doesn't want take as long as one that it is told. */
+const skippedPerEvent = 16;
+/** Limit on the events that wait for a reader's turn: as many as a node keeps. Beyond it, the reader gets a gap. */
+const maxWaiting = 40_000;
+
+export const priceOfTelling = (events: number, bytes: number): number => events + Math.floor(bytes / bytesPerEvent);
+
+/**
+ * Passes on new events in the reader's turn, until the returned function is called. A thousand events for each of a
+ * thousand readers take seconds. `tell` returns what that has cost (`priceOfTelling`).
+ */
+export function followInTurns(
+  node: Pick<NodeService, 'subscribe'>,
+  turns: ClientTurns,
+  tell: (events: readonly ToldEvent[]) => number,
+): () => void {
+  let waiting: (readonly ToldEvent[])[] = [];
+  let count = 0;
+  const go = (): void => {
+    for (let events = waiting[0]; events !== undefined && turns.take(go); events = waiting[0]) {
+      waiting.shift();
+      count -= events.length;
+      turns.charge(tell(events) + Math.floor(events.length / skippedPerEvent));
+    }
+  };
+  const unsubscribe = node.subscribe((events) => {
+    if (events.length === 0) return;
+    const lost = count > maxWaiting ? waiting.at(-1)?.at(-1) : undefined;
+    if (lost !== undefined) [waiting, count] = [[[{ kind: 'gap', index: lost.index }]], 1];
+    count += events.length;
+    if (waiting.push(events) === 1) go();
+  });
+  return () => {
+    waiting = [];
+    unsubscribe();
+  };
+}

@@ -1,0 +1,528 @@
+import type { Timers } from '../../core/clock.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { type AgentId, type NodeId, taskId } from '../../core/ids.ts';
+import { parsedBytesOf } from '../../core/json-text.ts';
+import type { Logger } from '../../core/logger.ts';
+import { TransientMap } from '../../core/transient-map.ts';
+import type { BeatAnswer, NodeService } from '../../node/service.ts';
+import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
+import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
+import type { SessionCommand } from '../../state/commands.ts';
+import { Flaw } from '../../state/field.ts';
+import type { Subject } from '../../state/rights.ts';
+import { maxSharedBeats } from '../../wire/limits.ts';
+import { FieldReader } from '../../wire/reader.ts';
+import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../../wire/stream.ts';
+import { anyone, type Caller, knowRegistration, lacksAssignment } from '../callers.ts';
+import {
+  type Arrived,
+  type Beat,
+  beatIn,
+  memoryOf,
+  checkCell,
+  checkRequest,
+  claimFor,
+  claimIn,
+  commandIn,
+  failureOf,
+  greetingOf,
+  logBug,
+  maxRequests,
+  type Message,
+  requestsIn,
+  taskReportIn,
+  touchFor,
+} from './requests.ts';
+import { asFirstWritten, isRoamingSession, soleSubscription } from '../legacy.ts';
+import { Arrivals } from './arrivals.ts';
+import { EventFeed } from './events.ts';
+import { Handovers } from './handovers.ts';
+import { Replies } from './replies.ts';
+import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../stream-room.ts';
+import { jsonOfCommand, streamRefusal } from '../text.ts';
+
+/** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
+const maxInFlight = 16_384;
+/** Limit on the agents that use one connection: as many as may wait for work at a node. */
+const maxAgents = 10_000;
+/**
+ * Limits on the subscriptions of one connection, and on the sessions that it may open between two pings: new sessions
+ * evict those of other clients.
+ */
+const maxSubscriptions = 64;
+const maxSessions = 64;
+/** Time between pings. A client that doesn't answer one before the next is disconnected. */
+const pingMs = 15_000;
+/** Close code of a client that no longer needs its stream. */
+const goodbye = 1000;
+/** Approximate size of a status, which also includes the time to build it. */
+const statusBytes = 16_384;
+/** Larger answers to heartbeats have messages to agents. */
+const beatBytes = 4096;
+/** Approximate memory of a listener for an agent's messages. */
+const agentBytes = 512;
+/** Cost of a subscription: it takes little memory, but time for every event. */
+const subscriptionBytes = 65_536;
+/** Approximate memory of a message that waits for its turn, besides its bytes. Those may be only 7. */
+const waitingBytes = 512;
+const tooMuch = failure('overloaded', 'the streams of this node use too much memory; read the replies, or use another node');
+
+/** The methods of the node that a stream uses. */
+export type StreamService = Pick<
+  NodeService,
+  | 'leader'
+  | 'cells'
+  | 'status'
+  | 'submitEncoded'
+  | 'readPoint'
+  | 'atReadPoint'
+  | 'state'
+  | 'timeToLive'
+  | 'heartbeat'
+  | 'taskHeartbeat'
+  | 'claim'
+  | 'eventsAfter'
+  | 'subscribe'
+  | 'takeBack'
+  | 'onConnectionLost'
+  | 'onMessage'
+>;
+
+/** One client's stream over an open socket. */
+export class ClientConnection {
+  readonly #socket: StreamSocket;
+  readonly #node: StreamService;
+  readonly #timers: Timers;
+  readonly #logger: Logger;
+  readonly #room: StreamPlace;
+  readonly #caller: Caller;
+  readonly #replies: Replies;
+  /** Unanswered requests by id, with a way to end those that may wait long; writes are only counted. */
+  readonly #requests = new TransientMap<number, AbortController | undefined>();
+  #writes = 0;
+  readonly #arrivals: Arrivals;
+  readonly #handovers: Handovers;
+  /** The ends of the chain of messages that have arrived. A long array would be slow to shift. */
+  #oldest: Message | undefined;
+  #newest: Message | undefined;
+  /** Sessions opened on this connection: no client can write in another's session. */
+  readonly #sessions = new Set<number>();
+  #opens = 0;
+  readonly #subscriptions = new Map<number, () => void>();
+  /** Agents that use this connection, each with a function that stops listening for its messages. */
+  readonly #agents = new Map<AgentId, { generation: number; readonly end: () => void }>();
+  /** The leader that the client was last told of; null: there is none. */
+  #leader: NodeId | null | undefined;
+  #isHeard = true;
+  #endPings = (): void => {};
+
+  constructor(
+    socket: StreamSocket,
+    node: StreamService,
+    logger: Logger,
+    timers: Timers,
+    room = streamRoom(timers),
+    caller: Caller = anyone,
+    address = '',
+  ) {
+    this.#caller = caller;
+    this.#socket = socket;
+    this.#room = placeIn(room, caller.id ?? { address });
+    this.#arrivals = new Arrivals(this.#room.messages, () => socket.terminate());
+    this.#handovers = new Handovers(node, timers);
+    this.#node = node;
+    this.#timers = timers;
+    this.#logger = logger;
+    this.#replies = new Replies(socket, this.#room, timers, () => this.#sayHello());
+    socket.on('message', (data) => this.#onMessage(data));
+    socket.on('pong', () => {
+      this.#isHeard = true;
+      this.#arrivals.onControl();
+    });
+    socket.on('ping', () => this.#arrivals.onControl());
+    socket.on('error', (error) => logger.debug({ error: error.message }, 'client stream failed'));
+    socket.on('close', (code) => this.#onClose(code));
+    this.#sayHello();
+    this.#ping();
+  }
+
+  #onClose(code: number): void {
+    this.#endPings();
+    this.#replies.close();
+    this.#handovers.close();
+    this.#oldest = this.#newest = undefined;
+    for (const wait of this.#requests.values()) wait?.abort();
+    for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
+    for (const { end } of this.#agents.values()) end();
+    this.#room.requests.leave();
+    this.#room.messages.leave();
+    // A worker that has a task renews it at once. The answers with the others may not have arrived.
+    // Another registration of the name may be another token's.
+    const { registry } = this.#node.state();
+    for (const [agent, { generation }] of this.#agents) if (registry.get(agent)?.generation === generation) this.#node.takeBack(agent);
+    if (code !== goodbye) for (const [agent, { generation }] of this.#agents) this.#node.onConnectionLost(agent, generation);
+  }
+
+  /** Disconnects a client that vanished or reads no replies, and shows the client that this node is alive. */
+  #ping(): void {
+    if (!this.#isHeard || this.#replies.checkStuck()) {
+      this.#socket.terminate();
+      return;
+    }
+    if (this.#caller.refusalOf('token') !== undefined) {
+      // `ws` sets no limit on closing if the client has ended its side, and that may never read the rest.
+      this.#endPings = this.#timers.after(pingMs, () => this.#socket.terminate());
+      this.#socket.close(1008, 'the token is no longer valid');
+      return;
+    }
+    this.#isHeard = false;
+    this.#opens = 0;
+    this.#forgetAgents();
+    this.#socket.ping();
+    this.#sayHello();
+    this.#endPings = this.#timers.after(pingMs, () => this.#ping());
+  }
+
+  /** Tells the client who leads: in the first message, and after every change. */
+  #sayHello(): void {
+    // Check this first: building a status for every batch of replies took a third of a busy node's time.
+    if ((this.#node.leader ?? null) === this.#leader) return;
+    const status = this.#node.status();
+    if (status.leader === null && this.#leader === null) return;
+    this.#leader = status.leader?.nodeId ?? null;
+    this.#replies.send([0, 'hello', { ...greetingOf(status), ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
+  }
+
+  /** Called with all that the socket reads. */
+  onBytes(chunk: Uint8Array): void {
+    this.#handovers.hear();
+    this.#arrivals.onBytes(chunk);
+  }
+
+  #onMessage(data: unknown): void {
+    this.#isHeard = true;
+    this.#handovers.hear();
+    const [before, message] = [this.#newest, { data, arrived: this.#arrivals.take(), next: 0 }];
+    this.#newest = message;
+    if (before === undefined) {
+      this.#oldest = message;
+      this.#work();
+    } else {
+      before.following = message;
+      this.#arrivals.count(waitingBytes, message.arrived);
+    }
+  }
+
+  /** Handles what has arrived. A write never waits for the other requests of other streams. */
+  readonly #work = (): void => {
+    const { messages, turns, values } = this.#room;
+    for (let message = this.#oldest; message !== undefined; message = this.#oldest) {
+      if (message.requests === undefined && !values.take(this.#work)) return;
+      const requests = (message.requests ??= this.#decode(message.data, message.arrived));
+      for (let request = requests[message.next]; request !== undefined; request = requests[++message.next]) {
+        if (!(request[1] === 'w' ? values : turns).take(this.#work)) return;
+        this.#onRequest(request);
+      }
+      // The socket may have closed meanwhile.
+      this.#oldest = this.#oldest?.following;
+      if (this.#oldest === undefined) this.#newest = undefined;
+      messages.free(message.arrived.bytes, message.arrived.items);
+    }
+  };
+
+  /** The requests in a message. There are none if it is not valid, and the connection is closed. */
+  #decode(data: unknown, arrived: Arrived): readonly StreamRequest[] {
+    const requests = requestsIn(data, this.#room.values, (bytes) => this.#arrivals.count(bytes, arrived));
+    if (requests !== undefined) return requests;
+    this.#socket.close(1007, `a message is a msgpack array of at most ${maxRequests} times [id, kind, ...]`);
+    return [];
+  }
+
+  #onRequest([id, kind, ...args]: StreamRequest): void {
+    // These free room and end at once. If they were refused, a claim would go on for up to an hour.
+    if (kind === 'cancel' || kind === 'unsub') {
+      this.#serve(id, kind, new FieldReader(args), undefined).then(
+        (value) => this.#replies.send([id, 0, value]),
+        (error: unknown) => this.#replies.send(failureReply(id, failureOf(error, this.#logger))),
+      );
+      return;
+    }
+    if (this.#writes + this.#requests.size >= maxInFlight) {
+      this.#replies.send(
+        failureReply(id, failure('overloaded', `too many requests in flight on this stream; the limit is ${maxInFlight}`)),
+      );
+      return;
+    }
+    if (kind === 'w') return this.#write(id, args[0]);
+    if (this.#requests.has(id)) {
+      this.#replies.send(failureReply(id, failure('invalid_argument', `request ${id} is still unanswered; use a new id for each request`)));
+      return;
+    }
+    const bytes = memoryOf(kind, args, this.#room.turns);
+    if (!this.#room.requests.take(bytes)) {
+      this.#replies.send(failureReply(id, tooMuch));
+      return;
+    }
+    // Thousands of requests may arrive together, so only those that need a signal get one.
+    const wait = kind === 'claim' ? new AbortController() : undefined;
+    const end = (reply: StreamReply): void => {
+      this.#requests.delete(id);
+      this.#room.requests.free(bytes);
+      this.#replies.send(reply);
+    };
+    this.#requests.set(id, wait);
+    const answer = (value: unknown): void => end([id, 0, value]);
+    const fail = (error: unknown): void => end(failureReply(id, failureOf(error, this.#logger)));
+    const fields = new FieldReader(args);
+    if (kind === 'get') this.#get(id, fields, answer, fail);
+    else this.#serve(id, kind, fields, wait?.signal).then(answer, fail);
+    // Each kind reads all its fields before it waits.
+    fields.close();
+  }
+
+  /** Reads a key. Promises would take a fifth of its time. */
+  #get(id: number, r: FieldReader, answer: (value: unknown) => void, fail: (error: unknown) => void): void {
+    const key = r.text(maxKeyLength);
+    const level = r.oneOf(['linearizable', 'leader', 'local']) ?? 'linearizable';
+    const consistency = (level === 'local' ? r.optional(() => ({ maxAgeMs: r.int() })) : undefined) ?? level;
+    try {
+      checkRequest('get', r, this.#caller, { keys: [key] });
+      checkCell(key, this.#node.cells);
+    } catch (error) {
+      return fail(error);
+    }
+    return this.#node.atReadPoint(consistency, (point) => {
+      if (!point.ok) return fail(new QuorateError(point.failure));
+      const value = this.#replies.inTurn(id, () => {
+        // The token may have been revoked while the request waited.
+        const refused = this.#caller.refusalOf('read');
+        if (refused !== undefined) return [new QuorateError(refused), 0];
+        const record = this.#node.state().keys.get(key);
+        if (record === undefined) return [null, 0];
+        const { value: text, version, ttlMs } = record;
+        return [ttlMs === undefined ? { value: text, version } : { value: text, version, ttlMs }, text.length];
+      });
+      const end = (found: unknown): void => (found instanceof QuorateError ? fail(found) : answer(found));
+      return value instanceof Promise ? void value.then(end, fail) : end(value);
+    });
+  }
+
+  /** The hot path: the command arrives in the encoding of the log. No promise, no schema, no second encoding. */
+  #write(id: number, bytes: unknown): void {
+    const command = commandIn(bytes, this.#room.values);
+    if (command instanceof Flaw || !(bytes instanceof Uint8Array)) {
+      this.#replies.send(
+        failureReply(id, failure('invalid_argument', command instanceof Flaw ? command.detail : 'the command is not binary')),
+      );
+      return;
+    }
+    // It is parsed to check it. Eight bytes of the result take as long as a value of msgpack.
+    this.#room.values.charge(parsedBytesOf(jsonOfCommand(command.command) ?? '') >> 3);
+    // Copies the command, which would otherwise keep the whole message in memory while it waits.
+    if (this.#sessions.size === 0 && command.session !== 0) this.#resume(id, command, Buffer.from(bytes));
+    else this.#submit(id, command, Buffer.from(bytes), this.#sessions.has(command.session));
+  }
+
+  /** A write of a client that has opened no session over this connection. */
+  #resume(id: number, command: SessionCommand, bytes: Uint8Array): void {
+    const state = this.#node.state();
+    const ended = state.sessions.endOf(command.session, state.index);
+    if (ended !== undefined) return this.#replies.send([id, 0, resultFields(ended)]);
+    if (command.session <= state.index) return this.#submit(id, command, bytes, isRoamingSession(state, command.session, this.#caller.id));
+    // This node may have yet to apply the opening.
+    if (!this.#room.requests.take(waitingBytes + bytes.length)) return this.#replies.send(failureReply(id, tooMuch));
+    return this.#node.atReadPoint('linearizable', (point) => {
+      this.#room.requests.free(waitingBytes + bytes.length);
+      if (!point.ok) this.#replies.send(failureReply(id, point.failure));
+      else if (command.session <= this.#node.state().index) this.#resume(id, command, bytes);
+      else this.#submit(id, command, bytes, false);
+    });
+  }
+
+  #submit(id: number, given: SessionCommand, bytes: Uint8Array, isOwnSession: boolean): void {
+    const refused =
+      isOwnSession && given.by === undefined
+        ? streamRefusal(given.command, this.#caller)
+        : failure('invalid_argument', `session ${given.session} was not opened on this connection; send open first`);
+    if (refused !== undefined) {
+      this.#replies.send(failureReply(id, refused));
+      return;
+    }
+    const command = asFirstWritten(this.#node.state(), given);
+    this.#writes++;
+    this.#node.submitEncoded(command, command === given ? bytes : encodeSessionCommand(command), (answer) => {
+      this.#writes--;
+      this.#replies.send(answer.ok ? [id, 0, resultFields(answer.value)] : failureReply(id, answer.failure));
+    });
+  }
+
+  async #serve(id: number, kind: string, r: FieldReader, signal: AbortSignal | undefined): Promise<unknown> {
+    const node = this.#node;
+    const check = (subject?: Subject): void => checkRequest(kind, r, this.#caller, subject);
+    switch (kind) {
+      case 'open': {
+        const nonce = r.text(maxNameLength, 1);
+        check();
+        return await this.#openSession(nonce);
+      }
+      case 'touch':
+        return await touchFor(this.#caller, node, r);
+      case 'beat': {
+        const beat = beatIn(r);
+        await knowRegistration(node, beat.generation);
+        check(beat);
+        return this.#withMessages(id, await this.#beat(beat));
+      }
+      case 'beats': {
+        const beats = r.list(maxSharedBeats, beatIn);
+        check();
+        const tryBeat = async (beat: Beat) => (await this.#beat(beat).catch((error: unknown) => logBug(error, this.#logger))) ?? null;
+        const answers = beats.map(async (beat) => (this.#caller.refusalOf('work', () => beat) ? null : tryBeat(beat)));
+        return this.#withMessages(id, await Promise.all(answers));
+      }
+      case 'tbeat': {
+        const [task, fence] = [r.name(taskId), r.int()];
+        const report = taskReportIn(r);
+        if (task !== undefined) checkCell(task, node.cells);
+        if (this.#caller.id !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable');
+        check(task && { held: [{ task, fence }], fence });
+        return task === undefined ? null : node.taskHeartbeat(task, fence, report);
+      }
+      case 'claim': {
+        const request = claimIn(r);
+        const { agent, generation } = request;
+        await knowRegistration(node, generation);
+        check({ agent, generation });
+        if (signal?.aborted === true) return [];
+        this.#speaksFor(agent, generation);
+        const inTurn = this.#replies.inTurn.bind(this.#replies, id);
+        return claimFor(this.#caller, node, request, signal, inTurn, this.#handovers);
+      }
+      case 'sub': {
+        const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.optional(() => r.int())];
+        check();
+        return await this.#subscribe(id, { from, ts, kinds });
+      }
+      case 'cancel':
+      case 'unsub': {
+        const request = r.int();
+        check();
+        this.#requests.get(request)?.abort();
+        this.#replies.giveUp(request);
+        if (kind === 'unsub') this.#unsubscribe(request);
+        return null;
+      }
+      case 'status':
+        check();
+        return this.#replies.inTurn(id, () => [this.#caller.refusalOf('read') ? greetingOf(node.status()) : node.status(), statusBytes]);
+      default:
+        return check();
+    }
+  }
+
+  #beat({ agent, generation, report }: Beat): Promise<BeatAnswer> {
+    // In this order, so that an agent that is new here isn't called for a second heartbeat.
+    const answer = this.#node.heartbeat(agent, generation, report, { hasRoom: this.#replies.hasRoom });
+    this.#speaksFor(agent, generation);
+    return answer;
+  }
+
+  /** A broadcast to all agents of one client may be more than it may leave unread. */
+  #withMessages(id: number, answer: unknown): unknown {
+    const bytes = sizeOf(answer);
+    return bytes < beatBytes ? answer : this.#replies.messagesInTurn(id, answer, bytes);
+  }
+
+  #openSession(nonce: string): Promise<number> {
+    if (++this.#opens > maxSessions)
+      throw new QuorateError(
+        failure('overloaded', `too many new sessions on this stream; the limit is ${maxSessions} in ${pingMs / 1000} s`),
+      );
+    const by = this.#node.state().version < 2 ? undefined : this.#caller.id;
+    if (!this.#node.state().sessions.knows(nonce, by)) {
+      if (!this.#room.sessions.take(0))
+        throw new QuorateError(failure('overloaded', 'too many new sessions at this node; use another node or retry later'));
+      this.#timers.after(pingMs, () => this.#room.sessions.free(0));
+    }
+    const command = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, by, command: { op: 'OpenSession', nonce } } as const;
+    return new Promise((resolve, reject) => {
+      this.#node.submitEncoded(command, encodeSessionCommand(command), (answer) => {
+        const result = answer.ok ? answer.value : answer;
+        if (!result.ok) return reject(new QuorateError(result.failure));
+        const session = result.value.kind === 'session' ? result.value.session : 0;
+        if (this.#sessions.size >= maxSessions) this.#sessions.clear();
+        this.#sessions.add(session);
+        return resolve(session);
+      });
+    });
+  }
+
+  #speaksFor(agent: AgentId, generation: number): void {
+    // The client may have left before its request came this far.
+    if (!this.#replies.isOpen) return;
+    const call = (inherited?: object): void => this.#replies.send(inherited ? [0, 'beat', agent, inherited] : [0, 'beat', agent]);
+    const known = this.#agents.get(agent);
+    if (known !== undefined) known.generation = generation;
+    else if (this.#agents.size < maxAgents && this.#room.requests.take(agentBytes))
+      this.#agents.set(agent, { generation, end: this.#node.onMessage(agent, call) });
+  }
+
+  /** Forgets agents that have left or are down: a client may start agents under new names for months. */
+  #forgetAgents(): void {
+    for (const [agent, { generation, end }] of this.#agents) {
+      const { registry, index } = this.#node.state();
+      // This node may have yet to apply the registration.
+      if (generation > index || (registry.get(agent)?.state ?? 'down') !== 'down') continue;
+      end();
+      this.#agents.delete(agent);
+      this.#room.requests.free(agentBytes);
+    }
+  }
+
+  #unsubscribe(id: number): void {
+    this.#subscriptions.get(id)?.();
+    this.#subscriptions.delete(id);
+  }
+
+  async #subscribe(
+    id: number,
+    after: { readonly from: number; readonly ts: number | undefined; readonly kinds: readonly string[] },
+  ): Promise<null> {
+    const place = after.ts === undefined ? soleSubscription : id;
+    this.#unsubscribe(place);
+    if (this.#subscriptions.size >= maxSubscriptions)
+      throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
+    if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
+    const send = (events: Uint8Array): void => {
+      if (this.#caller.refusalOf('read') === undefined) this.#replies.send(eventsReply(events, id));
+    };
+    const feed = new EventFeed(this.#node, this.#room.events, { ...after, caller: this.#caller }, send, (error) => {
+      this.#logger.error({ err: error }, 'cannot send events, so the stream is closed');
+      this.#socket.terminate();
+    });
+    this.#subscriptions.set(place, () => {
+      feed.end();
+      this.#room.requests.free(subscriptionBytes);
+    });
+    while (feed.isBehind) await this.#tellPast(id, feed);
+    return null;
+  }
+
+  /** Sends a part of the past in its turn: it takes some 20 ms, and dozens of clients may subscribe together. */
+  #tellPast(id: number, feed: EventFeed): Promise<unknown> {
+    const { pasts } = this.#room;
+    return new Promise((resolve, reject) => {
+      // The turn is taken last: all that had one while their clients didn't read would go on together.
+      const tell = (): LargeValue => {
+        if (!pasts.take(go)) return [null, 0];
+        const bytes = feed.goOn();
+        pasts.charge(Math.floor(bytes / pastBytes));
+        resolve(null);
+        return [null, bytes];
+      };
+      const ask = async (): Promise<unknown> => await this.#replies.inTurn(id, tell);
+      const go = (): void => (feed.isBehind ? void ask().catch(reject) : resolve(null));
+      go();
+    });
+  }
+}

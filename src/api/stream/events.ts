@@ -1,0 +1,115 @@
+import { type EventPlace, isNewAfter, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
+import type { NodeService } from '../../node/service.ts';
+import { encodeEvents, sizeOf } from '../../wire/stream.ts';
+import { anyone, type Caller, maySee } from '../callers.ts';
+import { followInTurns, priceOfTelling } from '../events/new-events.ts';
+import { isLastOfId } from '../events/event-texts.ts';
+import type { ClientTurns } from '../fair-turns.ts';
+
+/** Size of past events after which a message ends. */
+const partBytes = 1024 * 1024;
+/** Approximate size of an event without its texts, which also includes the time to find it. */
+const eventBytes = 200;
+
+/** The packed forms of new events, by the kinds and the number that a subscription wants of them. */
+const packings = new WeakMap<readonly ToldEvent[], Map<string, Uint8Array>>();
+/** Limit on those of the same events: a client may want other kinds in each of thousands of subscriptions. */
+const maxPackings = 8;
+
+/**
+ * One subscription of a stream. It sends the past events in parts, because all together may be more than a client may
+ * leave unread, and then each new one.
+ */
+export class EventFeed {
+  readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
+  readonly #turns: ClientTurns;
+  readonly #kinds: readonly string[];
+  /** False for the library of 0.1.0, which sends no `ts`, and would take a gap for an event of the kinds it wants. */
+  readonly #hearsGaps: boolean;
+  readonly #caller: Caller;
+  readonly #send: (events: Uint8Array) => void;
+  readonly #fail: (error: unknown) => void;
+  #place: EventPlace;
+  #unsubscribe = (): void => {};
+  /** True until it has sent all past events, or was ended. */
+  isBehind = true;
+
+  constructor(
+    node: Pick<NodeService, 'eventsAfter' | 'subscribe'>,
+    turns: ClientTurns,
+    {
+      from,
+      ts,
+      kinds,
+      caller = anyone,
+    }: { readonly from: number; readonly ts: number | undefined; readonly kinds: readonly string[]; readonly caller?: Caller },
+    send: (events: Uint8Array) => void,
+    fail: (error: unknown) => void,
+  ) {
+    this.#node = node;
+    this.#turns = turns;
+    this.#place = { index: from, ts: ts ?? 0 };
+    this.#hearsGaps = ts !== undefined;
+    this.#kinds = kinds;
+    this.#caller = caller;
+    this.#send = send;
+    this.#fail = fail;
+  }
+
+  /** Sends the next part of the past and returns its approximate size. */
+  goOn(): number {
+    const past = this.#wanted(this.#node.eventsAfter(this.#place.index, this.#place.ts));
+    let [count, bytes] = [0, 0];
+    for (const event of past) {
+      const next = past[++count];
+      bytes += eventBytes + sizeOf(event);
+      if (bytes > partBytes && isLastOfId(event, next)) break;
+    }
+    const part = past.slice(0, count);
+    if (part.length > 0) this.#send(encodeEvents(part));
+    for (const event of part) this.#place = placeAfter(this.#place, event);
+    this.isBehind = part.length < past.length;
+    if (!this.isBehind) this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => this.#tell(events));
+    return bytes;
+  }
+
+  end(): void {
+    this.isBehind = false;
+    this.#unsubscribe();
+  }
+
+  /** An error ends only this subscription. All nodes have the same events, so it would otherwise end them all. */
+  #tell(events: readonly ToldEvent[]): number {
+    const wanted = this.#wanted(events);
+    if (wanted.length === 0) return 0;
+    try {
+      const packed = this.#packed(events, wanted);
+      this.#send(packed);
+      return priceOfTelling(wanted.length, packed.length);
+    } catch (error) {
+      this.end();
+      this.#fail(error);
+      return wanted.length;
+    }
+  }
+
+  /** Packs the wanted ones of new events, once for all subscriptions that want the same. */
+  #packed(events: readonly ToldEvent[], wanted: readonly ToldEvent[]): Uint8Array {
+    if (!events.every((event) => maySee(this.#caller, event))) return encodeEvents(wanted);
+    const name = JSON.stringify([wanted.length, this.#kinds]);
+    const known = packings.get(events) ?? new Map<string, Uint8Array>();
+    const bytes = known.get(name) ?? encodeEvents(wanted);
+    if (known.size < maxPackings) packings.set(events, known.set(name, bytes));
+    return bytes;
+  }
+
+  /** A client that comes from another node may be ahead of this one, so earlier events are not sent again. */
+  #wanted(events: readonly ToldEvent[]): readonly ToldEvent[] {
+    return events.filter(
+      (event) =>
+        isNewAfter(event, this.#place.index) &&
+        (event.kind === 'gap' ? this.#hearsGaps : this.#kinds.length === 0 || this.#kinds.includes(event.kind)) &&
+        maySee(this.#caller, event),
+    );
+  }
+}

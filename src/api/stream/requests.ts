@@ -1,0 +1,197 @@
+import { type Cell, cellOfKey } from '../../core/cell.ts';
+import { wrongCell } from '../../state/cells.ts';
+import { type Failure, failure, QuorateError } from '../../core/errors.ts';
+import { type AgentId, agentId } from '../../core/ids.ts';
+import { type Logger, silentLogger } from '../../core/logger.ts';
+import { merged } from '../../core/merged.ts';
+import { isObject } from '../../core/object-of.ts';
+import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../../node/service.ts';
+import type { ClaimRequest } from '../../replica/requests/claims.ts';
+import { handedLength } from '../../tasks/handed-texts.ts';
+import { maxKeyLength, maxNameLength, maxOutputBytes, maxProgress, maxProgressNoteLength, maxTags } from '../../state/bounds.ts';
+import type { Subject } from '../../state/rights.ts';
+import type { SessionCommand } from '../../state/commands.ts';
+import { Flaw } from '../../state/field.ts';
+import { decodeSessionCommand } from '../../wire/commands.ts';
+import { maxClaimWaitMs } from '../../wire/limits.ts';
+import { maxOutputOffset } from '../../wire/output.ts';
+import { readReport, readUsage } from '../../wire/questions.ts';
+import { FieldReader } from '../../wire/reader.ts';
+import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } from '../../wire/stream.ts';
+import type { Caller } from '../callers.ts';
+import { usableReport } from '../legacy.ts';
+import { streamNeeds } from '../needs.ts';
+import type { ClientTurns } from '../fair-turns.ts';
+import type { Handovers } from './handovers.ts';
+import type { LargeValue } from '../stream-room.ts';
+
+/** Limit on the requests in one message. */
+export const maxRequests = 65_536;
+/** Limit on the msgpack values in a message. A map counts as 8. */
+const maxMessageValues = 300_000;
+/** Approximate memory of a value. It may take one byte in the message. */
+const valueBytes = 32;
+/** Prices of a write, counted in values: to decode and check it, and for each of its bytes. */
+const [writePrice, writtenBytePrice] = [20, 1 / 16];
+
+/** Approximate memory of a request in flight besides its arguments. */
+const requestBytes = 2048;
+/** Size of arguments that take as long as another request. Heartbeats may go on to the leader and into the gossip. */
+const [requestSize, beatsSize] = [64, 16];
+
+/** The part of the room for messages that one of them takes. */
+export interface Arrived {
+  items: number;
+  bytes: number;
+}
+
+/** A message that waits for a turn. Once it is decoded, it has requests, of which `next` is the first to handle. */
+export interface Message {
+  readonly data: unknown;
+  readonly arrived: Arrived;
+  requests?: readonly StreamRequest[];
+  next: number;
+  /** The message that arrived after it. */
+  following?: Message;
+}
+
+/** Decodes a message, and charges the turn for it. Undefined if it isn't valid or `admits` refuses its memory. */
+export function requestsIn(
+  data: unknown,
+  turn: Pick<ClientTurns, 'charge'>,
+  admits: (bytes: number) => boolean,
+): readonly StreamRequest[] | undefined {
+  if (!(data instanceof Buffer)) return undefined;
+  const requests = decodeRequests(data, (values) => {
+    turn.charge(values);
+    return values <= maxMessageValues && admits(valueBytes * values);
+  });
+  return requests === undefined || requests.length > maxRequests ? undefined : requests;
+}
+
+/** Memory of a request in flight. Charges the turn for its arguments: one request may have 64 heartbeats. */
+export function memoryOf(kind: string, args: readonly unknown[], turn: Pick<ClientTurns, 'charge'>): number {
+  const size = sizeOf(args);
+  turn.charge(size / (kind === 'beats' ? beatsSize : requestSize));
+  return requestBytes + size;
+}
+
+/** Decodes a write's command, and charges the turn for it. */
+export function commandIn(bytes: unknown, turn: Pick<ClientTurns, 'charge'>): SessionCommand | Flaw {
+  const length = bytes instanceof Uint8Array ? bytes.length : 0;
+  turn.charge(writePrice + writtenBytePrice * length);
+  return bytes instanceof Uint8Array ? decodeSessionCommand(bytes, 0, length, true) : new Flaw('the command is not binary');
+}
+
+/** @throws QuorateError if a field is not valid, or if the client's token does not permit the request. */
+export function checkRequest(kind: string, fields: FieldReader, caller: Caller, subject?: Subject): void {
+  const need = streamNeeds.get(kind);
+  if (need === undefined) throw invalid(`unknown kind of request ${JSON.stringify(kind.slice(0, 32))}`);
+  if (!fields.ok) throw invalid(`a field of the ${kind} request is missing, has the wrong type or is out of range`);
+  const refused = caller.refusalOf(need, subject === undefined ? undefined : () => subject);
+  if (refused !== undefined) throw new QuorateError(refused);
+}
+
+/** @throws QuorateError if the key or task belongs to another cell. Streams are not forwarded. */
+export function checkCell(name: string, own: Cell | undefined): void {
+  const cell = own && cellOfKey(name, own);
+  if (own !== undefined && cell !== undefined && cell !== own.number) throw new QuorateError(wrongCell(cell, own));
+}
+
+/**
+ * Claims tasks, and hands them out in turn: the agents of one client may get more together than it may leave unread.
+ * They return to the queue if the client's token was revoked while the claim waited.
+ */
+export async function claimFor(
+  caller: Caller,
+  node: Pick<NodeService, 'claim' | 'takeBack'>,
+  request: ClaimRequest,
+  signal: AbortSignal | undefined,
+  inTurn: (make: () => LargeValue, bytes: number) => unknown,
+  handovers: Handovers,
+): Promise<unknown> {
+  const tasks = await node.claim(request, { signal });
+  const bytes = tasks.reduce((sum, task) => sum + handedLength(task), 0);
+  try {
+    return await inTurn(() => {
+      const refused = caller.refusalOf('work');
+      if (refused !== undefined) throw new QuorateError(refused);
+      handovers.add(request.agent, tasks, bytes);
+      return [tasks, bytes];
+    }, bytes);
+  } catch (error) {
+    node.takeBack(
+      request.agent,
+      tasks.map(({ fence }) => fence),
+      false,
+    );
+    throw error;
+  }
+}
+
+/** Renews the key that a `touch` names. */
+export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLive' | 'cells'>, r: FieldReader): Promise<KeyLife> {
+  const key = r.text(maxKeyLength, 1);
+  checkRequest('touch', r, caller, { keys: [key], isWrite: true });
+  checkCell(key, node.cells);
+  const { version, expiresInMs } = await node.timeToLive(key, true, { by: caller.id });
+  return { version, expiresInMs };
+}
+
+/** The part of a node's status that every client may know. Agents are registered with the name. */
+export const greetingOf = ({ nodeId, name, version, leader }: NodeStatus) => ({ nodeId, name, version, leader: leader?.http ?? null });
+
+/** Any other error than a `QuorateError` is a bug. Workers repeat such a request silently, so only the log shows it. */
+export function logBug(error: unknown, logger: Logger): void {
+  if (!(error instanceof QuorateError)) logger.error({ err: error }, 'request failed');
+}
+
+export function failureOf(error: unknown, logger = silentLogger): Failure {
+  logBug(error, logger);
+  return error instanceof QuorateError ? error.failure : failure('internal', error instanceof Error ? error.message : String(error));
+}
+
+const invalid = (detail: string): QuorateError => new QuorateError(failure('invalid_argument', detail));
+
+/** An agent's heartbeat. */
+export interface Beat {
+  readonly agent: AgentId;
+  readonly generation: number;
+  readonly report: HeardReport;
+}
+
+/** The result is only valid if the reader is `ok`. */
+export const beatIn = (r: FieldReader): Beat => ({ agent: r.name(agentId) ?? unnamed, generation: r.int(), report: reportIn(r) });
+
+/** The same for a claim. */
+export const claimIn = (r: FieldReader): ClaimRequest => ({
+  agent: r.name(agentId) ?? unnamed,
+  generation: r.int(),
+  max: r.int(1, 256),
+  waitMs: r.int(0, maxClaimWaitMs),
+  types: r.optional(() => r.texts(maxTags, maxNameLength)),
+  ...r.optional(() => ({ maxText: r.int(1, maxStreamMessageBytes) })),
+});
+
+const unnamed = agentId('unnamed');
+
+/**
+ * Reads a report with the same limits as between nodes. A larger one would invalidate the frame that forwards it, along
+ * with other agents' requests.
+ */
+function reportIn(r: FieldReader): HeardReport {
+  const value = r.any();
+  const given = isObject(value) ? value : {};
+  const reader = new FieldReader([...usableReport(given), given['seq']]);
+  const report = merged(readReport(reader), { seq: reader.optional(() => reader.int()) });
+  if (!reader.ok) r.reject();
+  return report;
+}
+
+/** The fields of a `tbeat` after the fence. */
+export function taskReportIn(r: FieldReader): TaskReport {
+  const [progress, usage] = [r.optional(() => r.number(-maxProgress, maxProgress)), readUsage(r)];
+  const note = r.optional(() => r.text(maxProgressNoteLength));
+  const output = r.optional(() => ({ text: r.text(maxOutputBytes), offset: r.optional(() => r.int(0, maxOutputOffset)) }));
+  return { progress, usage, note, output };
+}

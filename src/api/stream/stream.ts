@@ -1,0 +1,132 @@
+import type { IncomingMessage, Server } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { type WebSocket, WebSocketServer } from 'ws';
+import type { Logger } from '../../core/logger.ts';
+import type { NodeService } from '../../node/service.ts';
+import { backgroundTimers, systemClock } from '../../core/system-time.ts';
+import { wrongCell } from '../../state/cells.ts';
+import { maxStreamMessageBytes } from '../../wire/stream.ts';
+import type { BrowserGuard } from '../port/access.ts';
+import { type Access, anyone, bearerOf, type Caller } from '../callers.ts';
+import { asksForWebSocket, declineUpgrade, isAnswering } from '../port/client-port.ts';
+import { ClientConnection } from './connection.ts';
+import { CostlyReads } from '../costly-reads.ts';
+import { failureOf } from './requests.ts';
+import type { NodeDrain } from '../port/node-drain.ts';
+import { pathOf, problem, problemOf, rawProblem, removedNode, type Problem } from '../problem.ts';
+import { sourceOf } from '../port/source.ts';
+import { streamRoom } from '../stream-room.ts';
+
+/** Enough for the largest message in fragments of 4 KiB. */
+const maxFragments = maxStreamMessageBytes / 4096 + 1;
+
+/**
+ * Serves the WebSocket `/v1/stream`, the fast interface for the client library, workers and the benchmark. One message
+ * carries many requests or many replies. Returns a function that closes every connection.
+ */
+export function attachStream(
+  server: Server,
+  node: NodeService,
+  { guard, access, drain }: { readonly guard: BrowserGuard; readonly access: Access; readonly drain: NodeDrain },
+  logger: Logger,
+): () => void {
+  const sockets = new WebSocketServer({
+    noServer: true,
+    maxPayload: maxStreamMessageBytes,
+    maxFragments,
+    perMessageDeflate: false,
+    autoPong: false,
+    // Browsers need one of the subprotocols that they offered. The token is not repeated if there is another.
+    handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,
+  });
+  sockets.on('wsClientError', ({ message }, socket) => {
+    socket.end(rawProblem(problem(400, 'invalid_argument', message)), () => socket.destroy());
+    node.onRequest({ method: 'GET', route: '/v1/stream', code: 400, seconds: 0 });
+  });
+  const room = streamRoom(backgroundTimers);
+  const reads = new CostlyReads(backgroundTimers, () => sockets.clients);
+  server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+    // Node would mix the answers, or never send the second one and never close it.
+    if (isAnswering(socket)) return socket.destroy();
+    if (!asksForWebSocket(request)) return declineUpgrade(server, request, socket, head);
+    // The HTTP server has removed its own error listener. Without one, a connection reset would crash the process.
+    socket.on('error', (error) => logger.debug({ error: error.message }, 'protocol upgrade failed'));
+    // And that for silence: a client may never read its refusal. An accepted stream has pings, and `ws` ends the timer.
+    socket.on('timeout', () => socket.destroy());
+    const refuse = (refused: Problem): unknown => {
+      node.onRequest({ method: 'GET', route: '/v1/stream', code: refused.status, seconds: 0 });
+      return socket.end(rawProblem(refused), () => socket.destroy());
+    };
+    const refused = guard(request) ?? upgradeRefusal(request, node);
+    if (refused !== undefined) return refuse(refused);
+    const accept = (caller: Caller): void =>
+      sockets.handleUpgrade(request, socket, head, (client) => {
+        const connection = new ClientConnection(
+          client,
+          node,
+          logger,
+          backgroundTimers,
+          room,
+          caller,
+          sourceOf(request.socket.remoteAddress),
+        );
+        drain.onStream(client);
+        answerPings(client);
+        socket.prependListener('data', (chunk: Buffer) => connection.onBytes(chunk));
+        let beganMs = 0;
+        socket.prependListener('data', () => (beganMs = systemClock.monotonicMs()));
+        socket.on('data', () => reads.charge(client, systemClock.monotonicMs() - beganMs));
+      });
+    if (!access.asksFor('token')) return accept(anyone);
+    return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error, logger))));
+  });
+  const letGo = (why: string): void => {
+    for (const client of sockets.clients) client.close(1001, why);
+    for (const client of sockets.clients) client.terminate();
+  };
+  // The clients move to another node with all pending requests.
+  node.onRemoved(() => letGo('the node was removed from the cluster'));
+  return () => {
+    letGo('the node is stopping');
+    sockets.close();
+  };
+}
+
+/**
+ * Answers one ping at a time, and then the newest (RFC 6455 §5.5.3). `ws` would answer each with a part of the chunk in
+ * which it came. That keeps the whole chunk in memory for as long as the client doesn't read.
+ */
+export function answerPings(client: Pick<WebSocket, 'pong'> & { on(event: 'ping', listener: (data: Buffer) => void): unknown }): void {
+  let isSending = false;
+  let newest: string | undefined;
+  const send = (): void => {
+    const data = newest;
+    [isSending, newest] = [data !== undefined, undefined];
+    if (data !== undefined) client.pong(Buffer.alloc(data.length, data, 'latin1'), false, send);
+  };
+  client.on('ping', (data) => {
+    newest = data.toString('latin1');
+    if (!isSending) send();
+  });
+}
+
+/** Subprotocol with which scripts in browsers send a token, because they can't set headers. */
+const tokenProtocol = 'quorate.token.';
+
+const isToken = (protocol: string): boolean => protocol.startsWith(tokenProtocol);
+
+function tokenOf({ headers }: IncomingMessage): string | undefined {
+  const offered = headers['sec-websocket-protocol']?.split(',').map((protocol) => protocol.trim());
+  return bearerOf(headers.authorization) ?? offered?.find(isToken)?.slice(tokenProtocol.length);
+}
+
+function upgradeRefusal({ url = '/', headers }: IncomingMessage, node: NodeService): Problem | undefined {
+  const path = pathOf(url);
+  if (path !== '/v1/stream') return problem(404, 'not_found', `there is no WebSocket at ${path}; use /v1/stream`);
+  // Browsers of version 8 name their origin in a header that the guard doesn't read.
+  if (headers['sec-websocket-version'] !== '13') return problem(400, 'invalid_argument', 'Sec-WebSocket-Version must be 13');
+  const cell = node.cells && /[?&]cell=(\d{1,4})(?:&|$)/.exec(url)?.[1];
+  if (node.cells !== undefined && cell !== undefined && Number(cell) !== node.cells.number)
+    return problemOf(wrongCell(Number(cell), node.cells));
+  return node.isRemoved ? problemOf(removedNode) : undefined;
+}

@@ -1,0 +1,15 @@
+import type { Http } from '../link/http.ts';
+import type { MemberSource, SecretRequest } from './secrets.ts';
+
+/** The client's calls about secrets. The first one loads the code that encrypts. `nodes` reach one node each. */
+export const secretCalls = (ways: () => { readonly http: Http; readonly nodes: readonly Http[] }) => ({
+  /** Encrypts and stores a value. `genesis`, from a source you trust, proves who the members are. */
+  put: async (name: string, value: string, options: Omit<MemberSource, 'nodes'> = {}) =>
+    (await import('./secrets.ts')).putSecret(ways().http, name, value, { ...options, nodes: ways().nodes }),
+  /** Opens the vote on reading a secret. Keep the result to yourself: it contains the private key that reads it. */
+  ask: async (name: string, options: { readonly openForMs?: number } = {}): Promise<SecretRequest> =>
+    (await import('./secrets.ts')).askForSecret(ways().http, name, options.openForMs),
+  /** Returns the value once the members have approved the request. Waits for that up to `waitMs`. */
+  read: async (request: SecretRequest, options: { readonly waitMs?: number } = {}): Promise<string> =>
+    (await import('./secrets.ts')).readSecret(ways().http, request, options.waitMs),
+});

@@ -1,0 +1,262 @@
+import { anySignal } from '../../core/any-signal.ts';
+import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom, drawnId, maxCells } from '../../core/cell.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { cellOfCommand } from '../../state/cells.ts';
+import type { Command, CommandOf } from '../../state/commands.ts';
+import { isOperatorToken } from '../../state/tokens.ts';
+import { taskNamed } from '../arguments.ts';
+import { eventsOf } from './events.ts';
+import type { Http } from './http.ts';
+import { merged } from './merge.ts';
+import type { WriteDone } from './session.ts';
+import { ClientStream } from './stream.ts';
+import type { Surroundings } from '../surroundings.ts';
+import type { Limits } from '../timers.ts';
+import type { ClusterEvent, EventOptions } from '../types.ts';
+
+interface CellParts {
+  readonly endpoints: readonly string[];
+  readonly token: string | undefined;
+  readonly surroundings: Surroundings;
+  readonly httpTo: (endpoints: readonly string[]) => Http;
+}
+
+interface CellLimits extends Limits {
+  /** For what has no cell by its id. */
+  readonly cell?: number | undefined;
+}
+
+interface CellWay {
+  readonly stream: ClientStream;
+  http: Http;
+  endpoints: readonly string[];
+}
+
+/** Ends what was begun before the client knew that the cluster has cells. No write was sent by then. */
+const hasCells = failure('wrong_cell', 'the cluster has cells');
+
+/**
+ * The client's connections: one stream, until a node's greeting says that the cluster has cells. From then on each cell
+ * has a stream and a session of its own, and every call goes straight to the cell of its id.
+ */
+export class ClientCells {
+  /** Called with an agent when messages wait for it at a node. */
+  readonly onCall: ClientStream['onCall'];
+  readonly #parts: CellParts;
+  readonly #first: ClientStream;
+  readonly #http: Http;
+  #isGreeted = false;
+  #isAsking = false;
+  #hasJudge = false;
+  /** The cell of the node that greeted first. Undefined with one cell. */
+  #home: Cell | undefined;
+  #ways: readonly CellWay[] = [];
+  /** The groups of the agents that this client has registered. */
+  readonly #groups = new Map<unknown, string>();
+
+  constructor(parts: CellParts, http: Http) {
+    this.#parts = parts;
+    this.#http = http;
+    this.#first = new ClientStream(parts.endpoints, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
+    this.onCall = this.#first.onCall;
+  }
+
+  /** Undefined if the cluster has one cell, or no node has answered yet. */
+  get home(): Cell | undefined {
+    return this.#home;
+  }
+
+  get isCrowded(): boolean {
+    return this.#first.isCrowded || this.#ways.some(({ stream }) => stream.isCrowded);
+  }
+
+  /** True if the cluster has cells, and no node of this task's cell answers. */
+  isCutOffFrom(task: string): boolean {
+    const home = this.#home;
+    return home !== undefined && this.#ways.some(({ stream }, cell) => stream.isCutOff && cell === cellOf(task, home.of));
+  }
+
+  /** From now on the home cell is reached at the given endpoints only: a judge is asked where it has registered. */
+  keepToGiven(): void {
+    if (this.#hasJudge) return;
+    this.#hasJudge = true;
+    const stream = this.#home && this.#streamOf(this.#home.number);
+    stream?.useEndpoints(this.#parts.endpoints);
+    stream?.reconnect();
+  }
+
+  /** The same as `home`, once a node has answered. */
+  async discover(limits: Limits): Promise<Cell | undefined> {
+    if (!this.#isGreeted) await this.request('status', [], limits);
+    return this.#home;
+  }
+
+  /** Gives a task without an id one of its cell: that of its predecessors or its idempotency key, if it has any. */
+  placed(command: CommandOf<'SubmitTask'>, drawn: string | undefined, idempotencyKey: string | undefined): Command {
+    const [home, after] = [this.#home, command.options?.after];
+    if (home === undefined || drawn === undefined || (after ?? idempotencyKey) === undefined) return command;
+    const cell = { ...home, number: cellOfSubmission({ after }, idempotencyKey, home) };
+    return { ...command, task: taskNamed(drawnId(drawn, cell, after)) };
+  }
+
+  /** `command` may be a function, if it depends on the cells. */
+  write(command: Command | (() => Command), idempotencyKey: string | undefined, limits: CellLimits, done: WriteDone): void {
+    const made = typeof command === 'function' ? command() : command;
+    if (made.op === 'RegisterAgent' && made.group !== undefined) this.#groups.set(made.agent, made.group);
+    else if (made.op === 'RegisterAgent') this.#groups.delete(made.agent);
+    const home = this.#home;
+    if (home !== undefined) {
+      const stream = this.#streamOf(cellOfCommand(made, home) ?? limits.cell ?? this.#cellOfAgent('agent' in made ? made.agent : '', home));
+      if (made.op === 'DeregisterAgent') this.#groups.delete(made.agent);
+      return stream.write(made, idempotencyKey, limits, done);
+    }
+    if (made.op === 'DeregisterAgent') this.#groups.delete(made.agent);
+    if (this.#isGreeted) return this.#first.write(made, idempotencyKey, limits, done);
+    const rest = this.#restOf(limits);
+    return this.#first.write(made, idempotencyKey, limits, (result) => {
+      if (!result.ok && result.failure === hasCells) this.write(command, idempotencyKey, rest(), done);
+      else done(result);
+    });
+  }
+
+  request(kind: string, args: readonly unknown[], limits: CellLimits): Promise<unknown> {
+    const home = this.#home;
+    if (home !== undefined) {
+      const [name] = args;
+      const isById = typeof name === 'string' && kind !== 'beat' && kind !== 'claim';
+      return this.#streamOf(isById ? cellOfKey(name, home) : (limits.cell ?? this.#cellOfAgent(name, home))).request(kind, args, limits);
+    }
+    if (this.#isGreeted) return this.#first.request(kind, args, limits);
+    const rest = this.#restOf(limits);
+    return this.#first.request(kind, args, limits).catch((error: unknown) => {
+      if (error instanceof QuorateError && error.failure === hasCells) return this.request(kind, args, rest());
+      throw error;
+    });
+  }
+
+  /** The cell in which an agent is registered, unless its calls name one. Undefined with one cell. */
+  cellOfAgent(agent: string): number | undefined {
+    return this.#home && this.#cellOfAgent(agent, this.#home);
+  }
+
+  /** Any node would forward a request. This saves it the hop for keys, sessions and tasks. */
+  httpFor(path: string): Http {
+    const home = this.#home;
+    const [, table, name = ''] = (home && /^\/v1\/(kv|tasks|sessions)\/([^/]+)/.exec(path)) ?? [];
+    if (home === undefined || table === undefined) return this.#http;
+    return this.#ways[cellOfKey(`${table === 'sessions' ? 'sessions/' : ''}${decodeURIComponent(name)}`, home)]?.http ?? this.#http;
+  }
+
+  /** The events of all cells, each with its `cell`, and in order within that. */
+  async *events({ from = 0, signal, kinds }: EventOptions): AsyncGenerator<ClusterEvent> {
+    const indices = [from].flat();
+    try {
+      if (this.#home === undefined) return yield* eventsOf(this.#first, { from: indices[0] ?? 0, kinds, signal });
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.failure !== hasCells) throw error;
+    }
+    if (from !== 0 && indices.length !== this.#ways.length)
+      throw new QuorateError(failure('invalid_argument', `the cluster has ${this.#ways.length} cells; give from as an index for each`));
+    const left = new AbortController();
+    const both = signal === undefined ? left.signal : anySignal(signal, left.signal);
+    const sources = this.#ways.map(async function* ({ stream }, cell) {
+      for await (const event of eventsOf(stream, { from: indices[cell] ?? 0, kinds, signal: both })) yield { ...event, cell };
+    });
+    return yield* merged(sources, () => left.abort());
+  }
+
+  /** Without `cell`, in all cells. */
+  reconnect(graceMs: number, cell: number | undefined): void {
+    this.#first.reconnect(graceMs);
+    for (const [number, { stream }] of this.#ways.entries()) if (number === (cell ?? number)) stream.reconnect(graceMs);
+  }
+
+  close(): void {
+    this.#first.close();
+    for (const { stream } of this.#ways) stream.close();
+  }
+
+  #cellOfAgent(agent: unknown, home: Cell): number {
+    const group = this.#groups.get(agent);
+    return group === undefined ? home.number : cellOf(group, home.of);
+  }
+
+  #streamOf(cell: number): ClientStream {
+    const stream = this.#ways[cell]?.stream;
+    if (stream === undefined) throw new QuorateError(failure('invalid_argument', `there is no cell ${cell} among ${this.#ways.length}`));
+    return stream;
+  }
+
+  /** Returns the limits of a call for the rest of its time. */
+  #restOf(limits: CellLimits): () => CellLimits {
+    const endMs = this.#parts.surroundings.now() + limits.timeoutMs;
+    return () => ({ ...limits, timeoutMs: Math.max(1, Math.ceil(endMs - this.#parts.surroundings.now())) });
+  }
+
+  #onHello(hello: object): void {
+    const map = 'cells' in hello ? mapIn(hello.cells) : undefined;
+    const isFirst = !this.#isGreeted;
+    this.#isGreeted = true;
+    if (map === undefined) return;
+    if (!isFirst) return this.#learn(map);
+    this.#home = { number: map.number, of: map.of };
+    this.#ways = cellsFrom(0, map.of).map((cell) => this.#wayTo(cell, this.#endpointsOf(cell, map)));
+    return this.#first.close(hasCells);
+  }
+
+  #wayTo(cell: number, endpoints: readonly string[]): CellWay {
+    const { surroundings, token, httpTo } = this.#parts;
+    const hooks = { cell, onHello: (hello: object) => this.#onHello(hello), onUnreached: () => void this.#askAround() };
+    const isKept = this.#hasJudge && cell === this.#home?.number;
+    const stream = new ClientStream(
+      isKept ? this.#parts.endpoints : endpoints,
+      surroundings,
+      isOperatorToken(token) ? undefined : token,
+      hooks,
+    );
+    stream.onCall.add((...call) => {
+      for (const listener of this.onCall) listener(...call);
+    });
+    return { stream, endpoints, http: httpTo(endpoints) };
+  }
+
+  /** All nodes of a cell may have been replaced. */
+  async #askAround(): Promise<void> {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    const map = mapIn(await this.#http.request('GET', '/v1/cells').catch(() => undefined));
+    this.#isAsking = false;
+    if (map !== undefined) this.#learn(map);
+  }
+
+  #learn(map: CellMap): void {
+    if (map.of !== this.#home?.of) return;
+    for (const [cell, way] of this.#ways.entries()) {
+      const endpoints = this.#endpointsOf(cell, map);
+      if (endpoints.join() === way.endpoints.join()) continue;
+      [way.endpoints, way.http] = [endpoints, this.#parts.httpTo(endpoints)];
+      if (!this.#hasJudge || cell !== this.#home.number) way.stream.useEndpoints(endpoints);
+    }
+  }
+
+  /** The cell's voters, and then the given endpoints that are of no known cell: a load balancer may lead to any. */
+  #endpointsOf(cell: number, { endpoints }: CellMap): readonly string[] {
+    const given = this.#parts.endpoints;
+    // No node can make the client send its token unencrypted.
+    const scheme = given.every((url) => url.startsWith('https:')) ? /^https:/ : /^https?:/;
+    const voters = (endpoints[cell] ?? []).filter((url) => scheme.test(url) && URL.canParse(url)).map((url) => new URL(url).origin);
+    const others = given.filter((url) => !endpoints.flat().includes(url));
+    return voters.length + others.length === 0 ? given : [...new Set([...voters, ...others])];
+  }
+}
+
+const isTexts = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.length <= 128 && value.every((each) => typeof each === 'string');
+
+/** Undefined unless the value describes several cells. */
+function mapIn(value: unknown): CellMap | undefined {
+  if (typeof value !== 'object' || value === null || !('number' in value) || !('endpoints' in value)) return undefined;
+  const { number, endpoints } = value;
+  if (!Array.isArray(endpoints) || endpoints.length < 2 || endpoints.length > maxCells || !endpoints.every(isTexts)) return undefined;
+  return typeof number === 'number' && number in endpoints ? { number, of: endpoints.length, endpoints } : undefined;
+}

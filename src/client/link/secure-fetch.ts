@@ -1,0 +1,74 @@
+import type { Agent } from 'node:http';
+import { text } from 'node:stream/consumers';
+import type { ClientTls } from '../types.ts';
+
+export interface HttpInit {
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly body?: string;
+  readonly signal: AbortSignal;
+}
+
+export interface HttpAnswer {
+  readonly ok: boolean;
+  readonly status: number;
+  /** Only `secureFetch` has them. */
+  readonly rawHeaders?: Readonly<Record<string, unknown>>;
+  readonly body: AsyncIterable<Uint8Array> | null;
+  text(): Promise<string>;
+}
+
+export interface HttpsOptions extends ClientTls {
+  /** False accepts any certificate: only for answers that prove their sender by themselves. */
+  readonly rejectUnauthorized?: false;
+  /** Accepts a trusted certificate of any name: only for an address of this machine. */
+  readonly checkServerIdentity?: () => undefined;
+  /** False closes the connection after each answer. */
+  readonly keepAlive?: false;
+  /** Milliseconds after which to give up connecting, and to close an unused connection. Answers may take longer. */
+  readonly timeout?: number;
+  /** The text of a longer answer is an error, and is not read to its end. */
+  readonly maxTextBytes?: number;
+}
+
+async function* atMost(maxBytes: number, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const piece of body) {
+    bytes += piece.length;
+    if (bytes > maxBytes) throw new Error(`the answer is longer than ${maxBytes} bytes`);
+    yield piece;
+  }
+}
+
+/**
+ * `fetch` with certificates of the client's own choice. The built-in one has no option for that, and loading it takes
+ * longer than a whole command of the executable.
+ */
+export function secureFetch({ maxTextBytes, ...tls }: HttpsOptions = {}): (url: string, init: HttpInit) => Promise<HttpAnswer> {
+  const agents = new Map<string, Agent>();
+  return async (url, { method, headers, body, signal }) => {
+    const { protocol } = new URL(url);
+    // Loaded here, because it would delay the start of every command.
+    const { Agent: Pool, request } = await (protocol === 'https:' ? import('node:https') : import('node:http'));
+    const agent = agents.get(protocol) ?? new Pool({ keepAlive: true, ...tls });
+    agents.set(protocol, agent);
+    return new Promise<HttpAnswer>((resolve, reject) => {
+      const asked = request(url, { agent, method, headers, signal }, (answer) => {
+        const { statusCode: status = 0 } = answer;
+        const read = (): Promise<string> => text(maxTextBytes === undefined ? answer : atMost(maxTextBytes, answer));
+        resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: read });
+      });
+      asked.once('error', reject);
+      asked.once('timeout', () => {
+        // The code is that of the built-in `fetch`.
+        if (asked.socket?.connecting === true)
+          asked.destroy(Object.assign(new Error('no connection in time'), { code: 'UND_ERR_CONNECT_TIMEOUT' }));
+      });
+      // A change to another protocol, which no one asked for, closes the connection without an answer or an error.
+      asked.once('close', () => reject(new Error('the connection was closed without an answer')));
+      // Node.js sends the body of a DELETE without its length.
+      if (body !== undefined) asked.setHeader('content-length', Buffer.byteLength(body));
+      asked.end(body);
+    });
+  };
+}

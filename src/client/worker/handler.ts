@@ -1,0 +1,76 @@
+import type { TaskState } from '../../tasks/task.ts';
+import type { Usage } from '../types.ts';
+
+export interface WorkerTask {
+  readonly id: string;
+  readonly type: string;
+  readonly payload: unknown;
+  readonly queue: string;
+  readonly correlation: string | undefined;
+  /** W3C Trace Context: the span of this attempt if the cluster sends traces, otherwise that of the submitter. */
+  readonly traceparent: string | undefined;
+  readonly baggage: string | undefined;
+  /**
+   * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. If its token lacks
+   * the scope `read`, those are `omitted`.
+   */
+  readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown; readonly omitted?: true }[];
+  /**
+   * Reports what this attempt has used so far, in total: `{ usd: 0.1 }`. It counts towards the budget of the queue.
+   * @throws QuorateError if an amount or a unit is not valid.
+   */
+  usage(totals: Usage): void;
+}
+
+export interface TaskContext {
+  /**
+   * Aborted when the lease is lost, the attempt times out, the task is cancelled or the worker stops. The handler's
+   * result is ignored from then on. Never aborted after the handler has ended.
+   */
+  readonly signal: AbortSignal;
+  readonly attempt: number;
+  /**
+   * Increases with every assignment. Pass it to the systems that the task writes to, so that they can reject an earlier
+   * holder.
+   */
+  readonly fence: number;
+  /** The same as the task's. */
+  readonly traceparent: string | undefined;
+  /**
+   * Milliseconds to the deadline, from when the node gave the task to this worker, up to 0.25 s before it began.
+   * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
+   */
+  readonly deadlineMs: number | undefined;
+  /**
+   * Reports progress, 0 to 1, with a note that is cut to 4096 characters. Both replace the last report. The cluster has
+   * them after a second or so, in memory only.
+   */
+  progress(fraction: number, note?: string): void;
+  /** Adds to the attempt's output. One node keeps the last 64 KiB, in memory only. */
+  output(text: string): void;
+}
+
+/**
+ * The returned value becomes the task's result, as JSON. An error fails the attempt; the task is retried unless it is a
+ * `FatalTaskError`. A `WorkerUnavailableError` costs no attempt.
+ */
+export type TaskHandler = (task: WorkerTask, context: TaskContext) => Promise<unknown>;
+
+/** Thrown by a handler if a retry would not help. */
+export class FatalTaskError extends Error {
+  override readonly name = 'FatalTaskError';
+}
+
+/**
+ * Thrown by a handler if no task could succeed at this worker for now, as at a usage limit. The task goes back without
+ * an attempt, and the agent rests: it gets no task for `retryAfterMs`, or else for a time that doubles with each rest.
+ */
+export class WorkerUnavailableError extends Error {
+  override readonly name = 'WorkerUnavailableError';
+  readonly retryAfterMs: number | undefined;
+
+  constructor(reason: string, { retryAfterMs, ...options }: ErrorOptions & { readonly retryAfterMs?: number | undefined } = {}) {
+    super(reason, options);
+    this.retryAfterMs = retryAfterMs;
+  }
+}

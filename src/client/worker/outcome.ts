@@ -1,0 +1,52 @@
+import { maxErrorLength, maxNoteLength, maxRestMs, maxStackLength } from '../../state/bounds.ts';
+import type { RestRequest } from '../../tasks/resting.ts';
+import { messageOf } from '../answers.ts';
+import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
+import type { Surroundings } from '../surroundings.ts';
+
+/** The end of a handler. */
+export type HandlerOutcome = { readonly is: 'result'; readonly result: unknown } | Thrown;
+
+type Thrown =
+  | { readonly is: 'failure'; readonly error: string; readonly isRetryable: boolean; readonly stack?: string | undefined }
+  | { readonly is: 'unavailable'; readonly error: string; readonly rest: RestRequest };
+
+/** Limit of the errors in a stack. Causes may form a circle. */
+const maxErrors = 8;
+
+export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings, 'stackOf'>): Thrown {
+  const error = shortened(messageOf(thrown), maxErrorLength);
+  // Even `instanceof` throws for some values, such as a revoked proxy.
+  try {
+    if (thrown instanceof WorkerUnavailableError)
+      return { is: 'unavailable', error, rest: { reason: shortened(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs) } };
+    const stack = stackWithCauses(thrown, surroundings);
+    return { is: 'failure', error, isRetryable: !(thrown instanceof FatalTaskError), stack: stack === error ? undefined : stack };
+  } catch {
+    return { is: 'failure', error, isRetryable: true };
+  }
+}
+
+/** A time that has passed, or was read from a missing header, is as good as none. */
+const restMsOf = (ms = 0): number | undefined => (ms > 0 ? Math.min(Math.ceil(ms), maxRestMs) : undefined);
+
+/** Leaves out the errors' other fields, because those of an HTTP library hold the request with its credentials. */
+function stackWithCauses(thrown: unknown, { stackOf }: Pick<Surroundings, 'stackOf'>): string | undefined {
+  if (!(thrown instanceof Error)) return undefined;
+  const errors = new Set<unknown>([thrown]);
+  for (const each of errors) {
+    const causes: readonly unknown[] = each instanceof AggregateError ? each.errors : each instanceof Error ? [each.cause] : [];
+    for (const cause of causes) if (cause !== undefined && errors.size < maxErrors) errors.add(cause);
+  }
+  const between = '\nCaused by: ';
+  const textOf = (each: unknown): string => (each instanceof Error ? stackOf?.(each) : undefined) ?? messageOf(each);
+  return [...errors].map((each) => shortened(textOf(each), Math.floor(maxStackLength / errors.size) - between.length)).join(between);
+}
+
+/** Cuts the middle out of a long text, and says so: its end often names the cause. No half surrogate pair stays. */
+function shortened(text: string, maxLength: number): string {
+  const mark = ` [… cut from ${text.length} characters …] `;
+  const tail = Math.floor((maxLength - mark.length) / 2);
+  const fitting = text.length <= maxLength ? text : text.slice(0, maxLength - mark.length - tail) + mark + text.slice(-tail);
+  return fitting.replaceAll(/\p{Cs}/gu, '\uFFFD');
+}

@@ -1,0 +1,95 @@
+import { ByteLane } from './byte-lane.ts';
+import type { QuorateClient } from '../client.ts';
+import type { Surroundings } from '../surroundings.ts';
+
+/**
+ * The slowest link carries the least well within a third of the default lease. If a fast link falls to 0.5 Mbit/s, the
+ * most still leaves within half of it.
+ */
+const [least, most] = [32 * 1024, 256 * 1024];
+/** Bytes of a report beside its text. */
+export const commandBytes = 96;
+const windowMs = 1000;
+
+const windows = new WeakMap<QuorateClient, SendWindow>();
+
+/** The workers of a client share its link, and so one window. */
+export function sendWindowOf(client: QuorateClient): SendWindow {
+  const window = windows.get(client) ?? new SendWindow(client.surroundings);
+  windows.set(client, window);
+  return window;
+}
+
+/** A report, or the output of a running task. */
+interface Upload {
+  /** Bytes of its text. Output may grow while it waits. */
+  readonly untaken: number;
+}
+
+/**
+ * Measures how many bytes of a client's reports and output the cluster confirms in a second. That limits what is on its
+ * way, because renewals wait behind it. It also limits the tasks that begin, because a drain has to send their results.
+ */
+export class SendWindow {
+  /**
+   * All unconfirmed reports, and those that are expected of the handlers that have just begun. It holds one window
+   * that leaves, and one that handlers fill meanwhile. The next report is extra, so that this holds for large ones too.
+   */
+  readonly backlog = new ByteLane((nextBytes) => nextBytes + 2 * Math.max(least, this.#bytesPerWindow));
+  /** A few quick answers prove little, so this limit grows only by what was confirmed. */
+  readonly #sent = new ByteLane(() => Math.max(least, Math.min(most, this.#bytesPerWindow, this.#confirmedBytes)));
+  readonly #clock: Pick<Surroundings, 'now'>;
+  /** Sums that fade within `windowMs`. Only time with something on its way counts: an idle link is not a slow one. */
+  #confirmedBytes = 0;
+  #busyMs = 0;
+  #countedMs = 0;
+  /** The longest recent wait for an answer. */
+  #longestGapMs = 0;
+
+  constructor(clock: Pick<Surroundings, 'now'>) {
+    this.#clock = clock;
+  }
+
+  get #bytesPerWindow(): number {
+    return (this.#confirmedBytes * windowMs) / Math.max(1, this.#busyMs);
+  }
+
+  /** A running handler counts in the backlog at first. Only briefly on a fast link, where long tasks must not queue. */
+  onRunning(upload: Upload, ranMs: number): void {
+    const isIdle = this.#sent.isEmpty && this.#clock.now() > this.#countedMs + windowMs;
+    // Tasks queue behind a new handler that sends nothing. The gap may be from an outage, and no answer corrects it.
+    if (isIdle && this.backlog.hasWaiting && ranMs > windowMs && ranMs < 2 * windowMs) this.#longestGapMs = 0;
+    if (ranMs > Math.min(windowMs, 2 * this.#longestGapMs)) this.backlog.leave(upload);
+  }
+
+  /** Undefined if it may be sent at once. */
+  enter(upload: Upload): Promise<void> | undefined {
+    if (this.#sent.isEmpty) this.#countedMs = this.#clock.now();
+    return this.#sent.enter(upload, () => commandBytes + upload.untaken);
+  }
+
+  isWaiting(upload: Upload): boolean {
+    return this.#sent.isWaiting(upload);
+  }
+
+  has(upload: Upload): boolean {
+    return this.#sent.isWaiting(upload) || this.#sent.bytesOf(upload) !== undefined;
+  }
+
+  /** The cluster has taken it. To call before `leave`. */
+  confirm(upload: Upload): void {
+    const gapMs = this.#clock.now() - this.#countedMs;
+    const [bytes, kept] = [this.#sent.bytesOf(upload), Math.exp(-gapMs / windowMs)];
+    if (bytes === undefined) return;
+    this.#confirmedBytes = kept * this.#confirmedBytes + bytes;
+    this.#busyMs = kept * this.#busyMs + gapMs;
+    this.#longestGapMs = Math.max(gapMs, kept * this.#longestGapMs);
+    this.#countedMs += gapMs;
+  }
+
+  /** It has ended, or shall hold up no others. */
+  leave(upload: Upload): void {
+    this.#sent.leave(upload);
+    this.backlog.leave(upload);
+  }
+}

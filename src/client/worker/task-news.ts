@@ -1,0 +1,71 @@
+import { maxOutputBytes, maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
+import { offsetAfter, joined, noOutput, pieceOf, restOf, textOfPiece } from '../../wire/output.ts';
+import { checkLength, checkUsage } from '../arguments.ts';
+import type { TaskBeatOptions } from '../types.ts';
+
+/** The news that one renewal of a lease carries. */
+interface Told extends Pick<TaskBeatOptions, 'note' | 'output'> {
+  readonly progress: number | undefined;
+  /** To call once the cluster has it. */
+  readonly onTaken: () => void;
+}
+
+/** The progress and the output of one attempt, on their way from its handler to the cluster. */
+export class TaskNews {
+  #progress: number | undefined;
+  #note: string | undefined;
+  /** The end of the output that the cluster doesn't have yet. */
+  #output = noOutput;
+  /** Counts the changes, and those that the cluster has. */
+  #changes = 0;
+  #taken = 0;
+
+  /** True if something has changed that the cluster doesn't have. */
+  get isFresh(): boolean {
+    return this.#taken < this.#changes || this.untaken > 0;
+  }
+
+  /** Bytes of output that the cluster doesn't have. */
+  get untaken(): number {
+    return this.#output.bytes.length;
+  }
+
+  setProgress(fraction: unknown, given: unknown): void {
+    // A node would reject text, as from `toFixed`, and NaN, as from 0 / 0, and the lease would be lost.
+    const progress = Number(fraction);
+    // So would half of a surrogate pair, as `slice` may leave of an emoji.
+    const note = typeof given === 'string' ? given.slice(0, maxProgressNoteLength).replaceAll(/\p{Cs}/gu, '\uFFFD') : undefined;
+    if (!(Math.abs(progress) <= maxProgress) || (progress === this.#progress && note === this.#note)) return;
+    [this.#progress, this.#note] = [progress, note];
+    this.#changes++;
+  }
+
+  write(text: string): void {
+    if (text === '') return;
+    this.#output = joined(this.#output, pieceOf(offsetAfter(this.#output), text));
+    this.#changes++;
+  }
+
+  /** Each renewal repeats the progress, because a new leader doesn't know it. */
+  tell({ hasOutput = true } = {}): Told {
+    const [piece, changes] = [this.#output, this.#changes];
+    return {
+      progress: this.#progress,
+      note: this.#note,
+      output: hasOutput && this.untaken > 0 ? { offset: piece.offset, text: textOfPiece(piece) } : undefined,
+      onTaken: () => {
+        if (hasOutput) this.#output = restOf(this.#output, offsetAfter(piece));
+        this.#taken = Math.max(this.#taken, changes);
+      },
+    };
+  }
+}
+
+/** The fields of a `tbeat` that earlier releases don't know. @throws QuorateError if one is not valid. */
+export function laterBeatFields({ usage, note, output }: TaskBeatOptions): readonly unknown[] {
+  if (usage !== undefined) checkUsage(usage);
+  if (note !== undefined) checkLength('note', note, maxProgressNoteLength);
+  if (output !== undefined) checkLength('output', output.text, maxOutputBytes);
+  const fields = [usage && JSON.stringify(usage), note, output?.text, output?.offset].map((field) => field ?? null);
+  return fields.slice(0, fields.findLastIndex((field) => field !== null) + 1);
+}

@@ -1,0 +1,53 @@
+import type { AgentId } from '../../core/ids.ts';
+import type { Agent } from '../../registry/agent.ts';
+import type { Peers } from '../members/peers.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { AgentFilter, AgentView, Page } from '../service.ts';
+
+interface Parts {
+  readonly replica: Pick<Replica, 'state' | 'liveness'>;
+  readonly peers: Pick<Peers, 'nameOf'>;
+}
+
+/** Combines an agent's registration from the log with its latest heartbeat. */
+export function viewOfAgent({ replica: { liveness }, peers }: Parts, agent: Agent, nowMs: number): AgentView {
+  const sign = liveness.sign(agent);
+  const age = (atMs: number): number => Math.max(0, Math.round(nowMs - atMs));
+  const evidence = liveness.evidence(agent, nowMs);
+  return {
+    agent,
+    status: liveness.status(agent, nowMs),
+    lastSeenMs: sign && age(sign.atMs),
+    heardBy: sign?.by && peers.nameOf(sign.by),
+    report: sign?.said?.report ?? {},
+    reportedMs: sign?.said && age(sign.said.atMs),
+    evidence: evidence && { ...evidence, noticedBy: evidence.noticedBy && peers.nameOf(evidence.noticedBy), ageMs: age(evidence.atMs) },
+  };
+}
+
+/**
+ * Limit of agents examined for one page, so that a rare match doesn't block the node. The next page continues from
+ * there.
+ */
+const maxScanned = 10_000;
+
+/** At most `limit` agents after the `cursor`. */
+export function agentPage(
+  parts: Parts,
+  { query, limit, cursor }: { readonly query: AgentFilter; readonly limit: number; readonly cursor: string | undefined },
+  nowMs: number,
+): Page<AgentView> {
+  const items: AgentView[] = [];
+  let scanned = 0;
+  let last: AgentId | undefined;
+  const { registry } = parts.replica.state;
+  for (const id of registry.candidates(query, cursor)) {
+    const agent = registry.matches(id, query) ? registry.get(id) : undefined;
+    const view = agent && viewOfAgent(parts, agent, nowMs);
+    const isWanted = view !== undefined && (query.status === undefined || view.status === query.status);
+    if (scanned++ === maxScanned || (isWanted && items.length === limit)) return { items, cursor: last };
+    if (isWanted) items.push(view);
+    last = id;
+  }
+  return { items, cursor: undefined };
+}

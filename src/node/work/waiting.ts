@@ -1,0 +1,64 @@
+import { taskArgument } from '../../core/ids.ts';
+import { restAt } from '../../registry/agent.ts';
+import type { ClusterState } from '../../state/state.ts';
+import { budgetGate, isExhausted } from '../../tasks/gates/budget.ts';
+import { type ClosedGate, reasonsOf, restText } from '../../tasks/gates/explain.ts';
+import type { GateReason } from '../../tasks/gates/gate.ts';
+import { hasOutage, outageGate } from '../../tasks/gates/outage.ts';
+import { pausedGate } from '../../tasks/gates/paused.ts';
+import type { Queue } from '../../tasks/queues.ts';
+import type { TaskPage } from '../../tasks/task-table.ts';
+import { isFailure, type Task } from '../../tasks/task.ts';
+
+/** A closed gate that a person has to open, or the rest of an agent. */
+export interface WaitingItem extends GateReason {
+  readonly gate: ClosedGate['gate'] | 'rest';
+  readonly agent?: string;
+  readonly queue: string;
+  readonly task?: string;
+  readonly title?: string | undefined;
+}
+
+/** Limits of the items of a list, and of the tasks that are looked at for it. */
+const [maxItems, maxLooked] = [1000, 20_000];
+
+/** The oldest tasks in a state, as many as a node may look at in one go. */
+export const oldestTasks = ({ tasks }: ClusterState, state: 'blocked' | 'pending'): TaskPage =>
+  tasks.list({ state, type: undefined, agent: undefined }, 0, maxLooked);
+
+export function waitingIn(state: ClusterState, ts: number): { readonly items: readonly WaitingItem[]; readonly isCut: boolean } {
+  const items = [...state.queues.values()].flatMap((queue) => waitingAtQueue(state, queue, ts));
+  const blocked = oldestTasks(state, 'blocked');
+  for (const tasks of [blocked.items, state.tasks.pending.questions()])
+    for (const task of tasks) {
+      if (items.length >= maxItems) break;
+      items.push(...waitingAtTask(state, task, ts));
+    }
+  for (const agent of state.registry.rested()) {
+    if (items.length >= maxItems) break;
+    const rest = restAt(agent, ts);
+    if (rest !== undefined)
+      items.push({ gate: 'rest', queue: rest.queue, agent: agent.id, detail: `agent ${agent.id} rests ${restText(rest, ts)}` });
+  }
+  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || blocked.next !== undefined };
+}
+
+export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): readonly WaitingItem[] {
+  // An outage lasts while its gate is open for a trial, which may find no agent.
+  const gates = [queue.pause && pausedGate, isExhausted(queue, ts) && budgetGate, hasOutage(queue) && outageGate];
+  return gates.flatMap((gate) =>
+    gate ? { gate: gate.name, ...gate.why(queue, state.tasks.of(queue.name).held, ts), queue: queue.name } : [],
+  );
+}
+
+export function waitingAtTask(state: ClusterState, task: Task, ts: number): readonly WaitingItem[] {
+  const about = (reason: ClosedGate): WaitingItem => ({ ...reason, task: task.id, queue: task.queue, title: task.extras?.title });
+  if (task.state === 'pending' && task.requires.includes('person'))
+    return [about({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` })];
+  if (task.state !== 'blocked') return [];
+  const { asked, waitsFor = [] } = task.extras ?? {};
+  const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after'];
+  return gates.some(Boolean) ? reasonsOf(state, task, ts).flatMap((reason) => (gates.includes(reason.gate) ? about(reason) : [])) : [];
+}
+
+export const hasFailed = (task: Task | undefined): boolean => task !== undefined && isFailure(task.state);
