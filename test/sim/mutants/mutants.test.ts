@@ -1,7 +1,6 @@
 import { expect } from 'chai';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readLedger } from '../../../daemon/commands/sim/ledger/ledger.ts';
 import { plantIn, readMutants } from '../../../daemon/commands/sim/mutants.ts';
 import { scenarioSharesOf } from '../../../sim/mutants/scenario-shares.ts';
 import { MutantError, parseMutant, plant } from '../../../sim/mutants/mutant.ts';
@@ -16,10 +15,9 @@ describe('planted bugs', () => {
   });
 
   it('each has a row in the ledger', () => {
-    const docs = readFileSync(join(root, 'docs/simulator.md'), 'utf8');
-    const rows = [...docs.matchAll(/^\| ([a-z]\d+-\S+) \|/gm)].map(([, name]) => name);
+    const rows = [...readLedger(root).keys()];
 
-    expect(rows, 'run `quorate sim mutants NAME --docs docs/simulator.md`').to.deep.equal(readMutants(root).map(({ name }) => name));
+    expect(rows, 'run `quorate sim mutants NAME --record`').to.deep.equal(readMutants(root).map(({ name }) => name));
   });
 
   it('hunts a bug without a scenario where its neighbours are found, and in random worlds', () => {

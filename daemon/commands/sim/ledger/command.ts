@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,10 +11,13 @@ import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../.
 import { openSession, type Session } from '../../../cli/session.ts';
 import { type MutantResult, readMutants } from '../mutants.ts';
 import type { MutantBudget } from './hunt.ts';
+import { ledgerFile, updateLedger } from './ledger.ts';
+import { markdownOf, updatePage } from './markdown.ts';
 import { writePatches } from './patches.ts';
 
 interface MutantsFlags extends MutantBudget {
   readonly every: number;
+  readonly record?: boolean;
   readonly docs?: string;
   readonly patches?: string;
   readonly list?: boolean;
@@ -34,6 +37,7 @@ export function addMutantsCommand(sim: Command, context: Context): void {
     )
     .option('--shrink <duration>', 'shrink each run that finds a bug, within this time limit; a plain number is seconds', durationInSeconds)
     .option('--scenarios <dir>', 'directory for the shrunk scenarios')
+    .option('--record', `write the results into the ledger, ${ledgerFile}`)
     .option('--docs <file>', 'file with a table between <!-- ledger --> and <!-- /ledger -->, whose rows are updated')
     .option('--keep', 'keep the program with each bug that is found, and print the command that repeats the run')
     .option('--patches <dir>', 'write each bug as a patch with its source, symptom and cost in the ledger, and run nothing')
@@ -79,9 +83,9 @@ async function mutants({ context, printer }: Session, names: readonly string[], 
     throw asCliError(error);
   });
   if (context.interrupt.aborted) throw interrupted();
-  const rows = new Map(results.map((result) => [result.mutant, rowOf(result)]));
-  if (flags.docs !== undefined) writeLedger(flags.docs, rows, all);
-  else if (!json) context.out(ledger(rows));
+  if (flags.record === true) updateLedger(checkout, results, all);
+  if (flags.docs !== undefined) updatePage(flags.docs, results, all);
+  else if (!json) context.out(markdownOf(results));
   const missed = results.filter(({ caught }) => !caught).map(({ mutant }) => mutant);
   const sum = results.reduce((total, { seconds }) => total + seconds, 0).toFixed(1);
   const figure = `${results.length - missed.length} of ${results.length} planted bugs found in ${sum} CPU seconds\n`;
@@ -115,30 +119,4 @@ function readAll(root: string): Mutant[] {
       'bugs are planted in a checkout of the sources: run it in one',
     );
   }
-}
-
-/** Replaces the rows of the bugs that were tried, and keeps those of the others that still exist. */
-function writeLedger(file: string, rows: ReadonlyMap<string, string>, all: readonly Mutant[]): void {
-  const text = readFileSync(file, 'utf8');
-  const between = /(?<=<!-- ledger -->\n)[\s\S]*(?=<!-- \/ledger -->)/;
-  const [before] = between.exec(text) ?? [];
-  if (before === undefined)
-    throw usageError(`${file} has no place for a ledger`, 'it needs the lines <!-- ledger --> and <!-- /ledger -->');
-  const lines = before.split('\n');
-  const kept = all.flatMap(({ name }) => lines.filter((line) => line.startsWith(`| ${name} |`)).map((line) => [name, line] as const));
-  writeFileSync(
-    file,
-    text.replace(between, () => ledger(new Map([...kept, ...rows]))),
-  );
-}
-
-function rowOf({ mutant, title, source, caught, invariant, seeds, seconds, faults, shrinkSeconds }: MutantResult): string {
-  const small = faults === undefined ? '' : `${faults} in ${shrinkSeconds} s`;
-  return `| ${mutant} | ${title} | ${source} | ${caught ? invariant : 'not found'} | ${seeds} | ${seconds} | ${small} |`;
-}
-
-/** Returns a Markdown table of these rows by the name of their bug. */
-function ledger(rows: ReadonlyMap<string, string>): string {
-  const head = ['| bug | what it does | known from | found by | seeds | seconds | faults left |', '|---|---|---|---|--:|--:|--:|'];
-  return [...head, ...[...rows].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row), ''].join('\n');
 }
