@@ -1,5 +1,5 @@
 import { ClientConnection } from '../../src/api/stream/connection.ts';
-import { type StreamRoom, streamRoom } from '../../src/api/stream-room.ts';
+import { type StreamRoom, streamRoom } from '../../src/intake/stream-room.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { type Logger, silentLogger } from '../../src/core/logger.ts';

@@ -2,7 +2,7 @@ import { EventEmitter, setMaxListeners } from 'node:events';
 import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
 import { EventFeed } from '../../src/api/stream/events.ts';
-import { eventTurns } from '../../src/api/stream-room.ts';
+import { eventTurns } from '../../src/intake/stream-room.ts';
 import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/replica/event-log.ts';
 import { Http } from '../../src/client/link/http.ts';
 import { systemTimers } from '../../src/core/system-time.ts';

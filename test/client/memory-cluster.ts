@@ -1,5 +1,5 @@
 import { ClientConnection, type StreamService } from '../../src/api/stream/connection.ts';
-import { type StreamRoom, streamRoom } from '../../src/api/stream-room.ts';
+import { type StreamRoom, streamRoom } from '../../src/intake/stream-room.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import type { ClientOptions } from '../../src/client/types.ts';

@@ -1,4 +1,4 @@
-import { SendersRoom } from '../../../src/api/stream-room.ts';
+import { SendersRoom } from '../../../src/intake/stream-room.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { hold } from '../../violation.ts';
 import type { VirtualSocket } from '../virtual-socket.ts';

@@ -1,6 +1,6 @@
 import type { NodeService } from '../../node/service.ts';
 import type { ToldEvent } from '../../replica/event-log.ts';
-import type { ClientTurns } from '../fair-turns.ts';
+import type { ClientTurns } from '../../intake/fair-turns.ts';
 
 /** Telling so many bytes takes as long as telling one more event. */
 const bytesPerEvent = 1024;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { backgroundTimers, systemClock } from '../../core/system-time.ts';
 import { Room, Share } from '../../intake/room.ts';
-import { CostlyReads, type Pausable } from '../costly-reads.ts';
+import { CostlyReads, type Pausable } from '../../intake/costly-reads.ts';
 import { sourceOf } from './source.ts';
 
 // Bytes arrive in pieces: packets, records of TLS, and chunks. Each costs time and memory, even if it is a single byte.

@@ -11,7 +11,7 @@ import { removedNode } from '../problem.ts';
 import { route, type Route } from '../route.ts';
 import { eventsQuery } from '../schemas.ts';
 import { sourceOf } from '../port/source.ts';
-import { eventTurns, SendersRoom } from '../stream-room.ts';
+import { eventTurns, SendersRoom } from '../../intake/stream-room.ts';
 
 /** Interval between comments, which keep proxies from closing an idle stream and detect readers that are gone. */
 const keepAliveMs = 15_000;

@@ -1,6 +1,6 @@
 import { pieceBytes } from '../port/open-requests.ts';
 import type { Arrived } from './requests.ts';
-import type { StreamPlace } from '../stream-room.ts';
+import type { StreamPlace } from '../../intake/stream-room.ts';
 import { WebSocketFrames } from './websocket-frames.ts';
 
 /** A fragment that `ws` has copied keeps a whole slab of Node's pool of buffers in memory. */

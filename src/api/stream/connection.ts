@@ -38,7 +38,7 @@ import { Arrivals } from './arrivals.ts';
 import { EventFeed } from './events.ts';
 import { Handovers } from './handovers.ts';
 import { Replies } from './replies.ts';
-import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../stream-room.ts';
+import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../../intake/stream-room.ts';
 import { jsonOfCommand, streamRefusal } from '../text.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */

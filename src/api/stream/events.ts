@@ -4,7 +4,7 @@ import { encodeEvents, sizeOf } from '../../wire/stream.ts';
 import { anyone, type Caller, maySee } from '../callers.ts';
 import { followInTurns, priceOfTelling } from '../events/new-events.ts';
 import { isLastOfId } from '../events/event-texts.ts';
-import type { ClientTurns } from '../fair-turns.ts';
+import type { ClientTurns } from '../../intake/fair-turns.ts';
 
 /** Size of past events after which a message ends. */
 const partBytes = 1024 * 1024;

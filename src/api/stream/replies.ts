@@ -2,7 +2,7 @@ import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { streamMessages, type StreamReply, type StreamSocket } from '../../wire/stream.ts';
-import type { LargeValue, StreamPlace } from '../stream-room.ts';
+import type { LargeValue, StreamPlace } from '../../intake/stream-room.ts';
 
 /** Unsent bytes beyond which a client is disconnected; it may reconnect. */
 const maxUnsentBytes = 16 * 1024 * 1024;

@@ -21,9 +21,9 @@ import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } fro
 import type { Caller } from '../callers.ts';
 import { usableReport } from '../legacy.ts';
 import { streamNeeds } from '../needs.ts';
-import type { ClientTurns } from '../fair-turns.ts';
+import type { ClientTurns } from '../../intake/fair-turns.ts';
 import type { Handovers } from './handovers.ts';
-import type { LargeValue } from '../stream-room.ts';
+import type { LargeValue } from '../../intake/stream-room.ts';
 
 /** Limit on the requests in one message. */
 export const maxRequests = 65_536;

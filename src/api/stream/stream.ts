@@ -10,12 +10,12 @@ import type { BrowserGuard } from '../port/access.ts';
 import { type Access, anyone, bearerOf, type Caller } from '../callers.ts';
 import { asksForWebSocket, declineUpgrade, isAnswering } from '../port/client-port.ts';
 import { ClientConnection } from './connection.ts';
-import { CostlyReads } from '../costly-reads.ts';
+import { CostlyReads } from '../../intake/costly-reads.ts';
 import { failureOf } from './requests.ts';
 import type { NodeDrain } from '../port/node-drain.ts';
 import { pathOf, problem, problemOf, rawProblem, removedNode, type Problem } from '../problem.ts';
 import { sourceOf } from '../port/source.ts';
-import { streamRoom } from '../stream-room.ts';
+import { streamRoom } from '../../intake/stream-room.ts';
 
 /** Enough for the largest message in fragments of 4 KiB. */
 const maxFragments = maxStreamMessageBytes / 4096 + 1;

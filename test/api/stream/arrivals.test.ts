@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { expect } from 'chai';
 import { WebSocket, WebSocketServer } from 'ws';
 import { ClientConnection } from '../../../src/api/stream/connection.ts';
-import { streamRoom } from '../../../src/api/stream-room.ts';
+import { streamRoom } from '../../../src/intake/stream-room.ts';
 import { failure } from '../../../src/core/errors.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import type { NodeService } from '../../../src/node/service.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Replies } from '../../../src/api/stream/replies.ts';
-import { placeIn, streamRoom } from '../../../src/api/stream-room.ts';
+import { placeIn, streamRoom } from '../../../src/intake/stream-room.ts';
 import { MemoryCluster } from '../../client/memory-cluster.ts';
 
 describe('api: replies of a stream', () => {

@@ -1,5 +1,5 @@
 import type { Timers } from '../core/clock.ts';
-import { Room, Share } from '../intake/room.ts';
+import { Room, Share } from './room.ts';
 import { type ClientTurns, FairTurns } from './fair-turns.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { CostlyReads, type Pausable } from '../../src/api/costly-reads.ts';
+import { CostlyReads, type Pausable } from '../../src/intake/costly-reads.ts';
 import { defined } from '../../src/core/assert.ts';
 
-describe('api: connections whose reads take long', () => {
+describe('intake: connections whose reads take long', () => {
   let turns: (() => void)[];
   let paused: Set<number>;
   let reads: CostlyReads;

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { placeIn, streamRoom } from '../../src/api/stream-room.ts';
+import { placeIn, streamRoom } from '../../src/intake/stream-room.ts';
 
 const mebibyte = 1024 * 1024;
 const room = () => streamRoom({ after: () => () => {}, defer() {} }, 16 * mebibyte);
 
-describe('api: memory of streams', () => {
+describe('intake: memory of streams', () => {
   it('is shared out by token, so that more streams get a client no more of it', () => {
     const shared = room();
     const greedy = Array.from({ length: 100 }, () => placeIn(shared, 'greedy'));

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { FairTurns } from '../../src/api/fair-turns.ts';
+import { FairTurns } from '../../src/intake/fair-turns.ts';
 
 /** The turns that a stream needs for its requests, behind 1,000 streams of `greedy` that never run out of them. */
 function turnsUntilServed(client: string, price: number, requests = 1): number {
@@ -23,7 +23,7 @@ function turnsUntilServed(client: string, price: number, requests = 1): number {
   return count;
 }
 
-describe('api: turns of streams', () => {
+describe('intake: turns of streams', () => {
   it('go to another client at once, however many streams one has, and whatever their requests cost', () => {
     expect([turnsUntilServed('other', 0), turnsUntilServed('other', 10_000)]).to.deep.equal([1, 2]);
   });
