@@ -1,5 +1,5 @@
 import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
-import { mayPass } from '../../src/client/link/session.ts';
+import { isTemporaryCode } from '../../src/core/retry.ts';
 import { replyOf } from '../../src/client/link/stream-connection.ts';
 import { decodeReplies } from '../../src/wire/stream.ts';
 import type { Stage } from './life.ts';
@@ -36,5 +36,5 @@ const hasRefusal = (message: unknown): boolean =>
   message instanceof Buffer &&
   (decodeReplies(message) ?? []).some((reply) => {
     const answer = reply[0] === 0 ? undefined : replyOf(reply);
-    return answer?.ok === false && mayPass.has(answer.failure.code);
+    return answer?.ok === false && isTemporaryCode(answer.failure.code, 'outage');
   });

@@ -1,6 +1,6 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler, WorkerTask } from '../../src/client/worker/handler.ts';
-import { isTemporary } from '../../src/client/answers.ts';
+import { isTemporary } from '../../src/core/retry.ts';
 import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { runAt, type Place } from './ambient.ts';

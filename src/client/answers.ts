@@ -23,28 +23,6 @@ export const failedWith = (error: unknown, ...codes: readonly FailureCode[]): bo
 /** The cluster no longer knows the agent, or knows a newer registration of its name. */
 export const isForgotten = (error: unknown): boolean => failedWith(error, 'stale_generation', 'unknown_agent');
 
-/** A temporary failure, which says nothing about the request itself. */
-export const isTemporary = (error: unknown): boolean =>
-  failedWith(
-    error,
-    'aborted',
-    'timeout',
-    'no_quorum',
-    'no_leader',
-    'unavailable',
-    'outcome_unknown',
-    'overloaded',
-    'session_expired',
-    'internal',
-  );
-
-/** The refusal of a repeat doesn't prove that a write had no effect, if an earlier answer was lost. */
-export function asUnknown(error: unknown): unknown {
-  if (!(error instanceof QuorateError) || !error.isDefinite) return error;
-  const detail = `${error.failure.detail}; the write was sent before and may have taken effect`;
-  return new QuorateError(failure('outcome_unknown', detail), { cause: error });
-}
-
 /** Handlers may throw any value, even one that `String` can't convert, or that throws when it is read. */
 export function messageOf(error: unknown): string {
   try {

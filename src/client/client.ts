@@ -3,6 +3,7 @@ import type { Cell } from '../core/cell.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
+import { isTemporary } from '../core/retry.ts';
 import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
@@ -33,7 +34,6 @@ import { type KeyPorts, keyCalls, sessionCalls } from './calls/key-calls.ts';
 import { type LegacyAnswer, withPositionalClaim, withPutWith } from './legacy.ts';
 import { itemsOf } from './calls/pages.ts';
 import { secretCalls } from './calls/secret-calls.ts';
-import { mayPass } from './link/session.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
 import { laterBeatFields } from './worker/task-news.ts';
 import { messageCalls, reservationCalls } from './calls/teamwork-calls.ts';
@@ -499,7 +499,7 @@ export class QuorateClient {
       try {
         return await read();
       } catch (error) {
-        if (!(error instanceof QuorateError) || !(mayPass.has(error.code) || error.code === 'overloaded')) throw error;
+        if (!isTemporary(error, 'overload')) throw error;
       }
       await pause(this.surroundings, pauseMs * (0.5 + this.surroundings.random()), signal, this.closed);
     }

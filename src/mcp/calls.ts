@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { type Failure, failure, type FailureCode, QuorateError } from '../core/errors.ts';
-import { Asker, hasCode, isPassing, type McpCluster, unless } from './cluster.ts';
+import { isTemporary } from '../core/retry.ts';
+import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
 import { boundedOutcome, jsonBytesOf, maxToolResultBytes, partOfOutcome } from './parts.ts';
@@ -266,7 +267,7 @@ export async function pollWait(door: McpDoor, caller: McpCaller, { taskId, tool,
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
     // The wait outlasts trouble of the cluster.
-    if (!isPassing(error) && !hasCode(error, 'unavailable', 'overloaded', 'aborted')) result = await call.failed(error.failure);
+    if (!isTemporary(error, 'overload') && !hasCode(error, 'aborted')) result = await call.failed(error.failure);
   }
   if (result === undefined) return taskView(taskId, createdMs, 'working');
   return { ...taskView(taskId, createdMs, 'completed'), result: { resultType: 'complete', ...result } };

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type * as z from 'zod';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
+import { isTemporary } from '../core/retry.ts';
 
 export type McpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
@@ -36,9 +37,6 @@ export const hasCode = <Code extends FailureCode>(
   error: unknown,
   ...codes: readonly Code[]
 ): error is QuorateError & { readonly code: Code } => error instanceof QuorateError && codes.some((code) => code === error.code);
-
-/** Whether the same request may succeed in a moment. */
-export const isPassing = (error: unknown): boolean => hasCode(error, 'no_leader', 'no_quorum', 'outcome_unknown', 'timeout');
 
 /** For `catch`: turns these failures into undefined. */
 export const unless =
@@ -91,7 +89,7 @@ export class Asker {
       try {
         return answer.parse(await this.cluster.request(method, path, { ...request, isRepeatable: true, signal }));
       } catch (error) {
-        if (!isPassing(error) || signal.aborted || performance.now() > endMs) throw error;
+        if (!isTemporary(error, 'election') || signal.aborted || performance.now() > endMs) throw error;
       }
       await rest(repeatMs, signal);
     }

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { Asker, hasCode, isPassing, type McpCluster, rest, unless } from './cluster.ts';
+import { isTemporary } from '../core/retry.ts';
+import { Asker, hasCode, type McpCluster, rest, unless } from './cluster.ts';
 import { markRead, unreadOf } from './inbox.ts';
 import { agentPath, type Holdings, holdingsOf } from './standing.ts';
 
@@ -22,7 +23,7 @@ export async function awaitNews(cluster: McpCluster, name: string, signal: Abort
       isKnown = true;
       if (await look(ask, name, agent, tell)) return true;
     } catch (error) {
-      if (!signal.aborted && !(isKnown && (isPassing(error) || hasCode(error, 'unavailable', 'stale_generation')))) throw error;
+      if (!signal.aborted && !(isKnown && (isTemporary(error, 'outage') || hasCode(error, 'stale_generation')))) throw error;
       await rest(lookMs, signal);
     }
   }

@@ -1,3 +1,4 @@
+import { type Backoff, jittered, retryPauseMs } from '../../core/backoff.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { pause } from '../timers.ts';
@@ -7,6 +8,8 @@ import type { SubmittedTask, TaskSubmission, WriteOptions } from '../types.ts';
 const maxSubmitting = 1000;
 /** Pause of those for which there is no room yet. */
 const crowdedMs = 100;
+const whileOverloaded: Backoff = { firstMs: 100, maxMs: 2000 };
+const whileFull: Backoff = { firstMs: 20, maxMs: 1000 };
 
 /** Parts of the client that submit one task. */
 interface BulkParts {
@@ -50,7 +53,8 @@ export async function submitInBulk(
     const startMs = surroundings.now();
     // Null means no key, and what is empty or no text is refused. As text, each batch would be a repeat of the first.
     const idempotencyKey = typeof key === 'string' && key !== '' ? `${key}/${at}` : (key ?? undefined);
-    for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 2000)) {
+    for (let tries = 1; ; tries++) {
+      const pauseMs = retryPauseMs(whileOverloaded, tries);
       try {
         return await submit(task, { idempotencyKey, timeoutMs, signal });
       } catch (error) {
@@ -58,7 +62,7 @@ export async function submitInBulk(
         const endMs = Math.max(startMs, acceptedMs) + timeoutMs;
         if (!isBusy || surroundings.now() + pauseMs > endMs || isAborted()) throw error;
       }
-      await pause(surroundings, pauseMs * (0.5 + surroundings.random()), signal, closed);
+      await pause(surroundings, jittered(pauseMs, surroundings.random()), signal, closed);
       if (failures.length > 0) return undefined;
     }
   };
@@ -96,12 +100,15 @@ export async function untilRoom<T>(
   signal: AbortSignal | undefined,
 ): Promise<T> {
   const endMs = surroundings.now() + timeoutMs;
-  for (let pauseMs = 20; ; pauseMs = Math.min(2 * pauseMs, 1000)) {
+  for (let tries = 1; ; tries++) {
     try {
       return await write();
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
-      const restMs = Math.max(Number(error.failure.data?.['retryAfterMs'] ?? 0), pauseMs * (0.5 + surroundings.random()));
+      const restMs = Math.max(
+        Number(error.failure.data?.['retryAfterMs'] ?? 0),
+        jittered(retryPauseMs(whileFull, tries), surroundings.random()),
+      );
       if (surroundings.now() + restMs >= endMs) throw error;
       await pause(surroundings, restMs, signal, closed);
     }

@@ -4,12 +4,12 @@ import { commitOf } from '../../crypto/sealed-records.ts';
 import { bytesOfText, maxValueBytes, openValue, sealValue, textOfBytes } from '../../crypto/sealed-value.ts';
 import { systemClock, systemTimers } from '../../core/system-time.ts';
 import { majority } from '../../core/quorum.ts';
+import { isTemporaryCode } from '../../core/retry.ts';
 import { createSealKey } from '../../crypto/sealing.ts';
 import { isOwnKey, type SealedSecret, type SealKeyRecord } from '../../state/secrets.ts';
 import { epochsOf, type FileText, foundingOf } from '../../verify/chain.ts';
 import { inPath } from '../arguments.ts';
 import type { Method, RequestOptions } from '../link/http.ts';
-import { mayPass } from '../link/session.ts';
 import { pause } from '../timers.ts';
 
 /** Sends a request to the cluster and returns the answer's JSON. */
@@ -230,8 +230,6 @@ interface Decision {
 const decisionOf = (connection: Connection, vote: string, waitMs: number): Promise<Decision> =>
   ask(connection, 'GET', `/v1/votes/${inPath(vote)}`, { waitMs });
 
-const outages: ReadonlySet<string> = new Set([...mayPass, 'overloaded']);
-
 /** Counts the wait by the clock, because a node that stops answers early. The wait outlasts that node's restart. */
 async function decisionWithin(connection: Connection, vote: string, waitMs: number): Promise<Decision> {
   const endMs = systemClock.monotonicMs() + waitMs;
@@ -241,7 +239,7 @@ async function decisionWithin(connection: Connection, vote: string, waitMs: numb
     try {
       decision = await decisionOf(connection, vote, Math.min(Math.ceil(leftMs()), voteWaitMs));
     } catch (error) {
-      if (!outages.has(codeOf(error)) || leftMs() <= pauseMs) throw error;
+      if (!isTemporaryCode(codeOf(error), 'overload') || leftMs() <= pauseMs) throw error;
     }
     if (decision.state === 'open') await pause(systemTimers, Math.min(Math.ceil(leftMs()), pauseMs));
   }

@@ -1,5 +1,6 @@
 import { isDistrust, isUnconnected } from '../../core/connect-errors.ts';
 import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateError } from '../../core/errors.ts';
+import { afterLostAnswer } from '../../core/retry.ts';
 import { jsonOf } from '../arguments.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Lane } from '../lane.ts';
@@ -392,8 +393,7 @@ function worse(before: HttpError | undefined, after: HttpError): HttpError {
 /** A refusal doesn't prove that a write had no effect, if another node may have executed it before. */
 function lastWord(before: HttpError | undefined, error: unknown): unknown {
   if (before?.code !== 'outcome_unknown' || !(error instanceof HttpError) || !error.isDefinite) return error;
-  const detail = `${error.failure.detail}; the write was sent before and may have taken effect`;
-  return new HttpError(failure('outcome_unknown', detail), before.status, { cause: error });
+  return new HttpError(afterLostAnswer(error.failure), before.status, { cause: error });
 }
 
 function problemOf(endpoint: string, status: number, problem: unknown, isRead: boolean): HttpError {

@@ -1,4 +1,5 @@
-import { type Failure, failure, type FailureCode, isDefinite } from '../../core/errors.ts';
+import { type Failure, failure, isDefinite } from '../../core/errors.ts';
+import { afterLostAnswer, isTemporaryCode } from '../../core/retry.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Command } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -46,8 +47,6 @@ const muchBytes = 64 * 1024;
 /** Limits on writes in flight to a node; the rest is queued here. */
 const maxInFlight = 8_192;
 const maxInFlightBytes = 8 * 1024 * 1024;
-/** Failures of one node that another may not have: the node is partitioned, was removed, or is stopping. */
-export const mayPass: ReadonlySet<FailureCode> = new Set(['no_quorum', 'no_leader', 'unavailable', 'outcome_unknown', 'timeout']);
 
 const noBytes = new Uint8Array();
 
@@ -221,14 +220,12 @@ export class ClientSession {
 
   #onRefused(write: PendingWrite, why: Failure): void {
     if (!isDefinite(why)) write.isUncertain = true;
-    if (mayPass.has(why.code) && this.#ports.moveOn()) return;
+    if (isTemporaryCode(why.code, 'outage') && this.#ports.moveOn()) return;
     this.#refuse(write, why);
   }
 
   #refuse(write: PendingWrite, why: Failure): void {
-    const isHalfTrue = write.isUncertain && isDefinite(why);
-    const detail = `${why.detail}; the write was sent before and may have taken effect`;
-    this.#end(write, isHalfTrue ? failure('outcome_unknown', detail) : why);
+    this.#end(write, write.isUncertain ? afterLostAnswer(why) : why);
   }
 
   #onResult(write: PendingWrite, result: CommandResult | undefined): void {

@@ -1,10 +1,11 @@
 import { failure, QuorateError, type Failure } from '../../core/errors.ts';
+import { isTemporaryCode } from '../../core/retry.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Command } from '../../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../../wire/stream.ts';
 import { EndpointRotation } from './endpoint-rotation.ts';
 import { farMs, scoutMs, Scouts } from './scouts.ts';
-import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
+import { ClientSession, encoded, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
 import { SharedTimer } from './shared-timer.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from '../surroundings.ts';
@@ -418,7 +419,7 @@ export class ClientStream {
     if (done === undefined) return;
     const answer = replyOf(reply);
     // The rejection of a cancelled request says nothing about the node.
-    if (!answer.ok && request?.kind !== cancelled && mayPass.has(answer.failure.code) && this.#moveOn()) return;
+    if (!answer.ok && request?.kind !== cancelled && isTemporaryCode(answer.failure.code, 'outage') && this.#moveOn()) return;
     this.#requests.delete(id);
     done(answer);
   }

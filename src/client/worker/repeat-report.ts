@@ -1,5 +1,6 @@
 import { QuorateError } from '../../core/errors.ts';
-import { asUnknown, failedWith, isTemporary } from '../answers.ts';
+import { asUnknown, isTemporary } from '../../core/retry.ts';
+import { failedWith } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
 import type { Held } from './held-task.ts';
 import { sendWindowOf } from './send-window.ts';

@@ -1,7 +1,8 @@
 import { failure, QuorateError } from '../../core/errors.ts';
+import { isTemporary } from '../../core/retry.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { maxAhead } from '../../state/bounds.ts';
-import { isOfEarlierRelease, isTemporary, messageOf } from '../answers.ts';
+import { isOfEarlierRelease, messageOf } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
 import type { TaskHandler } from './handler.ts';
 import {

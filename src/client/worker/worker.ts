@@ -1,9 +1,10 @@
 import { anySignal } from '../../core/any-signal.ts';
 import { cellOf, cellsFrom } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { isTemporary } from '../../core/retry.ts';
 import { defaultTtlMs, maxAhead, maxTags } from '../../state/bounds.ts';
 import { maxClaimWaitMs } from '../../wire/limits.ts';
-import { failedWith, isForgotten, isTemporary, replacement } from '../answers.ts';
+import { failedWith, isForgotten, replacement } from '../answers.ts';
 import { checkHandler, isJudge } from '../arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
 import { ClaimWindow, slowLane } from './claim-window.ts';

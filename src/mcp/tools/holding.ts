@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { type Asker, hasCode, isPassing, rest, segment, unless } from '../cluster.ts';
+import { isTemporary } from '../../core/retry.ts';
+import { type Asker, hasCode, rest, segment, unless } from '../cluster.ts';
 import { agentPath, type AgentStanding, dateAfter, heldView, type HeldWork, holdingsOf, leaseSchema, workPath } from '../standing.ts';
 import { mcpTool, type ToolCall, toolFields, type ToolOutcome, waitingTool } from '../tool.ts';
 import { noteAt, notePath } from './notes.ts';
@@ -46,7 +47,7 @@ export const takeWorkTool = waitingTool({
     // It is not repeated here: after a lost answer the agent may hold the work, and the renewal finds it.
     const claim = ask.cluster.request('POST', `${agentPath(name)}/claims`, { body, timeoutMs: body.waitMs + 10_000, signal: ask.signal });
     const answer = await claim.catch(async (error: unknown) => {
-      if (!isPassing(error) && !hasCode(error, 'stale_generation')) throw error;
+      if (!isTemporary(error, 'election') && !hasCode(error, 'stale_generation')) throw error;
       await rest(minClaimMs, ask.signal);
     });
     if (emptyClaim.safeParse(answer).success) return undefined;
