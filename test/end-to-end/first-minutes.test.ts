@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,6 +40,16 @@ describe('end to end: the package, installed in an empty folder', function () {
 
     expect(files).to.include('./bin/quorate.js').and.include('./README.md').and.include('./dist/src/client/index.d.ts');
     expect(files).to.not.match(/\/test\/|\.cache/);
+  });
+
+  it('has every page that its messages and its files for deployment name', async () => {
+    const installed = join(app, 'node_modules/quorate');
+    const named = await run('grep', '-rIohE', 'docs/[a-z0-9/-]+\\.md', ...['dist', 'deploy', 'README.md'].map((part) => join(installed, part)));
+    // Bundled libraries name pages of their own.
+    const pages = [...new Set(named.trim().split('\n'))].filter((page) => existsSync(join(root, page)));
+
+    expect(pages).to.include.members(['docs/operations.md', 'docs/guide/votes.md']);
+    expect(pages.filter((page) => !existsSync(join(installed, page)))).to.deep.equal([]);
   });
 
   it('runs by npx, and has the client for Python', async () => {
@@ -87,6 +98,20 @@ describe('end to end: the package, installed in an empty folder', function () {
 
     expect(await run(process.execPath, 'program.js')).to.equal('hello\n');
   });
+
+  for (const [page, output] of [
+    ['README.md', '6\n'],
+    ['docs/guide/workers.md', 'HELLO\n'],
+  ] as const) {
+    it(`runs the worker of ${page}`, async () => {
+      const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(app, 'node_modules/quorate', page), 'utf8')) ?? [];
+      const { members } = JSON.parse(await readFile(join(app, devDirectory, 'genesis.json'), 'utf8')) as { members: { http: string }[] };
+      const program = example.replace(/endpoints: \[.*?\]/, `endpoints: ${JSON.stringify(members.map(({ http }) => http))}`);
+      await writeFile(join(app, 'worker.js'), program);
+
+      expect(await run(process.execPath, 'worker.js')).to.equal(output);
+    });
+  }
 
   it('stops the cluster also by another name of its directory', async () => {
     await symlink(app, join(folder, 'link'));

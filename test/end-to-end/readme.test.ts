@@ -6,16 +6,15 @@ import { expect } from 'chai';
 import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
 import { executable, freePorts, inProcess, served, until } from './dev-cluster.ts';
 
-const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/start.md', import.meta.url), 'utf8');
 
-describe('end to end: the README from top to bottom', function () {
+describe('end to end: the tour of docs/start.md', function () {
   this.timeout(300_000);
 
   it('leaves the later tasks to other workers than the word counters', async () => {
     const [folder, port] = [makeDirectory(), await freePorts(6)];
-    const part = readme.slice(readme.indexOf('## Two agents'), readme.indexOf('## Test your workers'));
-    // All but the block that needs a coding agent, and with free ports.
-    const blocks = [...part.matchAll(/```sh\n([^`]*)```/g)].flatMap(([, block = '']) => (block.includes('mcp install') ? [] : block));
+    const part = page.slice(0, page.indexOf('## Stop it'));
+    const blocks = [...part.matchAll(/```sh\n([^`]*)```/g)].map(([, block = '']) => block);
     const script = blocks
       .join('')
       .replaceAll(/:740(\d)/g, (_, node: string) => `:${port + Number(node) - 1}`)
