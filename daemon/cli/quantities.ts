@@ -1,4 +1,5 @@
-// Numbers with units, as people type them (docs/input.md). Each function returns undefined for any other text.
+// Numbers with units, as people type them (docs/guide/work.md#files-and-values). Each function returns undefined for
+// any other text.
 
 const decimal = String.raw`(?:\d+(?:_\d{3})*(?:\.\d+)?|\.\d+)`;
 const quantity = new RegExp(`^(${decimal})\\s*([a-z%]*)$`);

@@ -7,7 +7,7 @@ import { decoded, encodingOf, isWestern, wideEncodingOf } from './encoding.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
 import { noteTo } from './output.ts';
 
-// Reads every file that a user hands over, and stdin (docs/input.md).
+// Reads every file that a user hands over, and stdin (docs/guide/work.md#files-and-values).
 
 const mebibyte = 2 ** 20;
 

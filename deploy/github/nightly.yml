@@ -1,4 +1,4 @@
-# Copy this file to .github/workflows. See docs/simulator-ci.md.
+# Copy this file to .github/workflows. See docs/guide/testing.md#scenarios-that-expect.
 name: nightly simulation
 on:
   schedule:

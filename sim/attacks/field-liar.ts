@@ -20,9 +20,9 @@ function shown(value: unknown): string {
 }
 
 /**
- * Fields that the receiver has to believe (docs/byzantine.md, "Whom you trust for what"): all that a leader says, what
- * a member says it has stored or promised, and the requests that it passes on for clients. The number of its row too:
- * after a high one, its true rows count as old until it starts again, as if it were silent.
+ * Fields that the receiver has to believe (docs/guide/votes.md, "Whom you trust for what"): all that a leader says,
+ * what a member says it has stored or promised, and the requests that it passes on for clients. The number of its row
+ * too: after a high one, its true rows count as old until it starts again, as if it were silent.
  */
 const believed = new RegExp(
   [

@@ -11,8 +11,8 @@ import { drawAgent } from './work-steps.ts';
 const slots = 4;
 
 /**
- * Queues with backlogs take turns by their weights, also after a pause (docs/work.md, "Which task is next"). In any
- * span in which two are open, their starts / weight differ by at most one start of each queue, the third included.
+ * Queues with backlogs take turns by their weights, also after a pause (docs/guide/work.md, "Which task is next"). In
+ * any span in which two are open, their starts / weight differ by at most one start of each queue, the third included.
  */
 export function drillTurns(bench: Bench): void {
   const { state } = bench;

@@ -4,7 +4,7 @@ import { hold } from '../violation.ts';
 
 /**
  * A member that has lost its records of an epoch in which it could vote takes no part in that epoch again, also after a
- * restart (docs/byzantine.md). A second ballot needs a rare history, but the permission to cast one shows at once.
+ * restart (docs/guide/votes.md). A second ballot needs a rare history, but the permission to cast one shows at once.
  */
 export class ForgetfulMembersAbstain {
   readonly #seen = new Map<NodeId, { readonly epoch: number; hasForgotten: boolean }>();

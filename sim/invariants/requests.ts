@@ -53,7 +53,7 @@ export class Dedupe implements Invariant {
 
 /**
  * A command that reaches the log again in its session gets its first answer, unless the session has forgotten it
- * (docs/stream.md, "Writes").
+ * (docs/reference/stream.md, "Writes").
  */
 export class RepeatsAreAnsweredAlike implements Invariant {
   readonly name = 'repeats-are-answered-alike';

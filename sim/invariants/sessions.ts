@@ -11,8 +11,9 @@ const ratesIn = ({ steps }: Plan): readonly number[] => [
 ];
 
 /**
- * An acknowledged session is there until it is deleted, or no renewal came for its time to live (docs/sessions.md). The
- * time counts from when the client sent its request, on the fastest clock of the world.
+ * An acknowledged session is there until it is deleted, or no renewal came for its time to live
+ * (docs/guide/workers.md#sessions). The time counts from when the client sent its request, on the fastest clock of the
+ * world.
  */
 export class SessionsLast implements Invariant {
   readonly name = 'sessions-last';
@@ -66,7 +67,10 @@ export class SessionsLast implements Invariant {
 /** Time that a session may outlast its time to live. */
 const graceUs = 1_500_000;
 
-/** Without a fault, a session ends soon after its time, which a new leader begins again (docs/sessions.md). */
+/**
+ * Without a fault, a session ends soon after its time, which a new leader begins again
+ * (docs/guide/workers.md#sessions).
+ */
 export class SessionsEnd implements Invariant {
   readonly name = 'sessions-end';
   readonly #promises: Pick<SessionsLast, 'promisedUntilUs'>;

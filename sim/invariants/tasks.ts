@@ -146,7 +146,7 @@ export class TaskNeverLost implements Invariant {
   }
 }
 
-/** No task has or waits for more attempts than it may have, until a client retries it (docs/work.md). */
+/** No task has or waits for more attempts than it may have, until a client retries it (docs/guide/work.md). */
 export class AttemptsAreLimited implements Invariant {
   readonly name = 'attempts-are-limited';
 

@@ -13,7 +13,7 @@ const textOf = ({ index, task, state }: { readonly index: LogIndex; readonly tas
 
 /**
  * From its first event on, a watcher of tasks gets those of the log once and in order, through whichever nodes. It is
- * told of each gap (docs/stream.md, "Events").
+ * told of each gap (docs/reference/stream.md, "Events").
  */
 export class WatchersMissNothing implements Invariant {
   readonly name = 'watchers-miss-nothing';

@@ -1,7 +1,7 @@
 import { checkLinearizable, defaultMaxVisited, type Model } from './checker.ts';
 import type { Operation } from './history.ts';
 
-/** One request to a register or a key-value store, as its client saw it (docs/what-if.md, "Check a history"). */
+/** One request to a register or a key-value store, as its client saw it (docs/guide/testing.md, "Check a history"). */
 export interface HistoryOperation {
   readonly client?: string | number | undefined;
   readonly op: 'read' | 'write' | 'cas' | 'delete';

@@ -30,7 +30,7 @@ export function withFeatures(drawn: Plan, firstStream: number, offered: typeof f
 
 /**
  * False for faults that a guarded cluster isn't given. Its voters change only by votes. A node that loses the
- * production store may vote twice, and loses the counters of its keys (docs/byzantine.md).
+ * production store may vote twice, and loses the counters of its keys (docs/internals/threats.md).
  */
 export const suitsVotes = ({ kind }: Action, { storage }: Plan): boolean =>
   kind !== 'members' && kind !== 'usurp' && (kind !== 'lose' || storage === 'memory');

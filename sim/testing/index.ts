@@ -1,4 +1,4 @@
-// The entry point of the package `quorate/testing` (docs/testing.md). Importing it changes nothing global.
+// The entry point of the package `quorate/testing` (docs/guide/testing.md). Importing it changes nothing global.
 
 export { SimulationFailure } from './failure.ts';
 export { simulate } from './simulate.ts';

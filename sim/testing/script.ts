@@ -56,7 +56,7 @@ const aimedLine = new RegExp(
 /** True for the words that name nodes in a script. */
 export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|others|all|it)$/.test(word);
 
-/** Reads lines of the scenario language, and those that hit processes (docs/testing.md). @throws ScenarioError */
+/** Reads lines of the scenario language, and those that hit processes (docs/guide/testing.md). @throws ScenarioError */
 export function readScript(lines: readonly string[], nodes: number): Script {
   const [timed, aimed, others]: [TimedBlow[], AimedBlow[], string[]] = [[], [], []];
   for (const line of lines) {

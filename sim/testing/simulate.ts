@@ -18,7 +18,7 @@ const [minShrinkRuns, maxShrinkRuns, maxShrinkMs] = [3, 12, 300_000];
 let lastRun: Promise<unknown> = Promise.resolve();
 
 /**
- * Runs a test against a simulated cluster that fails, once for each seed (docs/testing.md).
+ * Runs a test against a simulated cluster that fails, once for each seed (docs/guide/testing.md).
  *
  * @typeParam Result becomes `void` where a test runner's types allow no result, as those of node:test.
  * @throws SimulationFailure with the first seed that fails.

@@ -21,7 +21,7 @@ const median = (values: readonly number[] = []): number | undefined => spreadOf(
 
 /**
  * Predicts how an agent would do a task, from how the task and the agent did in the log. A failure or a hang belongs to
- * the task, and speed to the agent (docs/what-if.md, "Replay a log"). It also assumes:
+ * the task, and speed to the agent (docs/guide/testing.md, "Replay a log"). It also assumes:
  *
  * - An agent that never did a type doesn't take it, because claims are not in the log.
  * - Agents renew their leases in time, unless the log has an expiry. Soft leases expire like others.

@@ -57,7 +57,7 @@ const reactionUs = 50;
  * frames of their own nodes (`sim/guarded/court.ts`). In every world they change single fields of them.
  *
  * Only with `betray` do they lie about what they have stored or promised: Raft relies on that, and only certificates
- * help (docs/byzantine.md).
+ * help (docs/internals/threats.md).
  */
 export class Attackers {
   readonly counts = { twists: 0, forgeries: 0 };

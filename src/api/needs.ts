@@ -23,8 +23,8 @@ export const streamNeeds: ReadonlyMap<string, Scope | 'token'> = new Map<string,
 ]);
 
 /**
- * Commands that clients may send over a stream, as listed in docs/stream.md. The HTTP routes of all others check more
- * than the fields.
+ * Commands that clients may send over a stream, as listed in docs/reference/stream.md. The HTTP routes of all others
+ * check more than the fields.
  */
 export const writeNeeds: ReadonlyMap<Command['op'], Scope> = new Map<Command['op'], Scope>([
   ['PutKey', 'keys'],

@@ -232,7 +232,7 @@ export class QuorateClient {
     watch: (path, signal) => this.#watch(path, signal),
   };
   readonly kv = withPutWith(keyCalls(this.#keyPorts));
-  /** Keys with a time to live, for the sessions of an application (docs/sessions.md). */
+  /** Keys with a time to live, for the sessions of an application (docs/guide/workers.md#sessions). */
   readonly sessions = sessionCalls(this.#keyPorts);
   readonly queues = queueCalls(this.#calls);
   readonly routes = routeCalls(this.#calls);
@@ -242,7 +242,7 @@ export class QuorateClient {
   readonly messages = messageCalls(this.#calls);
   readonly reservations = reservationCalls(this.#calls);
 
-  /** Values that no node can read (docs/byzantine.md). */
+  /** Values that no node can read (docs/guide/votes.md). */
   readonly secrets = secretCalls(() => ({ http: this.#http, nodes: this.#each }));
 
   readonly agents = withPositionalClaim({

@@ -435,7 +435,9 @@ export interface VoteEvent {
   readonly outcome?: string;
 }
 
-/** Event about a split, a new leader, diverged logs or autopilot. `docs/stream.md` describes its other fields. */
+/**
+ * Event about a split, a new leader, diverged logs or autopilot. `docs/reference/stream.md` describes its other fields.
+ */
 export interface OtherEvent {
   readonly kind: 'partition' | 'member' | 'divergence' | 'autopilot';
   readonly index: number;

@@ -30,8 +30,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * number, and each token has sessions of its own. `SetStateVersion` requeues tasks that no node has begun to deliver.
  * `AskChange` and `AskDecision` say which token asked for a change of the members, or to carry out a decision.
  *
- * Version 3 adds all that docs/work.md describes: queues with their rules, the gates and the state `blocked`, usage,
- * breakers, seats, schedules, and a time for drains. Dead tasks are kept by queue. `RetryTask` needs no room.
+ * Version 3 adds all that docs/guide/work.md describes: queues with their rules, the gates and the state `blocked`,
+ * usage, breakers, seats, schedules, and a time for drains. Dead tasks are kept by queue. `RetryTask` needs no room.
  *
  * Version 4 adds `SendMessage`, `ReadMessages`, `ReservePaths`, `ReleaseReservation` and `PutHandleKey`. A soft agent
  * may have a time to live of 15 minutes. A task may have `baggage`. `RegisterAgent` can resume an earlier registration,

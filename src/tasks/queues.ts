@@ -18,7 +18,7 @@ export interface Budget {
   readonly units: Readonly<Record<string, Allowance>>;
 }
 
-/** The settings of a queue. docs/work.md describes each. */
+/** The settings of a queue. docs/cli.md#queue-set describes each. */
 export interface QueueSettings {
   readonly weight: number;
   readonly strategy: StrategyName;

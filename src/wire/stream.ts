@@ -2,8 +2,8 @@ import { failure, failureCode, type Failure } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
 import { isReadable, pack, unpack } from './pack.ts';
 
-// Messages of the stream (docs/stream.md). Each WebSocket message is one msgpack array: requests to the node, or
-// replies to the client. So everything that one turn of an event loop produced is sent together.
+// Messages of the stream (docs/reference/stream.md). Each WebSocket message is one msgpack array: requests to the node,
+// or replies to the client. So everything that one turn of an event loop produced is sent together.
 
 /**
  * Limit of a message to the node. It has room for a batch of commands and one large value; clients have no reason to

@@ -44,7 +44,12 @@ describe('end to end: the package, installed in an empty folder', function () {
 
   it('has every page that its messages and its files for deployment name', async () => {
     const installed = join(app, 'node_modules/quorate');
-    const named = await run('grep', '-rIohE', 'docs/[a-z0-9/-]+\\.md', ...['dist', 'deploy', 'README.md'].map((part) => join(installed, part)));
+    const named = await run(
+      'grep',
+      '-rIohE',
+      'docs/[a-z0-9/-]+\\.md',
+      ...['dist', 'deploy', 'README.md'].map((part) => join(installed, part)),
+    );
     // Bundled libraries name pages of their own.
     const pages = [...new Set(named.trim().split('\n'))].filter((page) => existsSync(join(root, page)));
 
@@ -148,7 +153,7 @@ describe('end to end: the package, installed in an empty folder', function () {
     });
 
     it('runs the example for vitest, and the first one of its page fails as it says', async () => {
-      const [, example = ''] = /```ts\n([^`]*)```/.exec(await readFile(join(root, 'docs/testing.md'), 'utf8')) ?? [];
+      const [, example = ''] = /```ts\n([^`]*)```/.exec(await readFile(join(root, 'docs/guide/testing.md'), 'utf8')) ?? [];
       await writeFile(join(app, 'page.test.ts'), example);
       const flags = ['--globals', '--no-isolate', '--maxWorkers=1', '--testTimeout=120000', '--reporter=tap-flat'];
 

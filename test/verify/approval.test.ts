@@ -59,7 +59,7 @@ describe('verify: what a tool that acts must know', () => {
       writeFileSync(join(folder, name), text);
       return join(folder, name);
     };
-    const page = readFileSync(fileURLToPath(new URL('../../../docs/byzantine.md', import.meta.url)), 'utf8');
+    const page = readFileSync(fileURLToPath(new URL('../../../docs/guide/votes.md', import.meta.url)), 'utf8');
 
     it('as a module', () => {
       const verify = new URL('../../src/verify/index.js', import.meta.url).href;

@@ -26,7 +26,7 @@ export function addCheckCommand(program: Command, context: Context): void {
   program
     .command('check')
     .description('check the history of any register or key-value store; exit 8 if it is not linearizable, 6 if unknown')
-    .argument('<file>', 'lines of JSON (docs/what-if.md), or - for stdin')
+    .argument('<file>', 'lines of JSON (docs/guide/testing.md#check-a-history), or - for stdin')
     .option('--budget <duration>', 'time limit of the search; a plain number is seconds', seconds, 60)
     .option('--initial <json>', 'value of every key at the beginning (default: absent)', jsonText)
     .action(async (path: string, { budget, initial = 'null' }: CheckFlags, command: Command) => {

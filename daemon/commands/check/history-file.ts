@@ -8,7 +8,7 @@ import { jsonSlipIn } from '../../cli/slips.ts';
 /** An operation with the line of the file on which it begins. */
 export type Lined = HistoryOperation & { readonly line: number };
 
-const help = 'docs/what-if.md describes the format';
+const help = 'docs/guide/testing.md#check-a-history describes the format';
 const maxDepth = 100;
 
 /** False if JSON.parse may have rounded a number in it, so that different values look equal, or if it is too deep. */

@@ -244,7 +244,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       name: 'logs',
       ok: diverged.length === 0,
       detail: diverged[0] ?? 'no log differs from the others',
-      next: 'see docs/byzantine.md, "The log\'s chain"',
+      next: 'see docs/operations.md, "When a log differs"',
     },
     {
       name: 'states',

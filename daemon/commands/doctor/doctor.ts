@@ -113,7 +113,7 @@ async function secrets(http: Http): Promise<readonly Check[]> {
   if (bad.length === 0 && found.data.items.length > 0 && (await isUnguarded(http)))
     return [{ name: 'secrets', ok: false, detail: unguarded, next: 'keep secrets in a cluster of `cluster init --guard-membership`' }];
   const detail = bad[0] ?? 'the members can open all secrets';
-  const next = 'keep every seal.key while `quorate secret list` shows a problem; see docs/byzantine.md, "Secrets"';
+  const next = 'keep every seal.key while `quorate secret list` shows a problem; see docs/guide/votes.md, "Secrets"';
   return [{ name: 'secrets', ok: bad.length === 0, detail, next }];
 }
 

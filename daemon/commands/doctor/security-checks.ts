@@ -99,7 +99,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
   const renewal =
     voters.length < 4 || isUnguarded
       ? newEpochAdvice(barred[0])
-      : 'start the voters that are down, or approve the open `membership` vote; see docs/byzantine.md';
+      : 'start the voters that are down, or approve the open `membership` vote; see docs/guide/votes.md#epochs';
   const elsewhere = voters.filter((view) => !isLoopback(hostOf(view)));
   const shared = [...new Set(elsewhere.map(hostOf))].flatMap((host) => {
     const there = elsewhere.filter((view) => hostOf(view) === host).map(({ name }) => name);

@@ -31,7 +31,10 @@ const [waitMs, wakeMs] = [5000, 100];
 const taskOf = (id: string, queue?: string): object => ({ id, type: 'scripted', requires: ['unknown'], queue });
 const isRefused = ({ code }: Body): boolean => code !== undefined && isDefinite(failure(failureCode(code), ''));
 
-/** Users of plain HTTP (docs/http.md). Each request goes to any node. A round ends early if the cluster can't serve. */
+/**
+ * Users of plain HTTP (docs/reference/http.md). Each request goes to any node. A round ends early if the cluster can't
+ * serve.
+ */
 export class Scripts {
   readonly #ports: ScriptPorts;
   #count = 0;

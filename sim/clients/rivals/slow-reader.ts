@@ -5,7 +5,9 @@ import type { VirtualSocket } from '../virtual-socket.ts';
 import { type Watcher, watcherOfEvents } from '../watcher.ts';
 import type { RivalPorts } from './ports.ts';
 
-/** From docs/stream.md: the size of each room, and what a stream may leave unread once one or both are full. */
+/**
+ * From docs/reference/limits.md: the size of each room, and what a stream may leave unread once one or both are full.
+ */
 const [roomBytes, beyondShareBytes, beyondExcessBytes] = [128 * 2 ** 20, 256 * 1024, 32 * 1024];
 /** Subscriptions to the same events. Fewer would not reach the limits before the client leaves its silent node. */
 const copies = 48;

@@ -9,7 +9,7 @@ const textOf = (events: readonly ToldEvent[]): string => events.map(({ kind, ind
 
 /**
  * A reader that comes back for the events after its place gets what a listener has heard meanwhile. Both are told of a
- * gap if the state was replaced, and the reader also if events were dropped (docs/stream.md, "Events").
+ * gap if the state was replaced, and the reader also if events were dropped (docs/reference/stream.md, "Events").
  */
 export class EventReader {
   readonly #replica: Replica;

@@ -22,8 +22,8 @@ export function drawClaims({ registry, tasks }: ClusterState, random: Random): R
 }
 
 /**
- * Says which task may go to which agent, pair by pair, without the scheduler's lanes and pools (docs/work.md, "Which
- * task is next"). It asks the gates, which have invariants of their own.
+ * Says which task may go to which agent, pair by pair, without the scheduler's lanes and pools (docs/guide/work.md,
+ * "Which task is next"). It asks the gates, which have invariants of their own.
  */
 export class Market {
   readonly claims: Map<AgentId, DemandEntry>;

@@ -37,8 +37,8 @@ const overdueTasks = ({ tasks, ts }: ClusterState): readonly StoredTask[] =>
   [...tasks].filter(({ state, deadlineTs }) => state === 'pending' && (deadlineTs ?? Infinity) <= ts);
 
 /**
- * Runs the scheduler with drawn claims, and judges each choice by docs/work.md, "Which task is next" and "Strategies".
- * A world's log can't show a wrong choice, because claims and assignments in flight are not in it.
+ * Runs the scheduler with drawn claims, and judges each choice by docs/guide/work.md, "Which task is next" and
+ * "Strategies". A world's log can't show a wrong choice, because claims and assignments in flight are not in it.
  */
 export class Rounds {
   readonly #random: Random;

@@ -2,7 +2,7 @@ import { isHeld, isTerminal } from '../../../src/tasks/task.ts';
 import { type BookedTask, type EventOf, isRest } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of a task's attempts, each from the section of docs/work.md that it names.
+// The invariants of a task's attempts, each from the section of docs/guide/work.md that it names.
 
 /** A task starts only after its delay and its backoff, and is due from then on, also if it comes back ("Gates"). */
 export function dueOnTime(): WorkInvariant {

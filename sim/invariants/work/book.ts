@@ -70,7 +70,7 @@ const millionths = (amount: number): number => Math.round(amount * 1e6);
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_replaced']);
 
 /**
- * The simulator's own account of tasks, queues, agents and seats, by the rules of docs/work.md. It is kept from
+ * The simulator's own account of tasks, queues, agents and seats, by the rules of docs/guide/work.md. It is kept from
  * commands and events, and uses no code of the gates. From the state it takes only the version, the settings of
  * queues, and which tasks were removed.
  */

@@ -3,7 +3,7 @@ import { isFailure, isHeld } from '../../../src/tasks/task.ts';
 import { type BookedTask, isRest } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of faults that are not a task's own, each from the section of docs/work.md that it names.
+// The invariants of faults that are not a task's own, each from the section of docs/guide/work.md that it names.
 
 /** A rest costs no attempt, nor does a failure on the first day of an outage. Any other does ("Failing well"). */
 export const onlyOwnFaultsCount: WorkInvariant = {

@@ -3,7 +3,8 @@ import { isHeld } from '../../../src/tasks/task.ts';
 import type { Book } from './book.ts';
 import { firstFlaw, type Start, unless, type WorkInvariant } from './work-invariant.ts';
 
-// No task starts while one of its gates is closed, and no gate is closed without a reason (docs/work.md, "Gates").
+// No task starts while one of its gates is closed, and no gate is closed without a reason (docs/guide/work.md,
+// "Gates").
 
 /** The invariant of a gate that belongs to the task or its queue. It needs no agent. */
 interface GateInvariant extends WorkInvariant {

@@ -5,7 +5,7 @@ import { isHeld } from '../../../src/tasks/task.ts';
 import type { Book, BookedAgent, BookedTask } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of work that changes hands, each from the section of docs/work.md that it names.
+// The invariants of work that changes hands, each from the section of docs/guide/work.md that it names.
 
 const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires, swarm, queue }: BookedTask['terms']): boolean =>
   (registration.queues?.includes(queue) ?? true) &&

@@ -6,7 +6,8 @@ import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
 import { type Book, type BookedTask, isAnswer, submissionsIn } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/work.md that it names.
+// The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/guide/work.md that it
+// names.
 
 /**
  * A submission leaves at most `maxWaiting` waiting tasks in a queue. A rejected task exists nowhere ("A full queue").
@@ -170,7 +171,10 @@ export function noDateIsSkipped(): WorkInvariant {
   };
 }
 
-/** A task has all the time to its deadline, also after a retry. Then it ends, a second later if held (docs/http.md). */
+/**
+ * A task has all the time to its deadline, also after a retry. Then it ends, a second later if held
+ * (docs/reference/http.md).
+ */
 export function deadlinesHold(): WorkInvariant {
   const deadlines = new Map<TaskId, { readonly sinceTs: number; readonly forMs: number }>();
   /** A Tick that moves no task has found none due. */

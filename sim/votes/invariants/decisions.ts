@@ -109,7 +109,7 @@ export class ValidWitness implements VoteInvariant {
   }
 }
 
-/** An item is split only if no option could win with all missing ballots (docs/byzantine.md). */
+/** An item is split only if no option could win with all missing ballots (docs/guide/votes.md). */
 export class SplitsAreFinal implements VoteInvariant {
   readonly name = 'splits-are-final';
   readonly #facts: VoteFacts;
@@ -132,7 +132,7 @@ export class SplitsAreFinal implements VoteInvariant {
 
 /**
  * A certificate that a member accepts has valid signatures of a quorum of its epoch's members, and passes all checks of
- * an offline verifier (docs/byzantine.md, "Verify a certificate").
+ * an offline verifier (docs/guide/votes.md, "Verify a certificate").
  */
 export class SoundCertificate implements VoteInvariant {
   readonly name = 'sound-certificate';

@@ -65,7 +65,7 @@ export class HonestSupport implements VoteInvariant {
   }
 }
 
-/** Evidence never accuses an honest member (docs/byzantine.md, "Evidence"). */
+/** Evidence never accuses an honest member (docs/guide/votes.md, "Evidence"). */
 export class FairEvidence implements VoteInvariant {
   readonly name = 'fair-evidence';
   readonly #liars: ReadonlySet<MemberIndex>;

@@ -89,7 +89,7 @@ export class DurableBeforeSent implements VoteInvariant {
 }
 
 /**
- * A member votes only in its current epoch, and never again in an earlier one (docs/byzantine.md, "Epochs"). Called
+ * A member votes only in its current epoch, and never again in an earlier one (docs/guide/votes.md, "Epochs"). Called
  * only for honest members.
  */
 export class OwnEpoch {

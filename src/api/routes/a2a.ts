@@ -21,7 +21,7 @@ const cardAnswer = z.looseObject({ name: z.string(), skills: z.array(z.looseObje
 /** Failures that lie in the parameters. All others keep their HTTP status, so that clients know when to retry. */
 const ofParams: readonly FailureCode[] = ['invalid_argument', 'too_large', 'id_conflict', 'idempotency_conflict'];
 
-/** The door for clients of the Agent2Agent protocol (docs/a2a.md). */
+/** The door for clients of the Agent2Agent protocol (docs/guide/ai-agents.md#a2a). */
 export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
   route({
     method: 'GET',

@@ -37,7 +37,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
     method: 'PUT',
     path: '/v1/secrets/:id',
     needs: 'keys',
-    summary: 'Store a secret that the client has sealed (docs/byzantine.md); after: the version that it replaces, or 0',
+    summary: 'Store a secret that the client has sealed (docs/guide/votes.md); after: the version that it replaces, or 0',
     params: idParams,
     query: noQuery,
     body: secretBody,

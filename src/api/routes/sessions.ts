@@ -50,7 +50,7 @@ const viewOf = ({ key, value, version, ttlMs }: KeyEntry) => ({
 const missing = (id: string): QuorateError =>
   new QuorateError(failure('not_found', `there is no session ${JSON.stringify(id)}; it may have expired`, { version: 0 }));
 
-/** The routes of sessions, which are keys with a time to live (docs/sessions.md). */
+/** The routes of sessions, which are keys with a time to live (docs/guide/workers.md#sessions). */
 export const sessionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',

@@ -2,7 +2,7 @@ import { inPath } from '../arguments.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../types.ts';
 import type { HttpCalls } from './work-calls.ts';
 
-// The client's calls about messages and reservations. docs/work.md describes their fields.
+// The client's calls about messages and reservations. docs/guide/work.md describes their fields.
 
 export interface NewMessage {
   readonly to: { readonly agent: string } | { readonly swarm: string };

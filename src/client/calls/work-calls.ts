@@ -4,7 +4,7 @@ import type { Method, RequestOptions } from '../link/http.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason, WriteOptions } from '../types.ts';
 
-// The client's calls about queues, rules, groups, swarms and schedules. docs/work.md describes their fields.
+// The client's calls about queues, rules, groups, swarms and schedules. docs/guide/work.md describes their fields.
 
 /** Each field is optional, at any depth. Null gives it its default again. */
 type Changes<T> = {

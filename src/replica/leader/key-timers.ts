@@ -27,8 +27,8 @@ const maxWaiting = 16_384;
 const clockMargin = 1.001;
 
 /**
- * The leader's timers of keys with a time to live (docs/sessions.md). Renewals are not logged, so a new leader gives
- * every key its full time. A key may live longer than it was promised, and never shorter.
+ * The leader's timers of keys with a time to live (docs/guide/workers.md#sessions). Renewals are not logged, so a new
+ * leader gives every key its full time. A key may live longer than it was promised, and never shorter.
  */
 export class KeyTimers {
   readonly #context: Context;

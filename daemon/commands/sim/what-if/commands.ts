@@ -24,7 +24,7 @@ function lostAgent(text: string, before: WhatIfFlags['loseAgent'] = []): WhatIfF
   return [...before, { agent, afterMs: duration(after) }];
 }
 
-/** `sim what-if` and `sim import` (docs/what-if.md). */
+/** `sim what-if` and `sim import` (docs/guide/testing.md#what-if). */
 export function addWhatIfCommands(sim: Command, context: Context): void {
   sim
     .command('what-if')

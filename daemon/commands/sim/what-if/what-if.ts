@@ -41,7 +41,7 @@ export async function whatIf(source: string | undefined, flags: WhatIfFlags, con
     if (scenario === undefined) throw usageError('what-if takes one scenario', '`quorate sim list` names them all');
     return context.blocking(() => compare(scenario.plan(flags.seed ?? 1, flags.nodes, undefined), flags, printer));
   } catch (error) {
-    if (error instanceof ScenarioError) throw usageError(error.message, 'see docs/what-if.md');
+    if (error instanceof ScenarioError) throw usageError(error.message, 'see docs/guide/testing.md#what-if');
     if (error instanceof NeverWhole) throw new CliError(exitCodes.stuck, error.message, 'raise --election well above --rtt and --fsync');
     if (error instanceof Violation)
       throw new CliError(exitCodes.unhealthy, error.message, 'this is a bug of Quorate; report it with this command');
