@@ -6,8 +6,9 @@ import { Budgets } from '../intake/budgets.ts';
 import { hashOf, tokenIdIn } from '../node/client-token.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
-import type { Command } from '../state/commands.ts';
-import { refusalBeyond, type Subject, subjectOf } from '../state/rights.ts';
+import { type Command, inputRefusal, subjectOf } from '../state/commands.ts';
+import { refusalBeyond } from '../state/rights.ts';
+import type { Subject } from '../state/subject.ts';
 import { operatorId, type Scope, type Token } from '../state/tokens.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import type { Need } from './needs.ts';
@@ -177,6 +178,8 @@ export function rightsOf(
     check: (subject: Subject = {}, scope?: Scope) => check(() => subject, scope),
     submit: async (command: Command, own?: string) => {
       check(() => subjectOf(command));
+      const invalid = inputRefusal(command);
+      if (invalid !== undefined) throw new QuorateError(invalid);
       return await node.submit(command, { signal, idempotencyKey: own, by: id });
     },
   };

@@ -1,4 +1,3 @@
-import type { Command } from '../state/commands.ts';
 import type { Scope } from '../state/tokens.ts';
 
 /**
@@ -7,7 +6,7 @@ import type { Scope } from '../state/tokens.ts';
  */
 export type Need = Scope | 'token' | 'operator' | 'nothing';
 
-/** The kinds of requests of a stream, but for writes. */
+/** The kinds of requests of a stream, but for writes: each command names its own `streamScope`. */
 export const streamNeeds: ReadonlyMap<string, Scope | 'token'> = new Map<string, Scope | 'token'>([
   ['open', 'token'],
   ['cancel', 'token'],
@@ -20,24 +19,4 @@ export const streamNeeds: ReadonlyMap<string, Scope | 'token'> = new Map<string,
   ['beats', 'work'],
   ['tbeat', 'work'],
   ['claim', 'work'],
-]);
-
-/**
- * Commands that clients may send over a stream, as listed in docs/reference/stream.md. The HTTP routes of all others
- * check more than the fields.
- */
-export const writeNeeds: ReadonlyMap<Command['op'], Scope> = new Map<Command['op'], Scope>([
-  ['PutKey', 'keys'],
-  ['DeleteKey', 'keys'],
-  ['TransactKeys', 'keys'],
-  ['RegisterAgent', 'work'],
-  ['DrainAgent', 'work'],
-  ['DeregisterAgent', 'work'],
-  ['SubmitTask', 'submit'],
-  ['CancelTask', 'submit'],
-  ['RetryTask', 'submit'],
-  ['ReceiveTasks', 'work'],
-  ['CompleteTask', 'work'],
-  ['FailTask', 'work'],
-  ['ReleaseTask', 'work'],
 ]);

@@ -5,7 +5,7 @@ import type { Interruption, NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
-import type { Subject } from '../state/rights.ts';
+import type { Subject } from '../state/subject.ts';
 import type { Scope } from '../state/tokens.ts';
 import { untilFirstFlaw } from './first-flaw.ts';
 import type { Need } from './needs.ts';

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { hasKeyIfInOrder, inOrderRule, isTag, protoRule, tagRule } from '../state/input-rules.ts';
 import { httpUrl } from './url-schema.ts';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
@@ -47,7 +48,6 @@ import { areOfDifferentKeys, changeRule, isOneChange } from '../state/commands/t
 import { scopes } from '../state/tokens.ts';
 import { maxUnits } from '../tasks/limits.ts';
 import { taskStates } from '../tasks/task.ts';
-import { inOrderRule, isTag, protoRule, tagRule } from './text.ts';
 import { maxBroadcastLength, maxGuardedPayloadLength, maxSubjectLength } from '../wire/limits.ts';
 
 /** Longest wait of a blocking read. */
@@ -240,8 +240,6 @@ export const taskBody = z.strictObject({
   traceparent: z.string().regex(traceparentPattern, 'must be in the form of W3C Trace Context').optional(),
   baggage: z.string().max(maxBaggageLength).regex(baggagePattern, 'must be in the form of W3C Baggage: name=value,name=value').optional(),
 });
-export const hasKeyIfInOrder = ({ inOrder, key: given }: Pick<TaskRequest, 'inOrder' | 'key'>): boolean =>
-  inOrder !== true || given !== undefined;
 const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
 export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);
 export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });

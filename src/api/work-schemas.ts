@@ -11,10 +11,10 @@ import {
   taskLabels,
   unitPattern,
 } from '../state/bounds.ts';
+import { hasKeyIfInOrder, inOrderRule } from '../state/input-rules.ts';
 import { maxUnits } from '../tasks/limits.ts';
 import { strategyNames } from '../tasks/strategies/all.ts';
-import { hasKeyIfInOrder, recordOf, schemaParts, taskBody, taskLabelsBody } from './schemas.ts';
-import { inOrderRule } from './text.ts';
+import { recordOf, schemaParts, taskBody, taskLabelsBody } from './schemas.ts';
 
 // Requests about queues, rules, groups and schedules.
 

@@ -6,7 +6,7 @@ import type { Entry } from '../raft/messages.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import type { ChainHead } from '../replica/audit/log-chain.ts';
 import { TrailCheck } from '../replica/audit/trail.ts';
-import { type Command, isLeadersCommand, type SessionCommand } from '../state/commands.ts';
+import { auditedOf, isLeadersCommand, type SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import type { ClusterState } from '../state/state.ts';
 import { newestVersion } from '../state/versions.ts';
@@ -69,7 +69,7 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     if (each instanceof Flaw) return { ...place, by: 'unknown', what: 'malformed', about: {} };
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;
     const about = Object.fromEntries(
-      Object.entries(namesIn(command)).filter(([name, value]) => subjects.includes(name) && value !== undefined),
+      Object.entries(auditedOf(command)).filter(([name, value]) => subjects.includes(name) && value !== undefined),
     );
     return { ...place, by: by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`), what: command.op, about };
   });
@@ -83,14 +83,6 @@ export function isRenewal({ kind, data }: Entry, { epochs }: Pick<ClusterState, 
   const next = certificate && epochs.all()[certificate.attestation.epoch];
   if (certificate === undefined || next?.certificate !== change.context) return false;
   return decodeConfiguration(Buffer.from(next.configuration, 'base64'))?.members.length === certificate.memberCount;
-}
-
-/** The fields of a command, with the names that stand in its parts. */
-function namesIn(command: Command): object {
-  if (command.op === 'SubmitTasks') return { taskIds: command.tasks.map(({ task }) => task) };
-  if (command.op === 'TransactKeys')
-    return { keys: command.changes.filter((change) => change.value !== undefined || change.delete).map(({ key }) => key) };
-  return 'member' in command ? command.member : command;
 }
 
 const timeOf = (ts: number | undefined): string | undefined => (ts === undefined ? undefined : new Date(ts).toISOString());

@@ -3,7 +3,7 @@ import type { Cell } from '../core/cell.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { Configuration } from '../raft/messages.ts';
 import { cellRefusal } from '../state/cells.ts';
-import type { Command } from '../state/commands.ts';
+import { type Command, submissionsIn } from '../state/commands.ts';
 
 /** Why a command doesn't fit the voters or the cell of this node, which `apply` doesn't know. */
 export function doorRefusal(
@@ -11,8 +11,7 @@ export function doorRefusal(
   raft: { readonly configuration: Configuration },
   cell: Cell | undefined,
 ): Failure | undefined {
-  const tasks = command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' || command.op === 'PutSchedule' ? command.tasks : [];
-  if (tasks.some(({ options }) => options?.approval === 'vote') && faultTolerance(raft.configuration.voters.length) === 0)
+  if (submissionsIn(command).some(({ options }) => options?.approval === 'vote') && faultTolerance(raft.configuration.voters.length) === 0)
     return failure('byzantine_unavailable', 'an approval by vote needs at least 4 voters; use the approval person');
   return cell && cellRefusal(command, cell);
 }

@@ -1,9 +1,10 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
-import { fieldsIn, permitKey, upgradeKeys } from '../core/permit.ts';
+import { fieldsIn, permitKey } from '../core/permit.ts';
 import { isVoter } from '../raft/configuration.ts';
 import { decodeConfigurationChange } from '../raft/configuration-change.ts';
-import { type Command, notYetKnown, type SessionCommand } from '../state/commands.ts';
+import { type Command, notYetKnown, senderOf, type SessionCommand, subjectOf } from '../state/commands.ts';
+import { writesUpgrade } from '../state/subject.ts';
 import { fieldCountOf } from '../wire/commands.ts';
 import type { Question } from '../wire/questions.ts';
 import type { Context } from './context.ts';
@@ -17,20 +18,6 @@ interface View {
   readonly placing?: Context['placing'];
 }
 
-const ofAdministrators: ReadonlySet<Command['op']> = new Set([
-  'CreateToken',
-  'RevokeToken',
-  'RevokeAllTokens',
-  'PutJoinToken',
-  'RevokeJoinTokens',
-  'JoinMember',
-  'PutMember',
-  'PutLayout',
-  'AskChange',
-  'PutAutopilot',
-  'ReportCopy',
-]);
-
 /** Learners of release 0.1.0 pass nothing on to voters. */
 const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean => applier.state.version === 1 || isVoter(raft.configuration, node);
 
@@ -39,12 +26,9 @@ export function mayForward(view: View, from: NodeId, { session, idempotencyKey, 
   // Without a session, a follower may only open one. All other such commands are the leader's own.
   // With a key, it could have a client's opening answered with another session, because fingerprints can collide.
   if (session === 0) return op === 'OpenSession' && idempotencyKey === undefined;
-  // Their signatures stay valid. A repeated split ends the new shares that members have made from it. A share that is
-  // repeated with `from` in another order uses up its node's tries.
-  if (op === 'SplitShare' || op === 'TakeShare') return command.node === from;
-  // Keys of made-up nodes would leave no room for those of members.
-  if (op === 'PutSealKey') return command.node === from;
-  return ofAdministrators.has(op) ? mayAdminister(view, from) : refusalOfWriter(view, from, command) === undefined;
+  const sender = senderOf(command);
+  if (sender === 'signer') return 'node' in command && command.node === from;
+  return sender === 'voter' ? mayAdminister(view, from) : refusalOfWriter(view, from, command) === undefined;
 }
 
 /**
@@ -55,7 +39,7 @@ export function withoutEvicted<T extends { readonly from: NodeId; readonly sent:
   { id, raft, applier, guard }: Pick<Context, 'id' | 'raft' | 'applier' | 'guard'>,
   batch: readonly T[],
 ): readonly T[] {
-  const needsSeat = ({ from, sent }: T): boolean => from !== id && ofAdministrators.has(sent.command.op);
+  const needsSeat = ({ from, sent }: T): boolean => from !== id && senderOf(sent.command) === 'voter';
   if (guard?.guardsMembership !== true || applier.state.version === 1 || !batch.some(needsSeat)) return batch;
   const changes = raft.changesUpTo().flatMap(({ data }) => decodeConfigurationChange(data)?.changes ?? []);
   const staying = raft.configuration.voters.filter((voter) => changes.every(({ type, node }) => node !== voter || type === 'add-voter'));
@@ -66,13 +50,8 @@ const noVoter = failure('unavailable', 'this node is not a voter; use another no
 
 /** The keys of an upgrade stop autopilot and the repair of states, and let nodes restart. So only voters write them. */
 export function refusalOfWriter(view: View, from: NodeId, command: Command): Failure | undefined {
-  if (!writesUpgrade(command) || view.applier.state.version < 5) return undefined;
+  if (!writesUpgrade(subjectOf(command)) || view.applier.state.version < 5) return undefined;
   return mayAdminister(view, from) || endsOwnPermit(view, from, command) ? undefined : noVoter;
-}
-
-function writesUpgrade(command: Command): boolean {
-  if (command.op === 'TransactKeys') return command.changes.some(({ key }) => key.startsWith(upgradeKeys));
-  return (command.op === 'PutKey' || command.op === 'DeleteKey') && command.key.startsWith(upgradeKeys);
 }
 
 function endsOwnPermit({ applier: { state }, placing }: View, from: NodeId, command: Command): boolean {

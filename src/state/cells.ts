@@ -1,21 +1,15 @@
 import { type Cell, cellOf, cellOfKey, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
-import type { Command } from './commands.ts';
+import { cellNamesOf, type Command } from './commands.ts';
+import type { CellNames } from './facts.ts';
 
 /** The cell that a command belongs to; undefined if it is for the cell that it is sent to, like a registration. */
-export function cellOfCommand(command: Command, own: Cell): number | undefined {
-  const { op } = command;
-  if (op === 'PutKey' || op === 'DeleteKey') return cellOfKey(command.key, own);
-  if (op === 'TransactKeys') return cellOfKey(command.changes[0]?.key ?? '', own);
-  const name = nameIn(command);
-  return name === undefined ? undefined : cellOf(name, own.of);
-}
+export const cellOfCommand = (command: Command, own: Cell): number | undefined => cellOfFirst(cellNamesOf(command), own);
 
-function nameIn(command: Command): string | undefined {
-  if (command.op === 'PutSchedule') return command.name;
-  if (command.op === 'SubmitTasks' || command.op === 'ReceiveTasks') return command.tasks[0]?.task;
-  if (command.op === 'SendMessage') return undefined;
-  return 'task' in command ? command.task : 'group' in command ? command.group : undefined;
+function cellOfFirst(names: CellNames, own: Cell): number | undefined {
+  if ('keys' in names) return cellOfKey(names.keys[0] ?? '', own);
+  const name = 'tasks' in names ? names.tasks[0] : names.name;
+  return name === undefined ? undefined : cellOf(name, own.of);
 }
 
 /** Why these can't be changed in one step, if so. That their parts happen to have the same cell is not enough. */
@@ -36,20 +30,14 @@ export const wrongCell = (cell: number, own: Cell): Failure =>
 
 /** Why a node of this cell doesn't propose a command: an id is accepted by one cell only. */
 export function cellRefusal(command: Command, own: Cell): Failure | undefined {
-  const cell = cellOfCommand(command, own);
+  const names = cellNamesOf(command);
+  const cell = cellOfFirst(names, own);
   if (cell !== undefined && cell !== own.number) return wrongCell(cell, own);
-  if (command.op === 'TransactKeys') {
-    const keys = command.changes.map(({ key }) => key);
-    // The keys of an upgrade are of this cell, whatever their part in braces.
-    const foreign = keys.find((key) => cellOfKey(key, own) !== own.number);
-    return apartFailure('key', keys) ?? (foreign === undefined ? undefined : wrongCell(cellOfKey(foreign, own), own));
-  }
-  if (command.op !== 'SubmitTask' && command.op !== 'SubmitTasks') return undefined;
-  const tasks = command.op === 'SubmitTask' ? [command] : command.tasks;
-  return apartFailure(
-    'task',
-    tasks.flatMap(({ task, options }) => [task, ...(options?.after ?? [])]),
-  );
+  if ('tasks' in names) return apartFailure('task', names.tasks);
+  if ('name' in names || names.keys.length === 1) return undefined;
+  // The keys of an upgrade are of this cell, whatever their part in braces.
+  const foreign = names.keys.find((key) => cellOfKey(key, own) !== own.number);
+  return apartFailure('key', names.keys) ?? (foreign === undefined ? undefined : wrongCell(cellOfKey(foreign, own), own));
 }
 
 /** @throws QuorateError for an id with braces before state version 5: a leader of an earlier release can't read it. */

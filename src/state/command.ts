@@ -1,11 +1,16 @@
+import type { AgentId } from '../core/ids.ts';
 import { textHash } from '../tasks/text-hash.ts';
+import type { CellNames, CommandFacts, Growth, JsonText } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import { constant, type Field, type Fields, Flaw, group, type ValuesOf } from './field.ts';
+import type { StepTables } from './steps.ts';
+import type { Subject } from './subject.ts';
+import type { Submission } from './work-fields.ts';
 
 /** The fields, preceded by the command's name. */
 type Named<Op extends string, F extends Fields> = F & { readonly op: Field<Op> };
 
-interface Description<Op extends string, F extends Fields> {
+interface Description<Op extends string, F extends Fields> extends CommandFacts<ValuesOf<Named<Op, F>>> {
   readonly op: Op;
   /** Identifies the command in the log. Its meaning never changes: another layout needs another number. */
   readonly number: number;
@@ -13,8 +18,6 @@ interface Description<Op extends string, F extends Fields> {
   readonly since?: number;
   /** In the order of the log. */
   readonly fields: F;
-  /** For the leader's own decisions: the state version from which on no other node and no client may propose it. */
-  readonly leadersSince?: number;
   /**
    * The part that two copies of one request have in common; by default all fields. It leaves out what a node adds, such
    * as a generated task id or its own name. Idempotency keys store its hash, so it must never change.
@@ -27,11 +30,25 @@ interface Description<Op extends string, F extends Fields> {
   apply(machine: Machine, command: ValuesOf<Named<Op, F>>): CommandOutcome;
 }
 
+/** The `CommandFacts` in one form, whether the description has a word, a function or nothing. */
+interface Facts<Command> extends Pick<CommandFacts<object>, 'sender' | 'streamScope'> {
+  readonly isQuick: boolean;
+  growth(command: Command): Growth;
+  subject(command: Command): Subject;
+  cell(command: Command): CellNames;
+  /** 0 unless it counts them. */
+  steps(command: Command, state: StepTables): number;
+  check(command: Command): string | undefined;
+  json(command: Command): JsonText | undefined;
+  submissions(command: Command): readonly Submission[];
+  unseats(command: Command, state: Pick<StepTables, 'tasks'>): readonly (AgentId | undefined)[];
+  audited(command: Command): object;
+}
+
 /** A kind of command, as the log, the interfaces and the state machine use it. */
-export interface CommandType<Op extends string = string, Command extends object = object> {
+export interface CommandType<Op extends string = string, Command extends object = object> extends Facts<Command> {
   readonly op: Op;
   readonly number: number;
-  readonly leadersSince: number;
   /** The lowest state version that knows the command with all the fields that it has. */
   versionOf(command: Command): number;
   /** The lowest state version that knows the command with so many fields, even if they are null. */
@@ -47,9 +64,9 @@ export interface CommandType<Op extends string = string, Command extends object 
   apply(machine: Machine, command: Command): CommandOutcome;
 }
 
-/** Describes a command in one place. Its codec, limits, fingerprint and effect follow from the description. */
+/** Describes a command in one place. Its codec, limits, rights, cost and effect follow from the description. */
 export function command<Op extends string, F extends Fields>(description: Description<Op, F>): CommandType<Op, ValuesOf<Named<Op, F>>> {
-  const { op, number, leadersSince = Infinity, since = 1 } = description;
+  const { op, number, since = 1 } = description;
   const body = group<Named<Op, F>>({ op: constant(op), ...description.fields });
   const oldSize = body.size - (body.later ?? 0);
   const write = (given: ValuesOf<Named<Op, F>>, to: unknown[]): unknown[] => {
@@ -62,7 +79,7 @@ export function command<Op extends string, F extends Fields>(description: Descri
   return {
     op,
     number,
-    leadersSince,
+    ...factsOf(description),
     size: body.size,
     versionOf: (given) => Math.max(since, body.versionOf?.(given) ?? 1),
     versionOfSize: (size) => body.added?.[size - oldSize - 1] ?? since,
@@ -82,5 +99,23 @@ export function command<Op extends string, F extends Fields>(description: Descri
       return `${op}:${textHash(JSON.stringify(essence))}`;
     },
     apply: (machine, given) => description.apply(machine, given),
+  };
+}
+
+function factsOf<Command extends object>(facts: CommandFacts<Command>): Facts<Command> {
+  const { growth, subject, cell, sender, streamScope, steps, check } = facts;
+  return {
+    sender,
+    streamScope,
+    isQuick: steps === 'quick',
+    growth: typeof growth === 'function' ? growth : () => growth,
+    subject: subject === 'none' ? () => ({}) : subject,
+    cell: cell === 'any' ? () => ({ name: undefined }) : cell,
+    steps: typeof steps === 'function' ? steps : () => 0,
+    check: check === 'none' ? () => undefined : check,
+    json: facts.json ?? (() => undefined),
+    submissions: facts.submissions ?? (() => []),
+    unseats: facts.unseats ?? (() => []),
+    audited: facts.audited ?? ((given) => given),
   };
 }

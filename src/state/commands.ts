@@ -1,5 +1,7 @@
 import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
+import type { AgentId } from '../core/ids.ts';
+import type { CellNames, CommandSender, Growth, JsonText } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import type { CommandType } from './command.ts';
 import { agentsDown } from './commands/agents-down.ts';
@@ -70,7 +72,10 @@ import { takeTask } from './commands/take-task.ts';
 import { tick } from './commands/tick.ts';
 import { transactKeys } from './commands/transact-keys.ts';
 import { described, Flaw } from './field.ts';
+import type { StepTables } from './steps.ts';
+import type { Subject } from './subject.ts';
 import { newestVersion, upgradeNeeded } from './versions.ts';
+import type { Submission } from './work-fields.ts';
 
 /** All that the log can hold. A new command is a file and a line here. */
 const types = [
@@ -169,16 +174,40 @@ export interface SessionCommand {
   readonly checksum?: number;
 }
 
-export const commandNames: readonly string[] = types.map(({ op }) => op);
+export const commandNames: readonly Command['op'][] = types.map(({ op }) => op);
 
 const byOp = new Map<string, CommandType>(types.map((type) => [type.op, type]));
 const byNumber = new Map<unknown, CommandType<string, Command>>(types.map((type) => [type.number, type]));
 assert(byNumber.size === types.length, 'every command has a number of its own');
 
-const typeOf = ({ op }: Command): CommandType => defined(byOp.get(op), 'every command is in the list');
+const typeOf = ({ op }: Pick<Command, 'op'>): CommandType => defined(byOp.get(op), 'every command is in the list');
+
+// The facts of a command. `facts.ts` says what each means.
+
+export const growthOf = (command: Command): Growth => typeOf(command).growth(command);
+export const subjectOf = (command: Command): Subject => typeOf(command).subject(command);
+export const cellNamesOf = (command: Command): CellNames => typeOf(command).cell(command);
+export const senderOf = (command: Command): CommandSender => typeOf(command).sender;
+export const streamScopeOf = (command: Pick<Command, 'op'>): CommandType['streamScope'] => typeOf(command).streamScope;
+export const isQuick = (command: Command): boolean => typeOf(command).isQuick;
+export const stepsToApply = (command: Command, state: StepTables): number => typeOf(command).steps(command, state);
+export const jsonOfCommand = (command: Command): JsonText | undefined => typeOf(command).json(command);
+export const submissionsIn = (command: Command): readonly Submission[] => typeOf(command).submissions(command);
+export const auditedOf = (command: Command): object => typeOf(command).audited(command);
+export const unseatedBy = (command: Command, state: Pick<StepTables, 'tasks'>): readonly (AgentId | undefined)[] =>
+  typeOf(command).unseats(command, state);
+
+/** The refusal of a client's command that fails its `check`. */
+export function inputRefusal(command: Command): Failure | undefined {
+  const flaw = typeOf(command).check(command);
+  return flaw === undefined ? undefined : failure('invalid_argument', flaw);
+}
 
 /** True for the leader's own decisions, which no other node and no client may propose at this state version. */
-export const isLeadersCommand = (command: Command, version: number): boolean => typeOf(command).leadersSince <= version;
+export function isLeadersCommand(command: Command, version: number): boolean {
+  const sender = senderOf(command);
+  return typeof sender === 'object' ? sender.leaderSince <= version : sender === 'leader';
+}
 
 /** Executes one command. Every command has a result; a rejected one changes nothing but the list of orphans. */
 export const execute = (machine: Machine, command: Command): CommandOutcome => typeOf(command).apply(machine, command);

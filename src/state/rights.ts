@@ -1,127 +1,14 @@
 import { type Failure, failure } from '../core/errors.ts';
 import { matches } from '../core/glob.ts';
-import { type AgentId, agentId, isName, type TaskId } from '../core/ids.ts';
+import { type AgentId, agentId, isName } from '../core/ids.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { indexOfFence } from '../tasks/task.ts';
-import type { Command } from './commands.ts';
+import { type Command, subjectOf } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
 import { scheduleOfTask } from './schedules.ts';
+import { type Subject, swarmsOf, writesUpgrade } from './subject.ts';
 import { mayRead, type Token } from './tokens.ts';
-
-/** Everything in a request that a token can be narrowed to. */
-export interface Subject {
-  readonly agent?: string | undefined;
-  /** The registration of the agent for which the request speaks. */
-  readonly generation?: number;
-  /** The fence of a heartbeat. That is no command, so `apply` doesn't ask again. */
-  readonly fence?: number;
-  /** The agent is registered again, which also takes it over from another token if it is down. */
-  readonly isNew?: boolean;
-  /** Undefined for a task of no swarm. */
-  readonly swarms?: readonly (string | undefined)[];
-  /** Keys, or the prefix of a list. */
-  readonly keys?: readonly string[];
-  /** The keys are written or deleted. */
-  readonly isWrite?: boolean;
-  /** Tasks that their agents hold. */
-  readonly held?: readonly Holding[];
-  /** Tasks that their submitter changes, or whose results it uses. */
-  readonly tasks?: readonly TaskId[];
-  /** Ids of submitted tasks. */
-  readonly submitted?: readonly TaskId[];
-  /** Queues that submissions name. */
-  readonly queues?: readonly (string | undefined)[];
-  /** A group, for whose seat the request speaks. */
-  readonly group?: string;
-  /** The agent has the capability `person`, and so answers the questions to people. */
-  readonly isPerson?: boolean;
-  /** The fence of a reservation, for whose agent the request speaks. */
-  readonly reservation?: number;
-  /** The agent in whose name a message is sent. */
-  readonly sender?: AgentId | undefined;
-  /** The agent that gets a message. */
-  readonly recipient?: string;
-}
-
-const swarmsOf = ({ swarms }: { readonly swarms: readonly string[] }): readonly (string | undefined)[] =>
-  swarms.length === 0 ? [undefined] : swarms;
-
-export function subjectOf(command: Command): Subject {
-  const { op } = command;
-  if (op === 'PutKey' || op === 'DeleteKey') return { keys: [command.key], isWrite: true };
-  if (op === 'TransactKeys') return { keys: command.changes.map(({ key }) => key), isWrite: true };
-  if (op === 'SealSecret' || op === 'DeleteSecret') return { keys: [command.name] };
-  if (op === 'RegisterAgent')
-    return { agent: command.agent, isNew: true, swarms: swarmsOf(command), isPerson: command.capabilities.includes('person') };
-  if (op === 'DrainAgent' || op === 'DeregisterAgent') return { agent: command.agent };
-  if (op === 'SubmitTask' || op === 'SubmitTasks') {
-    const all = op === 'SubmitTask' ? [command] : command.tasks;
-    return {
-      swarms: all.map(({ swarm }) => swarm),
-      submitted: all.map(({ task }) => task),
-      queues: all.map(({ queue }) => queue),
-      tasks: all.flatMap(({ options }) => options?.after ?? []),
-    };
-  }
-  if (op === 'CancelTask' || op === 'RetryTask' || op === 'PurgeTask' || op === 'OpenGate') return { tasks: [command.task] };
-  if (op === 'TakeTask') return { agent: command.agent, tasks: [command.task] };
-  if (op === 'CheckpointSeat') return { group: command.group };
-  if (op === 'SendMessage')
-    return { sender: command.from, ...(command.kind === 'swarm' ? { swarms: [command.to] } : { recipient: command.to }) };
-  if (op === 'ReadMessages' || op === 'ReservePaths') return { agent: command.agent };
-  if (op === 'ReleaseReservation') return { reservation: command.fence };
-  if (op === 'ReceiveTasks') return { held: command.tasks };
-  return op === 'CompleteTask' || op === 'FailTask' || op === 'ReleaseTask' ? { held: [command] } : noSubject(op);
-}
-
-/** Commands that no limit of a token applies to. A new command doesn't compile until it is here or in `subjectOf`. */
-type WithoutSubject =
-  | 'AgentsDown'
-  | 'AskChange'
-  | 'AskDecision'
-  | 'AssignTasks'
-  | 'AuditState'
-  | 'BeginRequest'
-  | 'BeginTerm'
-  | 'CancelAck'
-  | 'CheckpointTask'
-  | 'CreateToken'
-  | 'DeleteQueue'
-  | 'DeleteSchedule'
-  | 'ExpireKeys'
-  | 'ExpireLeases'
-  | 'FireSchedule'
-  | 'ForgetMember'
-  | 'HandShare'
-  | 'JoinMember'
-  | 'MoveSeat'
-  | 'NameHeirs'
-  | 'OpenSession'
-  | 'PutAutopilot'
-  | 'PutHandleKey'
-  | 'PutJoinToken'
-  | 'PutLayout'
-  | 'PutMember'
-  | 'PutQueue'
-  | 'PutRoutes'
-  | 'PutSchedule'
-  | 'PutSealKey'
-  | 'PutSecret'
-  | 'RecordExchange'
-  | 'ReportCopy'
-  | 'ReportUsage'
-  | 'RequeueTasks'
-  | 'RevokeAllTokens'
-  | 'RevokeJoinTokens'
-  | 'RevokeToken'
-  | 'SetStateVersion'
-  | 'SplitShare'
-  | 'StartTask'
-  | 'TakeShare'
-  | 'Tick';
-
-const noSubject = (_op: WithoutSubject): Subject => ({});
 
 type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'>;
 
@@ -208,7 +95,7 @@ export function refusalBeyond(
   const dated = about.submitted?.find((task) => version >= 5 && schedules.has(scheduleOfTask(task) ?? ''));
   if (dated !== undefined) return failure('forbidden', `the id ${dated} belongs to a schedule; choose another`, { scope: 'admin' });
   // The permit stops autopilot, and lets nodes restart.
-  if (version >= 5 && about.isWrite === true && about.keys?.some((name) => name.startsWith(upgradeKeys)) === true)
+  if (version >= 5 && writesUpgrade(about))
     return failure('forbidden', `keys that begin with ${upgradeKeys} need the scope admin; token ${id} has ${scopes.join(', ')}`, {
       scope: 'admin',
     });

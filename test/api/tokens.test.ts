@@ -4,14 +4,14 @@ import { expect } from 'chai';
 import * as z from 'zod';
 import { WebSocket } from 'ws';
 import { Access, anyone, type Caller } from '../../src/api/callers.ts';
-import { streamNeeds, writeNeeds } from '../../src/api/needs.ts';
+import { streamNeeds } from '../../src/api/needs.ts';
+import { streamRefusal } from '../../src/api/stream/refusal.ts';
 import { checkRequest, failureOf } from '../../src/api/stream/requests.ts';
-import { streamRefusal } from '../../src/api/text.ts';
 import { submission } from '../../src/client/arguments.ts';
 import { createClient, type QuorateError } from '../../src/client/index.ts';
 import { taskId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import type { Command } from '../../src/state/commands.ts';
+import { type Command, commandNames, streamScopeOf } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { type Scope, scopes } from '../../src/state/tokens.ts';
 import { FieldReader } from '../../src/wire/reader.ts';
@@ -451,8 +451,10 @@ describe('api: tokens', function () {
     const callers = new Map(await Promise.all(scopes.map(async (scope) => [scope, await callerFor(scope)] as const)));
     const without = (need: string): Caller => callers.get(scopes.find((scope) => scope === need) ?? 'admin') ?? expect.fail(need);
 
-    for (const [op, need] of writeNeeds)
-      expect(streamRefusal({ op } as Command, without(need))?.detail, op).to.contain(`needs the scope ${need}`);
+    for (const op of commandNames) {
+      const need = streamScopeOf({ op });
+      if (need !== 'never') expect(streamRefusal({ op } as Command, without(need))?.detail, op).to.contain(`needs the scope ${need}`);
+    }
     for (const [kind, need] of streamNeeds)
       if (need !== 'token') expect(() => checkRequest(kind, new FieldReader([]), without(need)), kind).to.throw(`needs the scope ${need}`);
     expect(() => checkRequest('rob', new FieldReader([]), without('admin'))).to.throw('unknown kind');

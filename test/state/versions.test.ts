@@ -8,7 +8,19 @@ import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { a1, Log, registration, submission, t1, t2, taskIn } from './support.ts';
 
-const older = { op: 'Put', number: 1, fields: { key: text(1, 9) }, apply: () => accepted({ kind: 'none' }) } as const;
+const older = {
+  op: 'Put',
+  number: 1,
+  growth: 'data',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
+  fields: { key: text(1, 9) },
+  apply: () => accepted({ kind: 'none' }),
+} as const;
 const putKey = command(older);
 const putKeyLater = command({ ...older, fields: { ...older.fields, ttlMs: since(3, whole(1)) } });
 

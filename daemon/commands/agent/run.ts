@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { isTag, tagRule } from '../../../src/api/text.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
+import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';

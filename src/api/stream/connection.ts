@@ -5,15 +5,16 @@ import { parsedBytesOf } from '../../core/json-text.ts';
 import type { Logger } from '../../core/logger.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../../node/service.ts';
+import type { Subject } from '../../state/subject.ts';
 import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
-import type { SessionCommand } from '../../state/commands.ts';
+import { jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
-import type { Subject } from '../../state/rights.ts';
 import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from '../callers.ts';
+import { streamRefusal } from './refusal.ts';
 import {
   type Arrived,
   type Beat,
@@ -39,7 +40,6 @@ import { EventFeed } from './events.ts';
 import { Handovers } from './handovers.ts';
 import { Replies } from './replies.ts';
 import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../../intake/stream-room.ts';
-import { jsonOfCommand, streamRefusal } from '../text.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
 const maxInFlight = 16_384;
@@ -317,7 +317,7 @@ export class ClientConnection {
       return;
     }
     // It is parsed to check it. Eight bytes of the result take as long as a value of msgpack.
-    this.#room.values.charge(parsedBytesOf(jsonOfCommand(command.command) ?? '') >> 3);
+    this.#room.values.charge(parsedBytesOf(jsonOfCommand(command.command)?.text ?? '') >> 3);
     // Copies the command, which would otherwise keep the whole message in memory while it waits.
     if (this.#sessions.size === 0 && command.session !== 0) this.#resume(id, command, Buffer.from(bytes));
     else this.#submit(id, command, Buffer.from(bytes), this.#sessions.has(command.session));

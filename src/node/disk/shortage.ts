@@ -1,6 +1,5 @@
 import { failure, type Failure } from '../../core/errors.ts';
-import type { Command } from '../../state/commands.ts';
-import { refusedFrom } from '../growth.ts';
+import { type Command, growthOf } from '../../state/commands.ts';
 
 export interface ShortageParts {
   /** The node's name. */
@@ -68,14 +67,15 @@ export class Shortage {
 
   /** The reason why this node rejects the command now, if any. */
   refusalOf(command: Command): Failure | undefined {
-    const least = refusedFrom(command);
-    if (least === undefined) return undefined;
+    const growth = growthOf(command);
+    if (growth === 'little') return undefined;
     // The node may not start again, and LevelDB may end the process when it merges new data with the damaged file.
-    if (least === 1 && this.#parts.damage() !== undefined)
+    if (growth === 'data' && this.#parts.damage() !== undefined)
       return failure(
         'unavailable',
         `the store of ${this.#parts.name} is damaged, so it takes no new keys and tasks: see \`quorate doctor\``,
       );
+    const least = growth === 'data' ? 1 : 2;
     const why = this.shortage >= least ? this.detail : this.memoryShortage >= least ? this.memoryDetail : undefined;
     if (this.#parts.clusterShortage() >= least) return failure('overloaded', why ?? othersShort);
     // Clients follow the leader, and leave it for this code: otherwise one short disk would end all their writes.

@@ -1,6 +1,6 @@
 import type { AgentId } from '../../core/ids.ts';
 import type { Seat } from '../../registry/seats.ts';
-import type { Command } from '../../state/commands.ts';
+import { type Command, unseatedBy } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 
 type Tables = Pick<ClusterState, 'registry' | 'seats' | 'tasks'>;
@@ -12,12 +12,8 @@ const none: readonly never[] = [];
 
 /** The seats that the command may free, also through a holder's breaker. `AgentsDown` names its own heirs. */
 export function seatsFreedBy(command: Command, state: Tables): readonly Seat[] {
-  if (command.op === 'DrainAgent' || command.op === 'DeregisterAgent' || command.op === 'RegisterAgent')
-    return heldBy(command.agent, state);
-  if (command.op === 'FailTask') return heldBy(state.tasks.get(command.task)?.agent, state);
-  return command.op === 'ExpireLeases'
-    ? [...new Set(command.leases.flatMap(({ task }) => heldBy(state.tasks.get(task)?.agent, state)))]
-    : none;
+  const agents = unseatedBy(command, state);
+  return agents.length === 0 ? none : [...new Set(agents.flatMap((agent) => heldBy(agent, state)))];
 }
 
 function heldBy(id: AgentId | undefined, { registry, seats }: Tables): readonly Seat[] {

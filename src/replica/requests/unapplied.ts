@@ -2,7 +2,7 @@ import type { LogIndex } from '../../core/ids.ts';
 import { maxRuleSteps } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
 import type { Context } from '../context.ts';
-import { knownStepsOf } from './command-steps.ts';
+import { knownStepsOf } from './batch.ts';
 
 /** Some tenths of a second's work. The rest of an entry comes on top. */
 const defaultCommands = 4096;

@@ -13,12 +13,18 @@ import { list, name, since, whole } from '../field.ts';
 export const agentsDown = command({
   op: 'AgentsDown',
   number: 18,
-  leadersSince: 1,
   fields: {
     agents: list(maxItems, { agent: name<AgentId>(), generation: whole(0) }),
     /** For the seats of these agents: the members that have reported the newest state. */
     heirs: since(3, list(maxItems, { agent: name<AgentId>() })),
   },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { agents, heirs = [] }) {
     const { registry } = machine;
     // All are marked first. Otherwise the heir of a seat could be the next one to go.

@@ -9,5 +9,12 @@ export const askChange = command({
   number: 40,
   since: 2,
   fields: { type: name(), node: name<NodeId>() },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply: () => done,
 });

@@ -8,5 +8,12 @@ export const askDecision = command({
   number: 41,
   since: 2,
   fields: { subject: text(1, 256) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply: () => done,
 });

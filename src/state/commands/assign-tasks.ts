@@ -14,12 +14,18 @@ import { list, name, taskName, since, texts, whole } from '../field.ts';
 export const assignTasks = command({
   op: 'AssignTasks',
   number: 16,
-  leadersSince: 1,
   fields: {
     assignments: list(maxAssignmentsPerCommand, { task: taskName, agent: name<AgentId>(), generation: whole(0) }),
     /** The node that delivers each task. */
     nodes: since(2, texts(maxAssignmentsPerCommand, 0, maxNameLength)),
   },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { assignments, nodes = [] }) {
     const { tasks, registry, index } = machine;
     for (const [k, pair] of assignments.entries()) {

@@ -14,5 +14,12 @@ export const beginRequest = command({
     /** Tells the request from another one with the same key. */
     hash: whole(0),
   },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply: () => done,
 });

@@ -8,8 +8,14 @@ export const beginTerm = command({
   op: 'BeginTerm',
   number: 74,
   since: 5,
-  leadersSince: 5,
   fields: { node: name<NodeId>(), name: name(), term: whole(1) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: { leaderSince: 5 },
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ events, index, ts }, leader) {
     events.push({ kind: 'member', index, ts, change: 'leader', node: leader.node, name: leader.name, term: leader.term });
     return done;

@@ -8,6 +8,13 @@ export const cancelAck = command({
   op: 'CancelAck',
   number: 15,
   fields: holding,
+  growth: 'little',
+  subject: 'none',
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, ack) {
     const task = heldTask(machine, ack);
     if (isRefusal(task)) return task;

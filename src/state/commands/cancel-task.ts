@@ -9,6 +9,13 @@ export const cancelTask = command({
   op: 'CancelTask',
   number: 8,
   fields: { task: taskName },
+  growth: 'little',
+  subject: ({ task }) => ({ tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'submit',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { task: id }) {
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);

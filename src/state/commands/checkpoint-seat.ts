@@ -12,6 +12,13 @@ export const checkpointSeat = command({
   number: 49,
   since: 3,
   fields: { group: text(1, maxNameLength), fence: whole(0), seq: whole(0), digest: text(0, digestLength), ref: text(0, maxKeyLength) },
+  growth: 'work',
+  subject: ({ group }) => ({ group }),
+  cell: ({ group }) => ({ name: group }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ seats, ts }, { group, fence, seq, digest, ref }) {
     const seat = seats.get(group);
     if (seat === undefined) return unknownGroup(group);

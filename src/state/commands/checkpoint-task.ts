@@ -9,6 +9,13 @@ export const checkpointTask = command({
   op: 'CheckpointTask',
   number: 11,
   fields: { ...holding, seq: whole(0), digest: text(0, digestLength), ref: text(0, maxKeyLength) },
+  growth: 'work',
+  subject: 'none',
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, checkpoint) {
     const task = heldTask(machine, checkpoint);
     if (isRefusal(task)) return task;

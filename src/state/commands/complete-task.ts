@@ -15,6 +15,14 @@ export const completeTask = command({
   number: 12,
   /** `result` is JSON text. */
   fields: { ...holding, result: text(0, maxResultLength), usage: since(3, usageField) },
+  growth: 'work',
+  subject: (report) => ({ held: [report] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'work',
+  steps: 'usual',
+  check: 'none',
+  json: ({ result }) => ({ field: 'result', text: result }),
   apply(machine, { task: id, fence, result, usage }) {
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);

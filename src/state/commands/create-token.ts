@@ -18,6 +18,13 @@ export const createToken = command({
     keys: optional(text(1, maxKeyLength)),
     ttlMs: optional(whole(1, maxDelayMs)),
   },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ tokens, limits, index, ts, by, version }, { token: id, ttlMs, ...rest }) {
     if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
     if (id === 'leader' && version >= 5)

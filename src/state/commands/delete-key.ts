@@ -8,6 +8,13 @@ export const deleteKey = command({
   op: 'DeleteKey',
   number: 3,
   fields: { key: text(1, maxKeyLength), ifVersion: optional(whole(0)) },
+  growth: 'little',
+  subject: ({ key }) => ({ keys: [key], isWrite: true }),
+  cell: ({ key }) => ({ keys: [key] }),
+  sender: 'member',
+  streamScope: 'keys',
+  steps: 'usual',
+  check: 'none',
   apply({ keys, index, ts, events }, { key, ifVersion }) {
     const before = keys.get(key);
     if (ifVersion !== undefined && ifVersion !== (before?.version ?? 0)) return versionMismatch(before?.version ?? 0);

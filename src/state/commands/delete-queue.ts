@@ -11,6 +11,13 @@ export const deleteQueue = command({
   number: 43,
   since: 3,
   fields: { queue: name() },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { queue }) {
     if (!machine.queues.has(queue)) return unknownQueue(queue);
     const need = needOf(machine, queue);

@@ -8,5 +8,12 @@ export const deleteSchedule = command({
   number: 51,
   since: 3,
   fields: { schedule: name() },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply: ({ schedules }, { schedule }) => (schedules.delete(schedule) ? done : unknownSchedule(schedule)),
 });

@@ -4,6 +4,7 @@ import { fillSeat } from '../../tasks/seating.ts';
 import { loseAgent } from '../lapses.ts';
 import { command } from '../command.ts';
 import { name, since, whole } from '../field.ts';
+import { stepsOfLoss } from '../steps.ts';
 
 /** Removes the agent. Its tasks are requeued, as if it were lost. */
 export const deregisterAgent = command({
@@ -11,6 +12,14 @@ export const deregisterAgent = command({
   number: 6,
   /** With `generation`, only that registration is removed: a later one belongs to another process. */
   fields: { agent: name<AgentId>(), generation: since(2, whole(0)) },
+  growth: 'little',
+  subject: ({ agent }) => ({ agent }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'work',
+  steps: ({ agent }, state) => stepsOfLoss(agent, state),
+  check: 'none',
+  unseats: ({ agent }) => [agent],
   apply(machine, { agent: id, generation }) {
     const agent = machine.registry.get(id);
     if (agent === undefined) return unknownAgent(id);

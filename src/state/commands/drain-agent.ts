@@ -16,6 +16,14 @@ export const drainAgent = command({
     /** After this time the agent must return what it still holds. Of two such times the earlier one counts. */
     withinMs: since(3, whole(0, dayMs)),
   },
+  growth: 'little',
+  subject: ({ agent }) => ({ agent }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'work',
+  steps: 'usual',
+  check: 'none',
+  unseats: ({ agent }) => [agent],
   apply(machine, { agent: id, generation, withinMs }) {
     const agent = machine.registry.get(id);
     if (agent === undefined) return unknownAgent(id);

@@ -8,8 +8,14 @@ export const expireKeys = command({
   op: 'ExpireKeys',
   number: 59,
   since: 5,
-  leadersSince: 1,
   fields: { expired: list(maxExpiredKeys, { key: text(1, maxKeyLength), version: whole(1) }) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ keys, index, ts, events }, { expired }) {
     for (const { key, version } of expired) {
       const entry = keys.get(key);

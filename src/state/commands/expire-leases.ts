@@ -10,8 +10,15 @@ import { holding } from '../holding.ts';
 export const expireLeases = command({
   op: 'ExpireLeases',
   number: 17,
-  leadersSince: 1,
   fields: { leases: list(maxItems, holding) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
+  unseats: ({ leases }, { tasks }) => leases.map(({ task }) => tasks.get(task)?.agent),
   apply(machine, { leases }) {
     for (const lease of leases) {
       const task = machine.tasks.record(lease.task);

@@ -19,6 +19,14 @@ export const failTask = command({
     usage: since(3, usageField),
     stack: since(6, text(0, maxStackLength)),
   },
+  growth: 'little',
+  subject: (report) => ({ held: [report] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'work',
+  steps: 'usual',
+  check: 'none',
+  unseats: ({ task }, { tasks }) => [tasks.get(task)?.agent],
   apply(machine, failure) {
     const task = heldTask(machine, failure);
     if (isRefusal(task)) return task;

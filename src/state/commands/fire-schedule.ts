@@ -12,9 +12,15 @@ export const fireSchedule = command({
   op: 'FireSchedule',
   number: 52,
   since: 3,
-  leadersSince: 3,
   /** `dateTs` is the date that makes a task: `atTs`, a later one that was missed too, or none. */
   fields: { schedule: name(), atTs: dateField, dateTs: optional(dateField), nextTs: optional(dateField) },
+  growth: 'data',
+  subject: 'none',
+  cell: 'any',
+  sender: { leaderSince: 3 },
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { schedule: id, atTs, dateTs, nextTs }) {
     const schedule = machine.schedules.get(id);
     if (schedule?.nextTs !== atTs || (nextTs ?? Infinity) <= atTs)

@@ -7,9 +7,15 @@ import { name } from '../field.ts';
 export const forgetMember = command({
   op: 'ForgetMember',
   number: 21,
-  // Without its address, the others would drop their links to a member.
-  leadersSince: 2,
   fields: { node: name<NodeId>() },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  // Without its address, the others would drop their links to a member.
+  sender: { leaderSince: 2 },
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ members, secrets }, { node }) {
     members.forget(node);
     secrets.forgetKey(node);

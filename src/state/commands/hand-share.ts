@@ -18,6 +18,13 @@ export const handShare = command({
     sealed: text(1, maxShareLength),
     signature: text(1, signatureLength),
   },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ secrets }, { name: secret, proposal, node, sealed, signature }) {
     const known = secrets.sealed(secret);
     const opening = known?.openings.find((one) => one.proposal === proposal);

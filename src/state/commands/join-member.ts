@@ -9,6 +9,14 @@ export const joinMember = command({
   op: 'JoinMember',
   number: 23,
   fields: { tokenHash: text(1, digestLength), member },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
+  audited: ({ member: record }) => record,
   essence: ({ member: { nodeId, name, http, peer, promote } }) => [nodeId, name, http, peer, promote],
   apply(machine, { tokenHash, member: record }) {
     const { members, ts } = machine;

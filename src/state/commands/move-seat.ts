@@ -15,6 +15,13 @@ export const moveSeat = command({
   number: 48,
   since: 3,
   fields: { group: text(1, maxNameLength), to: name<AgentId>(), fence: optional(whole(0)) },
+  growth: 'little',
+  subject: 'none',
+  cell: ({ group }) => ({ name: group }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { group, to, fence }) {
     const [seat, heir] = [machine.seats.get(group), machine.registry.get(to)];
     if (seat === undefined) return unknownGroup(group);

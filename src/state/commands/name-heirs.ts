@@ -10,8 +10,14 @@ export const nameHeirs = command({
   op: 'NameHeirs',
   number: 77,
   since: 5,
-  leadersSince: 5,
   fields: { group: text(1, maxNameLength), heirs: list(maxHeirs, { agent: name<AgentId>(), generation: whole(0) }) },
+  growth: 'little',
+  subject: 'none',
+  cell: ({ group }) => ({ name: group }),
+  sender: { leaderSince: 5 },
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ seats }, { group, heirs }) {
     const seat = seats.get(group);
     if (seat === undefined) return unknownGroup(group);

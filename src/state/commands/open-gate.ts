@@ -22,6 +22,13 @@ export const openGate = command({
     who: optional(text(1, maxNameLength)),
     reason: optional(text(1, maxNoteLength)),
   },
+  growth: ({ open }) => (open ? 'work' : 'little'),
+  subject: ({ task }) => ({ tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { task: id, gate, open, who, reason }) {
     const { tasks } = machine;
     const task = tasks.record(id);

@@ -11,5 +11,12 @@ export const openSession = command({
   op: 'OpenSession',
   number: 1,
   fields: { nonce: text(1, maxNameLength) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply: ({ sessions, index, ts, by }, { nonce }) => accepted({ kind: 'session', session: sessions.open(nonce, index, ts, by) }),
 });

@@ -11,6 +11,13 @@ export const purgeTask = command({
   number: 27,
   since: 2,
   fields: { task: taskName },
+  growth: 'little',
+  subject: ({ task }) => ({ tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { task: id }) {
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);

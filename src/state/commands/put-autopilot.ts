@@ -11,6 +11,13 @@ export const putAutopilot = command({
   number: 66,
   since: 5,
   fields: { mode: optional(oneOf(modes)), replaceAfterMs: duration, stableForMs: duration },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ placement }, { mode, replaceAfterMs, stableForMs }) {
     const before = placement.autopilot ?? defaultPolicy;
     placement.autopilot = {

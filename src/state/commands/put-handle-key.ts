@@ -7,9 +7,15 @@ export const putHandleKey = command({
   op: 'PutHandleKey',
   number: 58,
   since: 4,
-  leadersSince: 1,
   // Not `key`, because the audit prints fields of that name.
   fields: { hex: where(text(64, 64), (hex) => /^[\da-f]+$/.test(hex), 'expected hexadecimal digits') },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ handles }, { hex }) {
     handles.key ??= hex;
     return done;

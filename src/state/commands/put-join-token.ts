@@ -10,6 +10,13 @@ export const putJoinToken = command({
   op: 'PutJoinToken',
   number: 22,
   fields: { hash: text(1, digestLength), ttlMs: whole(1, maxDelayMs) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ members, limits, ts }, { hash, ttlMs }) {
     members.expireTokens(ts);
     if (members.tokenCount >= limits.maxJoinTokens)

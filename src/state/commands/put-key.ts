@@ -14,6 +14,13 @@ export const putKey = command({
     ifVersion: optional(whole(0)),
     ttlMs: since(5, whole(keyTtlMs.min, keyTtlMs.max)),
   },
+  growth: 'data',
+  subject: ({ key }) => ({ keys: [key], isWrite: true }),
+  cell: ({ key }) => ({ keys: [key] }),
+  sender: 'member',
+  streamScope: 'keys',
+  steps: 'quick',
+  check: 'none',
   apply(machine, { key, value, ifVersion, ttlMs }) {
     const { keys, index, ts, events } = machine;
     const before = keys.get(key);

@@ -13,6 +13,13 @@ export const putLayout = command({
   number: 60,
   since: 5,
   fields: { layout: layoutField, ifVersion: optional(whole(0)) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ placement, index }, { layout, ifVersion }) {
     const version = placement.layout?.version ?? 0;
     if ((ifVersion ?? version) !== version) return refused('version_mismatch', `the layout has version ${version}`, { version });

@@ -24,6 +24,14 @@ export const putMember = command({
   op: 'PutMember',
   number: 20,
   fields: { member },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
+  audited: ({ member: record }) => record,
   apply(machine, { member: record }) {
     const refusal = cannotPut(machine, record);
     if (refusal !== undefined) return refusal;

@@ -12,6 +12,9 @@ import { json, patched } from '../json-field.ts';
 import { done, refused } from '../machine.ts';
 import { settingsField } from '../work-fields.ts';
 
+/** Enough to pause a queue or to change its limits. */
+const maxShortPatch = 200;
+
 /** Creates a queue, or changes the settings that the patch names. It never changes what the queue has counted. */
 export const putQueue = command({
   op: 'PutQueue',
@@ -25,6 +28,13 @@ export const putQueue = command({
     who: optional(text(1, maxNameLength)),
     reason: optional(text(1, maxNoteLength)),
   },
+  growth: ({ patch }) => (patch.length <= maxShortPatch ? 'little' : 'data'),
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { queue: id, patch, paused, who, reason }) {
     const { queues, limits, ts, by } = machine;
     const queue = queues.get(id) ?? newQueue(id);

@@ -1,4 +1,5 @@
 import { excessOf, ruleTargets } from '../../tasks/rule.ts';
+import { maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, whole } from '../field.ts';
 import { done, refused } from '../machine.ts';
@@ -10,6 +11,14 @@ export const putRoutes = command({
   number: 44,
   since: 3,
   fields: { rules: rulesField, ifVersion: optional(whole(0)) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  // Compiling regular expressions may take as long, and the steps of the next tasks depend on the new rules.
+  steps: () => maxRuleSteps,
+  check: 'none',
   apply({ rules: table, queues, index, version: stateVersion }, { rules, ifVersion }) {
     const { version } = table;
     if ((ifVersion ?? version) !== version) return refused('version_mismatch', `the rules have version ${version}`, { version });

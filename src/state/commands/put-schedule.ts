@@ -2,6 +2,7 @@ import { ruleTargets } from '../../tasks/rule.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { swarmConflict, timeConflict } from '../admission.ts';
 import { command } from '../command.ts';
+import { flawOfTasks } from '../input-rules.ts';
 import { type CommandOutcome, done, type Machine, refused, unknownQueue } from '../machine.ts';
 import { scheduleFields } from '../schedules.ts';
 import type { Submission } from '../work-fields.ts';
@@ -12,6 +13,14 @@ export const putSchedule = command({
   number: 50,
   since: 3,
   fields: scheduleFields,
+  growth: 'data',
+  subject: 'none',
+  cell: ({ name }) => ({ name }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: ({ tasks }) => flawOfTasks(tasks),
+  submissions: ({ tasks }) => tasks,
   apply(machine, { op: _op, ...schedule }) {
     const { schedules, queues, limits, version } = machine;
     const before = schedules.get(schedule.name);

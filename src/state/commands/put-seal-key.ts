@@ -20,6 +20,14 @@ export const putSealKey = command({
   number: 35,
   since: 2,
   fields: { node: name<NodeId>(), generation: whole(1), key: text(keyLength, keyLength), signature: text(1, signatureLength) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  // Keys of made-up nodes would leave no room for those of members.
+  sender: 'signer',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ secrets, limits, ts }, { op: _op, ...record }) {
     const known = secrets.keyOf(record.node);
     if (known !== undefined && known.generation >= record.generation)

@@ -11,6 +11,13 @@ export const putSecret = command({
   op: 'PutSecret',
   number: 24,
   fields: { name: name(), value: text(0, maxSecretLength) },
+  growth: 'data',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ secrets, limits, index }, { name: secret, value }) {
     if (secrets.get(secret) === undefined && secrets.size >= limits.maxSecrets)
       return refused('overloaded', `there are ${limits.maxSecrets} secrets; delete some`);

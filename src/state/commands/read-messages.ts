@@ -9,6 +9,13 @@ export const readMessages = command({
   number: 55,
   since: 4,
   fields: { agent: name<AgentId>(), upTo: whole(0) },
+  growth: 'little',
+  subject: ({ agent }) => ({ agent }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ messages, registry }, { agent, upTo }) {
     if (registry.get(agent) === undefined) return unknownAgent(agent);
     messages.read(agent, upTo);

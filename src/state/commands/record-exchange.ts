@@ -14,8 +14,14 @@ export const recordExchange = command({
   op: 'RecordExchange',
   number: 67,
   since: 5,
-  leadersSince: 5,
   fields: { old: name<NodeId>(), new: name<NodeId>() },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: { leaderSince: 5 },
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ placement, ts }, exchange) {
     placement.exchanges = [...placement.exchanges, { old: exchange.old, new: exchange.new, ts }].slice(-maxKept);
     return done;

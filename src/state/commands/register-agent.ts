@@ -2,10 +2,12 @@ import { defined } from '../../core/assert.ts';
 import type { AgentId } from '../../core/ids.ts';
 import { type Agent, registrationLength } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
+import { flawOfTags } from '../input-rules.ts';
 import { accepted, emitAgent, type Machine, refused } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { loseAgent } from '../lapses.ts';
 import {
+  isReachableKey,
   maxAhead,
   maxConcurrency,
   maxKeyLength,
@@ -20,6 +22,8 @@ import {
 import { command } from '../command.ts';
 import { type Field, flag, labels, name, oneOf, optional, since, text, texts, whole } from '../field.ts';
 import { arrayOf } from '../json-field.ts';
+import { stepsOfLoss } from '../steps.ts';
+import { swarmsOf } from '../subject.ts';
 
 const timeToLive: Field<number> = { ...whole(ttlMs.min, maxSoftTtlMs), versionOf: (ms) => (ms > ttlMs.max ? 4 : 1) };
 
@@ -48,6 +52,21 @@ export const registerAgent = command({
     resumes: since(4, whole(0)),
     queues: since(6, arrayOf(1, maxTags, name())),
   },
+  growth: 'work',
+  subject: ({ agent, swarms, capabilities }) => ({
+    agent,
+    isNew: true,
+    swarms: swarmsOf({ swarms }),
+    isPerson: capabilities.includes('person'),
+  }),
+  cell: ({ group }) => ({ name: group }),
+  sender: 'member',
+  streamScope: 'work',
+  steps: ({ agent }, state) => stepsOfLoss(agent, state),
+  check: ({ capabilities, swarms, group }) =>
+    flawOfTags([...capabilities, ...swarms, group]) ??
+    ([...swarms, group ?? ''].every(isReachableKey) ? undefined : 'no URL can name this swarm or group'),
+  unseats: ({ agent }) => [agent],
   // Without `node`, because a repeat may go through another node.
   essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group }) => [
     agent,

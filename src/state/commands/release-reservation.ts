@@ -9,6 +9,13 @@ export const releaseReservation = command({
   number: 57,
   since: 4,
   fields: { fence: whole(0) },
+  growth: 'little',
+  subject: ({ fence }) => ({ reservation: fence }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { fence }) {
     const reservation = machine.reservations.get(fence);
     if (reservation === undefined) return refused('not_found', `there is no reservation ${reservationId(fence)}; it may have ended`);

@@ -10,6 +10,7 @@ import { maxNameLength, maxNoteLength, maxRestMs } from '../bounds.ts';
 import { command } from '../command.ts';
 import { type Field, flag, optional, since, text, where, whole } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
+import { flawOfTags } from '../input-rules.ts';
 import { json, shape } from '../json-field.ts';
 import { type Machine, taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
@@ -42,6 +43,13 @@ export const releaseTask = command({
     /** The agent can't work, through no fault of the task. */
     rest: since(6, restField),
   },
+  growth: 'little',
+  subject: (report) => ({ held: [report] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'work',
+  steps: 'usual',
+  check: ({ to, unsent }) => flawOfTags([to]) ?? (unsent === undefined ? undefined : 'only a node can say that a task was not sent'),
   apply(machine, release) {
     const task = heldTask(machine, release);
     if (isRefusal(task)) return task;

@@ -9,6 +9,13 @@ export const reportCopy = command({
   number: 72,
   since: 5,
   fields: { kind: oneOf(reportKinds), index: whole(0), stateHash: text(0, 64), tookMs: whole(0), ageMs: whole(0) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ copies, ts }, { kind, index, stateHash, tookMs, ageMs }) {
     copies.set(kind, { ts, index, stateHash, tookMs, ageMs });
     if (kind === 'drill') copies.delete('failure');

@@ -11,6 +11,13 @@ export const reportUsage = command({
   number: 47,
   since: 3,
   fields: { ...holding, usage: usageField },
+  growth: 'little',
+  subject: 'none',
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, report) {
     const task = heldTask(machine, report);
     if (isRefusal(task)) return task;

@@ -6,6 +6,7 @@ import { command } from '../command.ts';
 import { flag, list } from '../field.ts';
 import { holding } from '../holding.ts';
 import { done } from '../machine.ts';
+import { taskSteps } from '../steps.ts';
 
 const reason = 'undelivered';
 
@@ -19,6 +20,13 @@ export const requeueTasks = command({
   since: 2,
   /** `wasSent`: the agent may have received the task. A task that crashes its agents must come to an end. */
   fields: { tasks: list(maxItems, { ...holding, wasSent: flag }) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: ({ tasks }) => taskSteps * tasks.length,
+  check: 'none',
   apply(machine, { tasks }) {
     for (const { task: id, fence, wasSent } of tasks) {
       const task = machine.tasks.record(id);

@@ -8,6 +8,9 @@ import { done, refused, staleGeneration, unknownAgent } from '../machine.ts';
 import { isPattern, patternRule } from '../reservations.ts';
 import { isOfOldCluster } from '../successor.ts';
 
+/** Each beginning of a pattern is looked up. */
+const patternSteps = (path: string): number => 1000 + 50 * path.length;
+
 const { paths: most, pathLength, minMs, maxMs } = reservationBounds;
 
 /** Gives the agent each pattern that conflicts with no other agent's reservation, and renews those that it has. */
@@ -23,6 +26,13 @@ export const reservePaths = command({
     isShared: flag,
     why: optional(text(0, maxNoteLength)),
   },
+  growth: 'work',
+  subject: ({ agent }) => ({ agent }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: ({ paths }) => paths.reduce((steps, path) => steps + patternSteps(path), 0),
+  check: 'none',
   apply(machine, { agent, generation, paths, ttlMs, isShared, why }) {
     const { registry, reservations, limits, index, ts } = machine;
     const known = registry.get(agent);

@@ -16,6 +16,13 @@ export const retryTask = command({
   op: 'RetryTask',
   number: 9,
   fields: { task: taskName },
+  growth: 'work',
+  subject: ({ task }) => ({ tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'submit',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { task: id }) {
     const { tasks, index, ts } = machine;
     const task = tasks.record(id);

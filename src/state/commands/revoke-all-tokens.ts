@@ -7,6 +7,13 @@ export const revokeAllTokens = command({
   number: 76,
   since: 5,
   fields: {},
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ tokens }) {
     for (const { id } of tokens.all()) tokens.retire(id);
     return done;

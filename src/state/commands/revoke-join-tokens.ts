@@ -7,6 +7,13 @@ export const revokeJoinTokens = command({
   number: 75,
   since: 5,
   fields: {},
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ members }) {
     members.expireTokens(Infinity);
     return done;

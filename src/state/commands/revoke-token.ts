@@ -7,6 +7,13 @@ export const revokeToken = command({
   number: 33,
   since: 2,
   fields: { token: name() },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'voter',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ tokens }, { token }) {
     if (tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
     tokens.retire(token);

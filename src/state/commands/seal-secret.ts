@@ -25,6 +25,13 @@ export const sealSecret = command({
     ciphertext: text(1, maxSealedLength),
     ...sharedKey,
   },
+  growth: 'data',
+  subject: (secret) => ({ keys: [secret.name] }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ secrets, limits, index }, { name: secret, after, op: _op, ...value }) {
     const known = secrets.get(secret);
     // A repeat: each value has a key of its own, and so a commitment of its own.

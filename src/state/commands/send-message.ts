@@ -1,9 +1,15 @@
 import { type AgentId, agentId, isName } from '../../core/ids.ts';
-import { maxMessageLength, maxNameLength, maxRecipients } from '../bounds.ts';
+import { maxMessageLength, maxNameLength, maxRecipients, maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, oneOf, optional, taskName, text } from '../field.ts';
 import { done, type Machine, refused, unknownAgent } from '../machine.ts';
 import { roomOf } from '../messages.ts';
+
+/**
+ * A message to a swarm may have a thousand recipients, which take some 3 ms. Their number is known only when it is
+ * applied.
+ */
+const swarmMessageSteps = maxRuleSteps / 16;
 
 /** Puts a text into the mailbox of an agent, or of all members of a swarm but its sender. Its number is the index. */
 export const sendMessage = command({
@@ -18,6 +24,13 @@ export const sendMessage = command({
     text: text(1, maxMessageLength),
     task: optional<string>(taskName),
   },
+  growth: 'data',
+  subject: ({ kind, from, to }) => (kind === 'swarm' ? { sender: from, swarms: [to] } : { sender: from, recipient: to }),
+  cell: 'any',
+  sender: 'member',
+  streamScope: 'never',
+  steps: ({ kind }) => (kind === 'swarm' ? swarmMessageSteps : 0),
+  check: 'none',
   apply(machine, { kind, to, from, text: said, task }) {
     const { messages, registry, limits, index, ts, by, events } = machine;
     const members = kind === 'swarm' ? registry.inSwarm(to) : registered(machine, to);

@@ -26,8 +26,14 @@ const known: Field<number> = {
 export const setStateVersion = command({
   op: 'SetStateVersion',
   number: 26,
-  leadersSince: 1,
   fields: { version: known },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { version }) {
     const { tasks } = machine;
     // In version 1, a node begins a task before its agent gets it. Later, only the node that an assignment names

@@ -13,6 +13,14 @@ export const splitShare = command({
   number: 38,
   since: 2,
   fields: { name: name(), node: name<NodeId>(), ...sharedKey, signature: text(1, signatureLength) },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  // Its signature stays valid, and a repeat would end the new shares that members have made from it.
+  sender: 'signer',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ secrets }, { op: _op, name: secret, signature, ...split }) {
     const known = secrets.sealed(secret);
     if (known === undefined) return refused('not_found', `there is no sealed secret ${secret}`);

@@ -8,6 +8,13 @@ export const startTask = command({
   op: 'StartTask',
   number: 10,
   fields: holding,
+  growth: 'little',
+  subject: 'none',
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, start) {
     const task = heldTask(machine, start);
     if (isRefusal(task)) return task;

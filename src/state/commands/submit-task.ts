@@ -1,6 +1,7 @@
 import { defined } from '../../core/assert.ts';
 import { admit } from '../admission.ts';
 import { command } from '../command.ts';
+import { flawOfTasks } from '../input-rules.ts';
 import { accepted } from '../machine.ts';
 import { taskFields } from '../work-fields.ts';
 
@@ -9,6 +10,15 @@ export const submitTask = command({
   op: 'SubmitTask',
   number: 7,
   fields: taskFields,
+  growth: 'data',
+  subject: ({ task, swarm, queue, options }) => ({ swarms: [swarm], submitted: [task], queues: [queue], tasks: options?.after ?? [] }),
+  cell: ({ task, options }) => ({ tasks: [task, ...(options?.after ?? [])] }),
+  sender: 'member',
+  streamScope: 'submit',
+  steps: (task, { rules }) => rules.stepsForOne(task),
+  check: (task) => flawOfTasks([task]),
+  json: ({ payload }) => ({ field: 'payload', text: payload }),
+  submissions: (task) => [task],
   // Only the digest, because a node generates the id of a task that has none.
   essence: ({ digest }) => digest,
   apply(machine, submission) {

@@ -3,8 +3,12 @@ import { admit } from '../admission.ts';
 import { maxAfterInCommand, maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
+import { flawOfTasks } from '../input-rules.ts';
 import { done, refused } from '../machine.ts';
 import { taskFields } from '../work-fields.ts';
+
+/** The requirements of a task are hashed, and its queue may add 8,000 characters to them. */
+const needsSteps = 6000;
 
 /** Adds tasks that are tied by `after`: all of them, or none. Later ones may name earlier ones. */
 export const submitTasks = command({
@@ -12,6 +16,20 @@ export const submitTasks = command({
   number: 53,
   since: 3,
   fields: { tasks: list(maxTasksPerCommand, taskFields) },
+  growth: 'data',
+  subject: ({ tasks }) => ({
+    swarms: tasks.map(({ swarm }) => swarm),
+    submitted: tasks.map(({ task }) => task),
+    queues: tasks.map(({ queue }) => queue),
+    tasks: tasks.flatMap(({ options }) => options?.after ?? []),
+  }),
+  cell: ({ tasks }) => ({ tasks: tasks.flatMap(({ task, options }) => [task, ...(options?.after ?? [])]) }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: ({ tasks }, { rules }) => tasks.reduce((steps, task) => steps + rules.stepsForOne(task) + needsSteps, 0),
+  check: ({ tasks }) => flawOfTasks(tasks),
+  submissions: ({ tasks }) => tasks,
+  audited: ({ tasks }) => ({ taskIds: tasks.map(({ task }) => task) }),
   essence: ({ tasks }) => tasks.map(({ task, digest }) => [task, digest]),
   apply(machine, { tasks }) {
     const edges = tasks.reduce((sum, { options }) => sum + (options?.after?.length ?? 0), 0);

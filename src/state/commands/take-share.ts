@@ -24,6 +24,14 @@ export const takeShare = command({
     sealed: text(1, maxShareLength),
     signature: text(1, signatureLength),
   },
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  // Its signature stays valid, and repeats with `from` in other orders would use up the node's tries.
+  sender: 'signer',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply({ secrets, version }, { op: _op, name: secret, signature, ...share }) {
     const known = secrets.sealed(secret);
     const splits = known?.splits.filter(({ node }) => share.from.includes(node)) ?? [];

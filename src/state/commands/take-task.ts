@@ -14,6 +14,13 @@ export const takeTask = command({
   since: 3,
   /** `node` delivers the task. */
   fields: { task: taskName, agent: name<AgentId>(), generation: whole(0), node: since(5, name<NodeId>()) },
+  growth: 'work',
+  subject: ({ agent, task }) => ({ agent, tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine, { task: id, agent: taker, generation, node }) {
     const [task, agent] = [machine.tasks.record(id), machine.registry.get(taker)];
     if (agent === undefined) return unknownAgent(taker);

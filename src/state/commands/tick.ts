@@ -16,8 +16,14 @@ import { command } from '../command.ts';
 export const tick = command({
   op: 'Tick',
   number: 19,
-  leadersSince: 1,
   fields: {},
+  growth: 'little',
+  subject: 'none',
+  cell: 'any',
+  sender: 'leader',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
   apply(machine) {
     const { tasks, sessions, idempotency, secrets, tokens, limits, ts } = machine;
     for (let moved = 0; moved < limits.maxMovesPerTick; moved++) {

@@ -1,11 +1,13 @@
-import { maxKeyChanges, maxKeyLength, maxValueLength } from '../bounds.ts';
+import { isReachableKey, maxKeyChanges, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, list, optional, text, where, whole } from '../field.ts';
 import { accepted, lackOfKeyRoom, refused } from '../machine.ts';
 
+const keysOf = (changes: readonly { readonly key: string }[]): readonly string[] => changes.map(({ key }) => key);
+
 /** A transaction names each key once, so the order of its changes doesn't matter. */
 export const areOfDifferentKeys = (changes: readonly { readonly key: string }[]): boolean =>
-  new Set(changes.map(({ key }) => key)).size === changes.length;
+  new Set(keysOf(changes)).size === changes.length;
 
 /** Whether a change does exactly one thing. One that does nothing would be acknowledged, and its writer misled. */
 export const isOneChange = (change: {
@@ -36,6 +38,19 @@ export const transactKeys = command({
       'each key may be named once',
     ),
   },
+  growth: ({ changes }) => (changes.every(({ value }) => value === undefined) ? 'little' : 'data'),
+  subject: ({ changes }) => ({ keys: keysOf(changes), isWrite: true }),
+  cell: ({ changes }) => ({ keys: keysOf(changes) }),
+  sender: 'member',
+  streamScope: 'keys',
+  steps: 'usual',
+  check: ({ changes }) => {
+    const badKey = keysOf(changes).find((key) => !isReachableKey(key));
+    if (badKey !== undefined) return `${badKey} can't be a key: no URL can name it`;
+    const badChange = changes.find((change) => !isOneChange(change));
+    return badChange && `the change of ${badChange.key} ${changeRule}`;
+  },
+  audited: ({ changes }) => ({ keys: keysOf(changes.filter((change) => change.value !== undefined || change.delete)) }),
   apply(machine, { changes }) {
     const { keys, index, ts, events } = machine;
     let [added, growth] = [0, 0];

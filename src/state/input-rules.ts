@@ -1,0 +1,32 @@
+import type { TaskOptions } from '../tasks/task.ts';
+import { maxNameLength } from './bounds.ts';
+import type { Submission } from './work-fields.ts';
+
+// Rules for the input of clients that the `check`s of several commands share. The schemas of HTTP use them too, so that
+// an error can name the field of the request.
+
+export const tagRule = `must be 1 to ${maxNameLength} characters, without commas, control characters, or white space at the start or end`;
+
+/** Types, capabilities, swarms and groups: any text without commas, which separate them in queries. */
+export const isTag = (text: string): boolean => text.length <= maxNameLength && /^(?!\s)[^,\p{Cc}\p{Cs}]+(?<!\s)$/u.test(text);
+
+export const inOrderRule = 'inOrder needs a key';
+
+export const hasKeyIfInOrder = ({ inOrder, key }: Pick<TaskOptions, 'inOrder' | 'key'>): boolean => inOrder !== true || key !== undefined;
+
+export const protoRule = 'a label cannot be named __proto__, because JavaScript programs would lose it';
+
+/** Describes the first of these texts that is not a tag. */
+export function flawOfTags(tags: readonly (string | undefined)[]): string | undefined {
+  const bad = tags.find((tag) => tag !== undefined && !isTag(tag));
+  return bad === undefined ? undefined : `${JSON.stringify(bad.slice(0, maxNameLength))} ${tagRule}`;
+}
+
+/** Describes the first rule that one of these tasks breaks. */
+export function flawOfTasks(tasks: readonly Submission[]): string | undefined {
+  for (const { type, requires, swarm, options = {} } of tasks) {
+    const flaw = flawOfTags([type, ...requires, swarm]) ?? (hasKeyIfInOrder(options) ? undefined : inOrderRule);
+    if (flaw !== undefined) return flaw;
+  }
+  return undefined;
+}
