@@ -5,7 +5,6 @@ import { readAsTyped } from './cli/flag-reading.ts';
 import { failIfMissing } from './cli/missing-cells.ts';
 import type { Context } from './cli/context.ts';
 import { noteTo } from './cli/output.ts';
-import { examples } from './commands/examples.ts';
 
 type Add = (program: Command, context: Context) => void;
 
@@ -60,7 +59,6 @@ export async function programOf(groups: Groups, context: Context, args: readonly
     (await load())(program, context);
   }
   program.addHelpText('after', firstSteps);
-  addExamples(program);
   readAsTyped(program, (text) => noteTo(context, text));
   return program;
 }
@@ -79,15 +77,6 @@ Example:
   quorate kv put greeting hello
   quorate status
   quorate dev down`;
-
-function addExamples(parent: Command): void {
-  for (const command of parent.commands) {
-    const example = examples[pathOf(command)];
-    if (example !== undefined)
-      command.addHelpText('after', `\nExample:\n  ${example}\n\nSee \`quorate --help\` for the options of all commands.`);
-    addExamples(command);
-  }
-}
 
 const ownVersion = (): string => {
   const { version }: { readonly version: string } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));

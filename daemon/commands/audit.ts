@@ -9,6 +9,7 @@ import { latestMembers } from '../../src/verify/index.ts';
 import { wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { alreadyExists } from '../cli/files.ts';
 import { type Http, pause } from '../cli/http.ts';
 import { fieldText } from '../cli/output.ts';
@@ -62,6 +63,7 @@ export function addAuditCommands(program: Command, context: Context): void {
     .option(...from)
     .option('-f, --follow', 'go on with new ones, until Ctrl-C')
     .option('--all', 'also what the leader does by itself, such as assigning tasks')
+    .addHelpText('after', example('quorate audit tail --follow'))
     .action(async (flags: { readonly from?: number; readonly follow?: boolean; readonly all?: boolean }, command: Command) => {
       const { http, printer } = openSession(command, context);
       const withTokens = await tokenNamer();
@@ -79,6 +81,7 @@ export function addAuditCommands(program: Command, context: Context): void {
     .description("write the log with its hash chain and the members' signatures to a file, for `audit verify`")
     .argument('<file>', 'a new file')
     .option(...from)
+    .addHelpText('after', example('quorate audit export today.ndjson'))
     .action(async (path: string, flags: { readonly from?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
       const written = await exportTo(path, partsOf(http, flags.from ?? 0, false, context.interrupt));
@@ -91,6 +94,7 @@ export function addAuditCommands(program: Command, context: Context): void {
     .option('--genesis <file>', "the cluster's genesis.json: counts only signatures of its members")
     .option('--chain <file>', 'with --genesis: counts those of the latest members instead; written by `quorate vote epoch FILE`')
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
+    .addHelpText('after', example('quorate audit verify today.ndjson --genesis genesis.json'))
     .action(async (path: string, flags: TrustFlags, command: Command) => {
       const found = await verify(path, await trustedBy(flags));
       printerOf(command, context).value(found, () => verifiedText(found, flags));

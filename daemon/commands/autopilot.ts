@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { durationFrom, durationText } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { factLines } from '../cli/facts.ts';
 import { colorsFor, tableText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
@@ -37,12 +38,16 @@ export function addAutopilotCommands(program: Command, context: Context): void {
   autopilot
     .command('status')
     .description("show what autopilot does or would do, and why it doesn't")
+    .addHelpText('after', example('quorate autopilot status'))
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
       show(session, context, await session.http.request('GET', '/v1/autopilot'));
     });
 
-  const set = autopilot.command('set').description('change the given settings of autopilot, for the whole cluster');
+  const set = autopilot
+    .command('set')
+    .description('change the given settings of autopilot, for the whole cluster')
+    .addHelpText('after', example('quorate autopilot set --mode act --replace-after 10m'));
   set
     .addOption(
       set.createOption('--mode <mode>', 'off, advise (only say what it would do; at first) or act').choices(['off', 'advise', 'act']),

@@ -5,6 +5,7 @@ import { list, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { type RegionFlags, type RegionPlan, regionPlanOf, textOfLayout, withRegionOptions } from '../cli/regions.ts';
 import { printerOf } from '../cli/session.ts';
@@ -44,6 +45,7 @@ export function addClusterCommands(program: Command, context: Context): void {
   const init = cluster
     .command('init')
     .description('create the genesis of a cluster and a data directory for each node; with -o k8s-secret, print a Secret instead')
+    .addHelpText('after', example('quorate cluster init --nodes 3 --dir cluster'))
     .option('--nodes <n>', 'number of nodes (required, except with --regions)', wholeNumber(1, 99));
   withRecoveryOptions(withRegionOptions(init))
     .option(...cellsOption)

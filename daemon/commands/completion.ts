@@ -1,5 +1,6 @@
 import { Argument, type Command } from 'commander';
 import type { Context } from '../cli/context.ts';
+import { example } from '../cli/example.ts';
 import { openSession } from '../cli/session.ts';
 
 /** `version` and `completion`. */
@@ -7,6 +8,7 @@ export function addToolCommands(program: Command, context: Context): void {
   program
     .command('version')
     .description('print the version of this executable and of Node.js')
+    .addHelpText('after', example('quorate version'))
     .action((_flags: unknown, command: Command) => {
       const version = program.version();
       openSession(command, context).printer.value({ version, node: process.version }, () => `quorate ${version} (node ${process.version})`);
@@ -15,6 +17,7 @@ export function addToolCommands(program: Command, context: Context): void {
     .command('completion')
     .description('print a completion script for bash, zsh or fish')
     .addArgument(new Argument('<shell>').choices(shells))
+    .addHelpText('after', example('source <(quorate completion bash)'))
     .action((shell: Shell) => context.out(completionScript(shell, program)));
 }
 

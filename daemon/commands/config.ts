@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { durationText } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { openSession, printerOf } from '../cli/session.ts';
 
 // Imported on demand, because they load a whole node, which other commands don't need.
@@ -22,6 +23,7 @@ export function addConfigCommands(program: Command, context: Context): void {
     .command('check')
     .description('check the settings and the genesis of a node without starting it')
     .option(...dataDirFlag)
+    .addHelpText('after', example('quorate config check --data-dir cluster/node-1'))
     .action(async ({ dataDir = context.env['QUORATE_DATA_DIR'] }: DirFlags, command: Command) => {
       if (dataDir === undefined) throw usageError('no data directory is given', 'set --data-dir or QUORATE_DATA_DIR');
       const { file, keys } = await read(dataDir, context);
@@ -36,6 +38,7 @@ export function addConfigCommands(program: Command, context: Context): void {
     .command('show')
     .description('show the settings of a node, or of client commands, and where each value comes from')
     .option(...dataDirFlag)
+    .addHelpText('after', example('quorate config show --data-dir cluster/node-1'))
     .action(async ({ dataDir = context.env['QUORATE_DATA_DIR'] }: DirFlags, command: Command) => {
       const items = dataDir === undefined ? ofClient(command, context) : await ofNode(dataDir, context);
       printerOf(command, context).rows({ items }, items, ['KEY', 'VALUE', 'FROM'], ({ key, value, from }) => [

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { Context } from '../cli/context.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { clusterNamed, devName, endpointsIn, type KnownCluster, readClusters, writeClusters } from '../cli/known-clusters.ts';
 import { printerOf } from '../cli/session.ts';
 import { checkedEndpoint, type GlobalFlags } from '../cli/settings.ts';
@@ -25,6 +26,7 @@ export function addContextCommands(program: Command, context: Context): void {
       "the cluster's genesis.json; `vote verify` checks certificates with it. Its members are the default --endpoints",
     )
     .option('--token-file <file>', 'file with a token of the cluster')
+    .addHelpText('after', example('quorate context add prod --endpoints http://10.0.0.1:7401,http://10.0.0.2:7401 --genesis genesis.json'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       if (name === devName) throw usageError(`${devName} is the cluster of \`dev up\` in the working directory`, 'choose another name');
       const known = readClusters(env);
@@ -40,6 +42,7 @@ export function addContextCommands(program: Command, context: Context): void {
     .command('use')
     .description('make a named cluster the default')
     .argument('<name>', `${devName} is the cluster of \`dev up\` in the working directory`)
+    .addHelpText('after', example('quorate context use prod'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       const known = readClusters(env);
       clusterNamed(name, known);
@@ -50,6 +53,7 @@ export function addContextCommands(program: Command, context: Context): void {
   contexts
     .command('list')
     .description('list named clusters; * marks the default')
+    .addHelpText('after', example('quorate context list'))
     .action((_flags: unknown, command: Command) => {
       const { current, clusters } = readClusters(env);
       const dev: KnownCluster = { endpoints: [] };
@@ -67,6 +71,7 @@ export function addContextCommands(program: Command, context: Context): void {
     .command('remove')
     .description('remove a name; the cluster itself is not changed')
     .argument('<name>')
+    .addHelpText('after', example('quorate context remove prod'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       const known = readClusters(env);
       if (clusterNamed(name, known) === undefined) throw usageError(`${devName} can't be removed`);

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { statusSchema } from '../cli/answers.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, messageOf } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { writeNewFile } from '../cli/files.ts';
 import type { Http } from '../cli/http.ts';
 import { openSession, wayTo } from '../cli/session.ts';
@@ -14,6 +15,7 @@ export function addDebugCommands(program: Command, context: Context): void {
     .command('bundle')
     .description('write status, metrics, settings and last log lines of all reachable nodes to a file')
     .argument('[file]', 'default: quorate-debug-TIME.json')
+    .addHelpText('after', example('quorate debug bundle report.json'))
     .action(async (given: string | undefined, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const { http, settings, printer } = session;

@@ -5,6 +5,7 @@ import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
@@ -43,6 +44,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
   aboutCertificate(vote.command('enact').description('carry out an approved decision; a repeat changes nothing'))
     .option('--payload <text>', 'the payload of the vote: text, @file, or - for stdin (default none)')
     .option('--subject <subject>', 'item to carry out, if the vote had several')
+    .addHelpText('after', example('quorate vote enact cert.json'))
     .action(async (file: string | undefined, { cert, payload: text, subject }: EnactFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const payload = text === undefined ? undefined : await exactTextOf(text, context);
@@ -53,6 +55,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
   withPages(vote.command('decisions').description('list decisions that were carried out, newest first'))
     .option('--kind <kind>', 'only those of this kind')
     .option('--subject <subject>', 'only those with this subject')
+    .addHelpText('after', example('quorate vote decisions --kind membership'))
     .action(async (query: PageFlags & { readonly kind?: string; readonly subject?: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/decisions', { query: { ...query, consistency: settings.consistency } });
@@ -70,6 +73,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
     .command('epoch')
     .description('show the voting members; with a file, write the chain that proves them for `vote verify --chain`')
     .argument('[file]')
+    .addHelpText('after', example('quorate vote epoch chain.json'))
     .action(async (file: string | undefined, _flags: unknown, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/epoch', { query: { consistency: settings.consistency } });

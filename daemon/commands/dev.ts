@@ -4,6 +4,7 @@ import { duration, formerly, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { devDirectory } from '../cli/known-clusters.ts';
 import { visible } from '../cli/output.ts';
 import { type RegionFlags, regionPlanOf, withRegionOptions } from '../cli/regions.ts';
@@ -41,7 +42,9 @@ const nodeArgument = [
 ] as const;
 
 function addUp(devCommand: DevCommand, open: (dir: string) => Promise<DevCluster>, context: Context): void {
-  const upCommand = withRegionOptions(devCommand('up', 'start a cluster; Ctrl-C stops it'))
+  const upCommand = withRegionOptions(
+    devCommand('up', 'start a cluster; Ctrl-C stops it').addHelpText('after', example('quorate dev up --nodes 3 --detach')),
+  )
     .option('--rtt <duration>', 'delay the frames between nodes of different regions, so that a round trip takes this long', duration)
     .option('--nodes <n>', 'number of nodes (default: those of the cluster in the directory, else 3)', wholeNumber(1, 99))
     .option(...cellsOption)
@@ -76,33 +79,42 @@ export function addDevCommands(program: Command, context: Context): void {
 
   addUp(devCommand, open, context);
 
-  devCommand('down', 'stop all nodes').action(async ({ dir }: DirFlags, command: Command) => {
-    const stopped = await (await open(dir)).down();
-    printerOf(command, context).value({ stopped }, () => (stopped === 0 ? 'no node was running' : `stopped ${stopped} nodes`));
-  });
+  devCommand('down', 'stop all nodes')
+    .addHelpText('after', example('quorate dev down'))
+    .action(async ({ dir }: DirFlags, command: Command) => {
+      const stopped = await (await open(dir)).down();
+      printerOf(command, context).value({ stopped }, () => (stopped === 0 ? 'no node was running' : `stopped ${stopped} nodes`));
+    });
 
   addLooking(devCommand, open, context);
 
   const nodeCommand = (
     name: string,
     description: string,
+    commandLine: string,
     done: string,
     act: (cluster: DevCluster, number: number) => Promise<string>,
   ): void => {
     devCommand(name, description)
       .argument(...nodeArgument)
+      .addHelpText('after', example(commandLine))
       .action(async (number: number, { dir }: DirFlags, command: Command) => {
         const node = await act(await open(dir), number);
         printerOf(command, context).value({ node, done }, () => `${node} ${done}`);
       });
   };
-  nodeCommand('kill', 'kill a node (SIGKILL)', 'killed', (cluster, number) => cluster.kill(number));
-  nodeCommand('restart', 'restart a node', 'started', (cluster, number) => cluster.restart(number));
-  nodeCommand('pause', "freeze a node's process (SIGSTOP)", 'paused', (cluster, number) => cluster.signal(number, 'SIGSTOP'));
-  nodeCommand('resume', 'continue a frozen process (SIGCONT)', 'resumed', (cluster, number) => cluster.signal(number, 'SIGCONT'));
+  nodeCommand('kill', 'kill a node (SIGKILL)', 'quorate dev kill 1', 'killed', (cluster, number) => cluster.kill(number));
+  nodeCommand('restart', 'restart a node', 'quorate dev restart 1', 'started', (cluster, number) => cluster.restart(number));
+  nodeCommand('pause', "freeze a node's process (SIGSTOP)", 'quorate dev pause 2', 'paused', (cluster, number) =>
+    cluster.signal(number, 'SIGSTOP'),
+  );
+  nodeCommand('resume', 'continue a frozen process (SIGCONT)', 'quorate dev resume 2', 'resumed', (cluster, number) =>
+    cluster.signal(number, 'SIGCONT'),
+  );
 
   devCommand('partition', "cut links between groups such as 1,2/3,4,5, or in one direction such as '1>2'")
     .argument('<links>', "1,2/3,4,5 or '1>2'")
+    .addHelpText('after', example('quorate dev partition 1,2/3,4,5'))
     .action(async (links: string, { dir }: DirFlags, command: Command) => {
       const nodes = await (await open(dir)).partition(links);
       printerOf(command, context).value(
@@ -111,32 +123,37 @@ export function addDevCommands(program: Command, context: Context): void {
       );
     });
 
-  devCommand('heal', 'restore all links').action(async ({ dir }: DirFlags, command: Command) => {
-    const nodes = await (await open(dir)).partition(undefined);
-    printerOf(command, context).value({ nodes }, () => 'all links are restored');
-  });
+  devCommand('heal', 'restore all links')
+    .addHelpText('after', example('quorate dev heal'))
+    .action(async ({ dir }: DirFlags, command: Command) => {
+      const nodes = await (await open(dir)).partition(undefined);
+      printerOf(command, context).value({ nodes }, () => 'all links are restored');
+    });
 }
 
 type DevCommand = (name: string, description: string) => Command;
 
 /** `dev status`, `logs`. */
 function addLooking(devCommand: DevCommand, open: (dir: string) => Promise<DevCluster>, context: Context): void {
-  devCommand('status', 'show the nodes and their processes').action(async ({ dir }: DirFlags, command: Command) => {
-    const nodes = await (await open(dir)).nodes();
-    printerOf(command, context).rows({ nodes }, nodes, ['NODE', 'PROCESS', 'PID', 'URL', 'ROLE', 'TERM'], (node) => [
-      node.name,
-      node.process,
-      String(node.pid ?? '-'),
-      node.http,
-      node.role ?? '-',
-      String(node.term ?? '-'),
-    ]);
-  });
+  devCommand('status', 'show the nodes and their processes')
+    .addHelpText('after', example('quorate dev status'))
+    .action(async ({ dir }: DirFlags, command: Command) => {
+      const nodes = await (await open(dir)).nodes();
+      printerOf(command, context).rows({ nodes }, nodes, ['NODE', 'PROCESS', 'PID', 'URL', 'ROLE', 'TERM'], (node) => [
+        node.name,
+        node.process,
+        String(node.pid ?? '-'),
+        node.http,
+        node.role ?? '-',
+        String(node.term ?? '-'),
+      ]);
+    });
 
   devCommand('logs', "print the end of a node's log")
     .argument(...nodeArgument)
     .option('-f, --follow', 'keep printing new lines until Ctrl-C')
     .option('--lines <n>', 'number of lines', wholeNumber(0, 1_000_000), 100)
+    .addHelpText('after', example('quorate dev logs 2 --follow'))
     .action(async (number: number, { dir, follow = false, lines }: LogFlags) => {
       const path = await (await open(dir)).logOf(number);
       const { tail } = await import('../dev/tail.ts');

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { formerly, list, wholeNumber } from '../cli/arguments.ts';
 import { eventsAfter } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
+import { example } from '../cli/example.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { wholeTaskId, wholeVoteId } from '../cli/short-ids.ts';
@@ -38,6 +39,7 @@ export function addEventsCommand(program: Command, context: Context): void {
   const events = program
     .command('events')
     .description('print events as they happen, until Ctrl-C')
+    .addHelpText('after', example('quorate events --follow --type task,vote,member'))
     .option('--type <types>', `comma-separated: ${eventTypes.join(', ')}`, types)
     .option(...fromFlag)
     .option('-f, --follow', 'keep printing (always on)');
@@ -51,13 +53,14 @@ export function addEventsCommand(program: Command, context: Context): void {
 const wholeIds: Readonly<Record<string, typeof wholeTaskId>> = { task: wholeTaskId, vote: wholeVoteId };
 
 /** `task watch`, `agent watch`, `group watch`, `vote watch`. */
-export function addWatch(parent: Command, context: Context, kind: 'task' | 'agent' | 'group' | 'vote'): void {
+export function addWatch(parent: Command, context: Context, kind: 'task' | 'agent' | 'group' | 'vote', commandLine: string): void {
   const type = kind === 'group' ? 'seat' : kind;
   parent
     .command('watch')
     .description(`print events of ${kind}s as they happen, until Ctrl-C`)
     .argument('[id]', `only this ${kind}`)
     .option(...fromFlag)
+    .addHelpText('after', example(commandLine))
     .action(async (given: string | undefined, { from }: { readonly from?: number }, command: Command) => {
       const session = openSession(command, context);
       const id = given && ((await wholeIds[kind]?.(given, session)) ?? given);

@@ -7,6 +7,7 @@ import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } fr
 import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError, everyItem, type Http } from '../cli/http.ts';
 import { keyValueOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
@@ -46,6 +47,7 @@ export function addKvCommands(program: Command, context: Context): void {
     .description('print the value of a key')
     .argument('<key>')
     .option('--prefix', 'list all keys that begin with it, with their values')
+    .addHelpText('after', example('quorate kv get app/limit'))
     .action(async (key: string, { prefix = false }: { readonly prefix?: boolean }, command: Command) => {
       const session = openSession(command, context);
       if (prefix) return await listAll(key, session);
@@ -61,6 +63,7 @@ export function addKvCommands(program: Command, context: Context): void {
     .argument('<value>', 'text, @file, or - for stdin')
     .option('--if-version <version>', 'only if the key has this version; 0 if it must not exist', wholeVersion)
     .option('--ttl <duration>', 'delete it once it was neither written nor renewed for this long', timeToLive)
+    .addHelpText('after', example('quorate kv put app/config @config.json'))
     .action(
       async (key: string, value: string, { ifVersion, ttl }: { readonly ifVersion?: number; readonly ttl?: number }, command: Command) => {
         const { http, printer } = openSession(command, context);
@@ -75,6 +78,7 @@ export function addKvCommands(program: Command, context: Context): void {
     .description('delete a key')
     .argument('<key>')
     .option('--if-version <version>', 'only if the key has this version', wholeVersion)
+    .addHelpText('after', example('quorate kv delete app/limit'))
     .action(async (key: string, { ifVersion }: { readonly ifVersion?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('DELETE', pathOf(key), { query: { ifVersion } });
@@ -86,6 +90,7 @@ export function addKvCommands(program: Command, context: Context): void {
     .option('--if <key=version>', 'only if the key has this version; 0 if it must not exist (repeatable)', keyed(wholeVersion))
     .option('--put <key=value>', 'set the value: text, @file, or - for stdin (repeatable)', keyed(String))
     .option('--delete <key...>', 'delete the key, if it exists (repeatable)')
+    .addHelpText('after', example('quorate kv txn --if app/lock=0 --put app/lock=me --put app/config=@config.json --delete app/draft'))
     .action(async (flags: TransactionFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const changes = await changesOf(flags, context);
@@ -97,20 +102,21 @@ export function addKvCommands(program: Command, context: Context): void {
 }
 
 function addListings(kv: Command, context: Context): void {
-  withPages(kv.command('list').alias('ls').description('list keys').option('--prefix <prefix>', 'only keys with this prefix', '')).action(
-    async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
+  withPages(kv.command('list').alias('ls').description('list keys').option('--prefix <prefix>', 'only keys with this prefix', ''))
+    .addHelpText('after', example('quorate kv list --prefix app/'))
+    .action(async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/kv', { query: { ...flags, consistency: settings.consistency } });
       const page = pageOf(keySchema).parse(answer);
       printer.rows(answer, page.items, keyHead, keyRow);
       printer.more(page.cursor);
-    },
-  );
+    });
 
   kv.command('watch')
     .description('print a key, or all keys with a prefix, now and at every change')
     .argument('<key>', 'a key, or a prefix that ends with /')
     .option('--prefix', 'the argument is a prefix, whatever it ends with')
+    .addHelpText('after', example('quorate kv watch app/'))
     .action(async (key: string, { prefix = key.endsWith('/') }: { readonly prefix?: boolean }, command: Command) =>
       watch(key, prefix, openSession(command, context)),
     );

@@ -4,6 +4,7 @@ import type { ByRegion, Layout } from '../../src/placement/layout.ts';
 import { list, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError } from '../cli/http.ts';
 import { byRegion, surviveOption, textOfLayout } from '../cli/regions.ts';
 import { openSession, type Session } from '../cli/session.ts';
@@ -39,6 +40,7 @@ export function addLayoutCommands(program: Command, context: Context): void {
   layout
     .command('show')
     .description('show the layout, the members of each region, and what is left without it')
+    .addHelpText('after', example('quorate layout show'))
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
       show(session, await session.http.request('GET', '/v1/layout', { query: { consistency: session.settings.consistency } }));
@@ -50,6 +52,7 @@ export function addLayoutCommands(program: Command, context: Context): void {
     .option('--leaders <regions>', 'comma-separated regions in the order in which they should lead; empty for any', list)
     .addOption(surviveOption('the loss to survive (default for a first layout: region with three regions, else zone)'))
     .option('--if-version <n>', 'only if the layout still has this version', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .addHelpText('after', example('quorate layout set --voters a=2,b=2,c=2 --leaders b,a'))
     .action(async (flags: SetFlags, command: Command) => {
       if ((flags.voters ?? flags.leaders ?? flags.survive) === undefined)
         throw usageError('nothing is to be changed', 'set --voters, --leaders or --survive');

@@ -4,6 +4,7 @@ import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
@@ -57,6 +58,7 @@ export function addMemberCommands(program: Command, context: Context): void {
   member
     .command('list')
     .description('list the members, how far each is behind, and when the leader last heard it')
+    .addHelpText('after', example('quorate member list'))
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const answer = await session.http.request('GET', '/v1/members');
@@ -73,6 +75,7 @@ export function addMemberCommands(program: Command, context: Context): void {
     .option('--learner', 'keep it a learner')
     .option('--spare', 'keep it a learner that may replace a lost voter')
     .option('--labels <labels>', 'comma-separated labels such as region=eu,zone=a', pairs)
+    .addHelpText('after', example('quorate member add 12D3KooW --name node-4 --http http://10.0.0.4:7401 --peer 10.0.0.4:7501'))
     .action(async (nodeId: string, { learner, spare, ...where }: AddFlags, command: Command) => {
       const session = openSession(command, context);
       const body = { nodeId, ...where, role: spare === true ? 'spare' : learner === true ? 'learner' : 'voter' };
@@ -81,16 +84,19 @@ export function addMemberCommands(program: Command, context: Context): void {
 
   addTokenCommands(member, context);
 
-  withCertificate(member.command('remove').description('remove a member').argument('<member>')).action(
-    async (name: string, flags: CertificateFlags, command: Command) => {
+  withCertificate(member.command('remove').description('remove a member').argument('<member>'))
+    .addHelpText('after', example('quorate member remove node-3 --cert cert.json'))
+    .action(async (name: string, flags: CertificateFlags, command: Command) => {
       const session = openSession(command, context);
       const { nodeId } = await find(session, name);
       const init = flags.cert === undefined ? {} : { body: await certificateOf(flags) };
       show(session, await session.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, init));
-    },
-  );
+    });
 
-  const leave = member.command('leave').description('remove a node from the cluster and stop it, as its operator');
+  const leave = member
+    .command('leave')
+    .description('remove a node from the cluster and stop it, as its operator')
+    .addHelpText('after', example('quorate member leave node-3 --data-dir /var/lib/quorate'));
   withCertificate(leave.argument('[member]', 'default: the node at --endpoints'))
     .option(...operatorFlag)
     .option('--force', 'stop it even if it remains a member, for example because a majority would be lost')
@@ -116,6 +122,7 @@ function addTokenCommands(member: Command, context: Context): void {
     .command('token')
     .description('print a token that lets one node join')
     .option('--ttl <duration>', 'lifetime of the token (default 1h)', durationFrom('1s', '30d'))
+    .addHelpText('after', example('quorate member token --ttl 10m'))
     .action(async ({ ttl = 3_600_000 }: { readonly ttl?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
       // A repeat may leave a token that no one knows. It expires.
@@ -126,6 +133,7 @@ function addTokenCommands(member: Command, context: Context): void {
   member
     .command('revoke-tokens')
     .description('revoke all join tokens that are still unused')
+    .addHelpText('after', example('quorate member revoke-tokens'))
     .action(async (_flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
       printer.value(await http.request('POST', '/v1/members/tokens/revoke'), () => 'all unused join tokens are revoked');
@@ -141,6 +149,7 @@ function addDrain(member: Command, context: Context): void {
     .option('--within <duration>', 'stop after this time although it still has clients (default 30s)', durationFrom('0s', '1m'))
     .option('--force', 'stop it even if the other voters are no majority')
     .option('--permit <duration>', 'first wait up to this long for the permit to restart, then go on without it', durationFrom('0s', '1h'))
+    .addHelpText('after', example('quorate member drain node-3 --data-dir /var/lib/quorate --within 1m'))
     .action(async (name: string | undefined, flags: DrainFlags, command: Command) => {
       const { within: withinMs = 30_000, force = false } = flags;
       const { http, session } = await operated(name, command, context, 'drain');
@@ -209,20 +218,23 @@ async function operated(name: string | undefined, command: Command, context: Con
 }
 
 function addRoleCommands(member: Command, context: Context): void {
-  for (const [name, role, description] of [
-    ['promote', 'voter', 'make a learner a voter'],
-    ['demote', 'learner', 'make a voter a learner'],
+  for (const [name, role, description, commandLine] of [
+    ['promote', 'voter', 'make a learner a voter', 'quorate member promote node-4'],
+    ['demote', 'learner', 'make a voter a learner', 'quorate member demote node-3'],
   ] as const) {
-    withCertificate(member.command(name).description(description).argument('<member>')).action(
-      async (which: string, flags: CertificateFlags, command: Command) => {
+    withCertificate(member.command(name).description(description).argument('<member>'))
+      .addHelpText('after', example(commandLine))
+      .action(async (which: string, flags: CertificateFlags, command: Command) => {
         const session = openSession(command, context);
         const { nodeId } = await find(session, which);
         show(session, await session.http.request('POST', '/v1/members', { body: { nodeId, role, ...(await certificateOf(flags)) } }));
-      },
-    );
+      });
   }
 
-  const replace = member.command('replace').description('replace a voter by a learner that has caught up, in one step');
+  const replace = member
+    .command('replace')
+    .description('replace a voter by a learner that has caught up, in one step')
+    .addHelpText('after', example('quorate member replace node-3 node-4'));
   withCertificate(replace.argument('<old>').argument('<new>')).action(
     async (old: string, name: string, flags: CertificateFlags, command: Command) => {
       const session = openSession(command, context);
@@ -237,6 +249,7 @@ function addRoleCommands(member: Command, context: Context): void {
     .command('transfer-leader')
     .description('transfer leadership to a member (default: the most up-to-date voter)')
     .argument('[member]')
+    .addHelpText('after', example('quorate member transfer-leader node-2'))
     .action(async (name: string | undefined, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const members = await membersOf(session);
@@ -247,7 +260,10 @@ function addRoleCommands(member: Command, context: Context): void {
 }
 
 function addExchange(member: Command, context: Context): void {
-  const exchange = member.command('exchange').description('make a spare or learner a voter and a voter a spare, in one step');
+  const exchange = member
+    .command('exchange')
+    .description('make a spare or learner a voter and a voter a spare, in one step')
+    .addHelpText('after', example('quorate member exchange node-3 node-4'));
   withCertificate(exchange.argument('<old>', 'the voter').argument('<new>', 'the spare or learner'))
     .option('--learner', 'the old voter becomes a learner, which autopilot never promotes')
     .action(async (old: string, name: string, flags: CertificateFlags & { readonly learner?: boolean }, command: Command) => {

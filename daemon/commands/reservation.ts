@@ -4,6 +4,7 @@ import { pageOf } from '../cli/answers.ts';
 import { durationFrom, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { openSession } from '../cli/session.ts';
 
 const [text, why] = [z.string(), z.string().optional()];
@@ -35,6 +36,7 @@ export function addReservationCommands(program: Command, context: Context): void
   const reservation = program.command('reservation').description("leases on files, which keep agents out of each other's way");
   withPages(reservation.command('list').description('list reservations, oldest first'))
     .option('--agent <id>', 'only those of this agent')
+    .addHelpText('after', example('quorate reservation list --agent coder-1'))
     .action(async (flags: PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/reservations', { query: { ...flags, consistency: settings.consistency } });
@@ -50,6 +52,7 @@ export function addReservationCommands(program: Command, context: Context): void
     .option('--ttl <duration>', 'end them after this long (default 1h)', durationFrom('1s', '4h'))
     .option('--shared', 'allow shared reservations of other agents')
     .option('--why <text>', 'the reason, for agents that want the same files')
+    .addHelpText('after', example("quorate reservation take 'lib/auth/**' --agent coder-1 --ttl 30m --why 'new login'"))
     .action(async (paths: readonly string[], { ttl: ttlMs, ...flags }: TakeFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('POST', '/v1/reservations', { body: { ...flags, paths, ttlMs }, isRepeatable: true });
@@ -62,6 +65,7 @@ export function addReservationCommands(program: Command, context: Context): void
     .command('release')
     .description('end a reservation')
     .argument('<id>')
+    .addHelpText('after', example('quorate reservation release r786432'))
     .action(async (id: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
       printer.value(await http.request('DELETE', `/v1/reservations/${encodeURIComponent(id)}`), () => `reservation ${id} released`);

@@ -4,6 +4,7 @@ import { pairs, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { readList } from '../cli/document.ts';
 import { CliError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError } from '../cli/http.ts';
 import { openSession } from '../cli/session.ts';
 import { count } from './explain/explanations.ts';
@@ -31,6 +32,7 @@ export function addRouteCommands(program: Command, context: Context): void {
   route
     .command('list')
     .description('list the rules in their order; `route set` takes the output of -o json')
+    .addHelpText('after', example('quorate route list'))
     .action(async (_flags: unknown, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/routes', { query: { consistency: settings.consistency } });
@@ -43,6 +45,7 @@ export function addRouteCommands(program: Command, context: Context): void {
     .description('replace all rules')
     .argument('<file>', 'YAML or JSON: a list of rules, or an object with them as `rules`; - for stdin')
     .option('--if-version <n>', 'only if the rules still have this version', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .addHelpText('after', example(`echo '[{"id": "acme", "when": {"tenant": "acme"}, "to": "research"}]' | quorate route set -`))
     .action(async (file: string, { ifVersion }: { readonly ifVersion?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
       const body = { rules: (await readList(file, ruleList, context)).map(({ value }) => value), ifVersion };
@@ -61,6 +64,7 @@ export function addRouteCommands(program: Command, context: Context): void {
     .option('--swarm <swarm>', 'its swarm')
     .option('--key <key>', 'its key, which chooses among several targets')
     .option('--id <id>', 'its id, which chooses among them otherwise')
+    .addHelpText('after', example('quorate route test --labels tenant=acme --type render'))
     .action(async (body: object, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const query = { consistency: settings.consistency };

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
+import { example } from '../cli/example.ts';
 import { factLines } from '../cli/facts.ts';
 import { openSession } from '../cli/session.ts';
 import { type TaskFlags, taskFieldsOf, withTaskFlags } from './task/task-flags.ts';
@@ -42,24 +43,25 @@ function scheduleText({ name, cron, tz, overlap, missed, task, nextAt, lastTask 
 /** `schedule list`, `get`, `set`, `delete`. */
 export function addScheduleCommands(program: Command, context: Context): void {
   const schedule = program.command('schedule').description('submit tasks at the dates of a cron pattern');
-  withPages(schedule.command('list').description('list schedules')).action(async (flags: PageFlags, command: Command) => {
-    const { http, printer, settings } = openSession(command, context);
-    const answer = await http.request('GET', '/v1/schedules', { query: { ...flags, consistency: settings.consistency } });
-    const { items, cursor } = pageOf(scheduleSchema).parse(answer);
-    printer.rows(answer, items, ['SCHEDULE', 'CRON', 'ZONE', 'TYPE', 'NEXT', 'LAST TASK'], ({ name, cron, tz, task, nextAt, lastTask }) => [
-      name,
-      cron,
-      tz,
-      task.type,
-      nextAt ?? '-',
-      lastTask ?? '-',
-    ]);
-    printer.more(cursor);
-  });
+  withPages(schedule.command('list').description('list schedules'))
+    .addHelpText('after', example('quorate schedule list'))
+    .action(async (flags: PageFlags, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', '/v1/schedules', { query: { ...flags, consistency: settings.consistency } });
+      const { items, cursor } = pageOf(scheduleSchema).parse(answer);
+      printer.rows(
+        answer,
+        items,
+        ['SCHEDULE', 'CRON', 'ZONE', 'TYPE', 'NEXT', 'LAST TASK'],
+        ({ name, cron, tz, task, nextAt, lastTask }) => [name, cron, tz, task.type, nextAt ?? '-', lastTask ?? '-'],
+      );
+      printer.more(cursor);
+    });
   schedule
     .command('get')
     .description('show a schedule with its next date')
     .argument('<name>')
+    .addHelpText('after', example('quorate schedule get nightly'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', pathOf(name), { query: { consistency: settings.consistency } });
@@ -70,6 +72,7 @@ export function addScheduleCommands(program: Command, context: Context): void {
     .command('delete')
     .description('delete a schedule; the tasks that it has submitted stay')
     .argument('<name>')
+    .addHelpText('after', example('quorate schedule delete nightly'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
       printer.value(await http.request('DELETE', pathOf(name)), () => `schedule ${name} deleted`);
@@ -80,6 +83,7 @@ function addSet(schedule: Command, context: Context): void {
   const set = schedule
     .command('set')
     .description('create or replace a schedule')
+    .addHelpText('after', example(`quorate schedule set nightly '0 2 * * *' --tz Europe/Berlin --type report --overlap skip --missed last`))
     .argument('<name>')
     .argument('<cron>', 'five fields, or six with the seconds first; in quotes')
     .option('--tz <zone>', 'time zone, such as Europe/Berlin (default UTC)')

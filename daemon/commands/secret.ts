@@ -7,6 +7,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { forPeople, usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import type { Http } from '../cli/http.ts';
 import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
@@ -50,6 +51,7 @@ export function addSecretCommands(program: Command, context: Context): void {
     .argument('<value>', '@file, or - for stdin')
     .option('--genesis <file>', "the cluster's genesis.json, which proves who the members are (default: that of the context in use)")
     .option('--allow-unguarded', 'store it although the voters change without a vote, so that join tokens are enough to read it')
+    .addHelpText('after', example('quorate secret put db-password @password.txt'))
     .action(async (name: string, source: string, flags: PutFlags, command: Command) => {
       if (source !== '-' && !source.startsWith('@'))
         throw usageError(
@@ -72,6 +74,7 @@ export function addSecretCommands(program: Command, context: Context): void {
   secret
     .command('list')
     .description('list secrets, and which of them have a problem')
+    .addHelpText('after', example('quorate secret list'))
     .action(async (_flags: unknown, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/secrets', { query: { consistency: settings.consistency } });
@@ -86,6 +89,7 @@ export function addSecretCommands(program: Command, context: Context): void {
     .command('delete')
     .description('delete a secret')
     .argument('<name>')
+    .addHelpText('after', example('quorate secret delete db-password'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('DELETE', pathOf(name));
@@ -100,6 +104,7 @@ function addReading(secret: Command, context: Context): void {
     .description('open the vote on reading a secret; the request and its private key stay in a file here')
     .argument('<name>')
     .option('--open-for <duration>', 'time to vote (default 10m)', durationFrom('100ms', '7d'))
+    .addHelpText('after', example('quorate secret ask db-password'))
     .action(async (name: string, { openFor }: { readonly openFor?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
       if ((await requestOf(name)) !== undefined)
@@ -122,6 +127,7 @@ function addReading(secret: Command, context: Context): void {
     .description('print a secret that the members have approved for you; deletes the request')
     .argument('<name>')
     .option('--wait', 'wait for the members to decide')
+    .addHelpText('after', example('quorate secret get db-password --wait'))
     .action(async (name: string, { wait = false }: { readonly wait?: boolean }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const request = await requestOf(name);

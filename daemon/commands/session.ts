@@ -5,6 +5,7 @@ import { pageOf } from '../cli/answers.ts';
 import { durationText, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { exitCodes, usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { jsonOf, textOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
@@ -38,14 +39,16 @@ export function addSessionCommands(program: Command, context: Context): void {
     .command('get')
     .description('print the data of a session, without renewing it; with -o json also its version and the time left')
     .argument('<id>')
+    .addHelpText('after', example('quorate session get user-7 --max-age 500ms'))
     .action(async (id: string, _flags: unknown, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', pathOf(id), { query: { consistency: settings.consistency } });
       printer.value(answer, () => JSON.stringify(recordSchema.parse(answer).data));
     });
 
-  withPages(session.command('list').description('list sessions').option('--prefix <prefix>', 'only ids with this prefix', '')).action(
-    async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
+  withPages(session.command('list').description('list sessions').option('--prefix <prefix>', 'only ids with this prefix', ''))
+    .addHelpText('after', example('quorate session list --prefix user-'))
+    .action(async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/sessions', { query: { ...flags, consistency: settings.consistency } });
       const page = pageOf(recordSchema).parse(answer);
@@ -56,13 +59,13 @@ export function addSessionCommands(program: Command, context: Context): void {
         JSON.stringify(data),
       ]);
       printer.more(page.cursor);
-    },
-  );
+    });
 
   session
     .command('watch')
     .description('print a session now, at every write and when it ends')
     .argument('<id>')
+    .addHelpText('after', example('quorate session watch user-7'))
     .action((id: string, _flags: unknown, command: Command) => watch(id, openSession(command, context)));
 }
 
@@ -74,6 +77,7 @@ function addWrites(session: Command, context: Context): void {
     .argument('<data>', 'JSON, @file, or - for stdin')
     .requiredOption('--ttl <duration>', 'it ends once it was neither written nor renewed for this long', timeToLive)
     .option('--if-version <version>', 'only if it has this version; 0 if it must not exist', wholeVersion)
+    .addHelpText('after', example(`quorate session put user-7 '{"cart":[]}' --ttl 30m`))
     .action(async (id: string, data: string, { ttl: ttlMs, ifVersion }: WriteFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const body = { data: jsonOf(await textOf(data, context), 'the data'), ttlMs, ifVersion };
@@ -85,6 +89,7 @@ function addWrites(session: Command, context: Context): void {
     .command('touch')
     .description('give a session its full time again')
     .argument('<id>')
+    .addHelpText('after', example('quorate session touch user-7'))
     .action(async (id: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('POST', `${pathOf(id)}/touch`, { isRepeatable: true });
@@ -96,6 +101,7 @@ function addWrites(session: Command, context: Context): void {
     .description('end a session')
     .argument('<id>')
     .option('--if-version <version>', 'only if it has this version', wholeVersion)
+    .addHelpText('after', example('quorate session delete user-7'))
     .action(async (id: string, { ifVersion }: Partial<WriteFlags>, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('DELETE', pathOf(id), { query: { ifVersion } });

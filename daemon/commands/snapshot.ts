@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { Genesis, SnapshotContents } from '../../src/index.ts';
 import { port } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
+import { example } from '../cli/example.ts';
 import { alreadyExists, isThere } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
 import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
@@ -22,6 +23,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .command('save')
     .description('save the state of a running cluster to a file')
     .argument('<file>')
+    .addHelpText('after', example('quorate snapshot save state.snap --timeout 5m'))
     .action(async (file: string, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const { http, printer, settings } = session;
@@ -37,6 +39,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .command('inspect')
     .description('check a snapshot file and show what it contains')
     .argument('<file>')
+    .addHelpText('after', example('quorate snapshot inspect state.snap'))
     .action(async (file: string, _flags: unknown, command: Command) => {
       const printer = printerOf(command, context);
       const { inspectFile } = await files();
@@ -47,6 +50,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
   const restore = snapshot
     .command('restore')
     .description('create a NEW cluster of one node from a snapshot file')
+    .addHelpText('after', example('quorate snapshot restore state.snap --data-dir new/node-1'))
     .argument('<file>')
     .requiredOption('--data-dir <dir>', 'new or empty directory')
     .option('--name <name>', "the node's name", 'node-1')

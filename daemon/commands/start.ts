@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { readToken } from '../cli/operator-token.ts';
 import { tlsIn } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
@@ -22,6 +23,7 @@ export function addStartCommand(program: Command, context: Context): void {
   const start = program
     .command('start')
     .description('run a node in the foreground')
+    .addHelpText('after', example('quorate start --data-dir cluster/node-1'))
     .option('--data-dir <dir>', "the node's data directory (env QUORATE_DATA_DIR)")
     .option(
       '--join <url>',

@@ -5,6 +5,7 @@ import { type Status, statusSchema } from '../cli/answers.ts';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { type Check, chaosOf, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
@@ -32,6 +33,7 @@ export function addStatusCommands(program: Command, context: Context): void {
       ).choices(probes),
     )
     .option('--wait <duration>', 'wait up to this long for a healthy cluster, or for the probe; implies --check', duration)
+    .addHelpText('after', example('quorate status --wait 30s'))
     .action(async ({ check = false, wait }: StatusFlags, command: Command) => {
       const session = openSession(command, context);
       const endMs = wait === undefined ? undefined : performance.now() + wait;

@@ -4,6 +4,7 @@ import { isOperatorToken, scopes } from '../../src/state/tokens.ts';
 import { durationFrom, someOf } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { example } from '../cli/example.ts';
 import { ApiError } from '../cli/http.ts';
 import { openOperatorSession, openSession } from '../cli/session.ts';
 
@@ -48,6 +49,7 @@ export function addTokenCommands(program: Command, context: Context): void {
     .option('--keys <prefix>', 'only for keys that begin with this')
     .option('--ttl <duration>', 'lifetime of the token (default: until it is revoked)', durationFrom('1s', '365d'))
     .option('--data-dir <dir>', "if the cluster has no administrator's token: data directory of a voter, to ask as its operator")
+    .addHelpText('after', example("quorate token create --can work --agent 'reviewer-*' --ttl 30d"))
     .action(async ({ can, agent, ttl, id, swarm, keys }: CreateFlags, command: Command) => {
       const { http, printer, settings } = openOperatorSession(command, context);
       const body = { scopes: can, id, agents: agent, swarm, keys, ttlMs: ttl };
@@ -61,6 +63,7 @@ export function addTokenCommands(program: Command, context: Context): void {
   token
     .command('list')
     .description('list the tokens, by their ids')
+    .addHelpText('after', example('quorate token list'))
     .action(async (_flags: unknown, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/tokens', { query: { consistency: settings.consistency } });
@@ -81,6 +84,7 @@ export function addTokenCommands(program: Command, context: Context): void {
     .description('end a token at once')
     .argument('[id]')
     .option('--all', "end all tokens in one step, yours too; a voter's operator.token then creates the next")
+    .addHelpText('after', example('quorate token revoke ci'))
     .action(async (id: string | undefined, { all = false }: { readonly all?: boolean }, command: Command) => {
       if (all === (id !== undefined)) throw usageError('name either one token or --all', '`quorate token list` shows the ids');
       const { http, printer } = openSession(command, context);

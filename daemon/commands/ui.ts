@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { dashboardPageOf } from '../../src/client/dashboard-page.ts';
 import type { Context } from '../cli/context.ts';
+import { example } from '../cli/example.ts';
 import { ApiError, Http } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import type { Environment, GlobalFlags } from '../cli/settings.ts';
@@ -18,6 +19,7 @@ export function addUiCommand(program: Command, context: Context): void {
     .description('open the dashboard in a browser (env BROWSER)')
     .argument('[id]', 'a task, agent, vote, split, node or key, or the name of a page')
     .option('--no-open', 'only print the address, with your token in it')
+    .addHelpText('after', example('quorate ui review-17'))
     .action(async (id: string | undefined, { open }: { readonly open: boolean }, command: Command) => {
       const session = openSession(command, context);
       const { printer, settings } = session;

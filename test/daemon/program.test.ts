@@ -10,7 +10,6 @@ import { Command, type Option } from 'commander';
 import { duration, durationMs, durationText, formerly, pairs, seconds } from '../../daemon/cli/arguments.ts';
 import { createProgram } from '../../daemon/program.ts';
 import { eventText } from '../../daemon/commands/events.ts';
-import { examples } from '../../daemon/commands/examples.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
 import { run, runWith } from './run.ts';
@@ -223,6 +222,19 @@ describe('daemon: loading of commands', () => {
     expect(await namesFor('completion')).to.deep.equal(all);
   });
 });
+
+/** The examples in the help of these commands and their subcommands, by path. */
+function examplesBelow(parent: Command, prefix = ''): readonly (readonly [string, string])[] {
+  return parent.commands.flatMap((command) => {
+    let help = '';
+    command.configureOutput({ writeOut: (text) => void (help += text) }).outputHelp();
+    const path = prefix + command.name();
+    const own = [...help.matchAll(/^Example:\n {2}(.*)/gm)].map(([, line = '']) => [path, line] as const);
+    return [...own, ...examplesBelow(command, `${path} `)];
+  });
+}
+
+const examples = Object.fromEntries(examplesBelow(await createProgram(bareContext({ out: () => {}, err: () => {} }))));
 
 describe('daemon: examples of commands', () => {
   const leaves = (parent: Command, path: readonly string[] = []): readonly (readonly [string, Command])[] =>

@@ -9,7 +9,7 @@ describe('daemon: the script of `quorate start`', () => {
     const commands = sources.filter((path) => path.includes('/daemon/commands/')).map((path) => path.split('/').at(-1));
     const unused = sources.filter((path) => /^\.\.\/\.\.\/sim\/|\/node_modules\/(ajv|yaml|light-my-request)\//.test(path));
 
-    expect(commands).to.have.members(['start.ts', 'examples.ts']);
+    expect(commands).to.have.members(['start.ts']);
     expect(unused).to.deep.equal([]);
   });
 });

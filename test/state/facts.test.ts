@@ -35,11 +35,11 @@ describe('state: the facts of commands', () => {
   });
 
   it('keep the scopes with which released clients write over a stream', () => {
-    const permitted = Object.groupBy(commandNames, (op) => streamScopeOf({ op }));
+    const permitted = (scope: string) => commandNames.filter((op) => streamScopeOf({ op }) === scope);
 
-    expect(permitted.keys).to.include.members(['PutKey', 'DeleteKey', 'TransactKeys']);
-    expect(permitted.submit).to.include.members(['SubmitTask', 'CancelTask', 'RetryTask']);
-    expect(permitted.work).to.include.members(['RegisterAgent', 'DrainAgent', 'DeregisterAgent']);
-    expect(permitted.work).to.include.members(['ReceiveTasks', 'CompleteTask', 'FailTask', 'ReleaseTask']);
+    expect(permitted('keys')).to.include.members(['PutKey', 'DeleteKey', 'TransactKeys']);
+    expect(permitted('submit')).to.include.members(['SubmitTask', 'CancelTask', 'RetryTask']);
+    expect(permitted('work')).to.include.members(['RegisterAgent', 'DrainAgent', 'DeregisterAgent']);
+    expect(permitted('work')).to.include.members(['ReceiveTasks', 'CompleteTask', 'FailTask', 'ReleaseTask']);
   });
 });

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { agentSchema, pageOf, registeredSchema } from '../../cli/answers.ts';
 import { keyword, type PageFlags, pairs, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { restText, statusOf } from '../explain/explanations.ts';
 import { addWatch } from '../events.ts';
@@ -33,7 +34,7 @@ export function addAgentCommands(program: Command, context: Context): void {
   const agent = program.command('agent').description('register, find and run agents');
   addRegistration(agent, context);
   addQueries(agent, context);
-  addMessageCommand(agent, context, 'agent');
+  addMessageCommand(agent, context, 'agent', "quorate agent message reviewer-1 'main is green again' --task fix-7");
   addMailboxCommand(agent, context);
   addRun(agent, context);
 }
@@ -41,7 +42,11 @@ export function addAgentCommands(program: Command, context: Context): void {
 const onlyRegistration = 'only if this is still its latest registration (default: in any case)';
 
 function addRegistration(agent: Command, context: Context): void {
-  const register = agent.command('register').description('register an agent').argument('<id>');
+  const register = agent
+    .command('register')
+    .description('register an agent')
+    .addHelpText('after', example('quorate agent register worker-1 --capabilities gpu,resize --ttl 30s'))
+    .argument('<id>');
   withRegistration(register)
     .option('--concurrency <n>', 'tasks at once (default 1)', wholeNumber(1, 10_000))
     .option('--labels <pairs>', 'comma-separated name=value pairs', pairs)
@@ -57,6 +62,7 @@ function addRegistration(agent: Command, context: Context): void {
     .description('send a heartbeat for an agent')
     .argument('<id>')
     .option('--generation <n>', 'generation of its registration (default: the latest)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .addHelpText('after', example('quorate agent heartbeat worker-1'))
     .action(async (id: string, flags: RegistrationFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const generation = flags.generation ?? agentSchema.parse(await http.request('GET', pathOf(id))).generation;
@@ -70,6 +76,7 @@ function addRegistration(agent: Command, context: Context): void {
     .argument('<id>')
     .option('--generation <n>', onlyRegistration, wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .option(...withinFlag)
+    .addHelpText('after', example('quorate agent drain worker-1 --within 30s'))
     .action(async (id: string, { generation, within: withinMs }: RegistrationFlags & { readonly within?: number }, command: Command) => {
       const text = (): string => `agent ${id} gets no more tasks until it registers again`;
       await drain({ path: `${pathOf(id)}/drain`, body: { generation, withinMs }, agent: id, text }, openSession(command, context));
@@ -80,6 +87,7 @@ function addRegistration(agent: Command, context: Context): void {
     .description('remove an agent and requeue its tasks')
     .argument('<id>')
     .option('--generation <n>', onlyRegistration, wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .addHelpText('after', example('quorate agent deregister worker-1'))
     .action(async (id: string, { generation }: RegistrationFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('DELETE', pathOf(id), { query: { generation } });
@@ -92,20 +100,22 @@ function addQueries(agent: Command, context: Context): void {
     .command('get')
     .description('show an agent')
     .argument('<id>')
+    .addHelpText('after', example('quorate agent get worker-1'))
     .action(async (id: string, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const answer = await session.http.request('GET', pathOf(id), { query: { consistency: session.settings.consistency } });
       showAgents(session, answer, [answer]);
     });
-  for (const [name, description] of [
-    ['list', 'list agents'],
-    ['query', 'find agents by capability'],
+  for (const [name, description, commandLine] of [
+    ['list', 'list agents', 'quorate agent list --status down'],
+    ['query', 'find agents by capability', 'quorate agent query --all gpu --none slow'],
   ] as const) {
     withAgentFilter(agent.command(name).description(description))
       .option('--swarm <swarm>', 'only agents of this swarm')
+      .addHelpText('after', example(commandLine))
       .action(async (filter: AgentFilter, command: Command) => listAgents(openSession(command, context), filter));
   }
-  addWatch(agent, context, 'agent');
+  addWatch(agent, context, 'agent', 'quorate agent watch worker-1');
 }
 
 export const withAgentFilter = (command: Command): Command =>

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
 import { textOf } from '../../cli/payload.ts';
 import { openSession } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
@@ -16,7 +17,7 @@ const mailboxSchema = z.object({
 const pathOf = (kind: 'agent' | 'swarm', name: string): string => `/v1/${kind}s/${encodeURIComponent(name)}/messages`;
 
 /** `agent message`, `swarm message`. */
-export function addMessageCommand(parent: Command, context: Context, kind: 'agent' | 'swarm'): void {
+export function addMessageCommand(parent: Command, context: Context, kind: 'agent' | 'swarm', commandLine: string): void {
   parent
     .command('message')
     .description(`send a text to ${kind === 'agent' ? 'an agent' : 'the agents of a swarm'}; it waits until it is read`)
@@ -24,6 +25,7 @@ export function addMessageCommand(parent: Command, context: Context, kind: 'agen
     .argument('<text>', 'text, @file, or - for stdin')
     .option('--from <agent>', 'the agent that speaks (default: the token)')
     .option('--task <id>', 'the task that it is about')
+    .addHelpText('after', example(commandLine))
     .action(async (to: string, text: string, flags: { readonly from?: string; readonly task?: string }, command: Command) => {
       const session = openSession(command, context);
       const { http, printer } = session;
@@ -42,6 +44,7 @@ export function addMailboxCommand(agent: Command, context: Context): void {
     .argument('<id>')
     .option('--limit <n>', 'at most so many (default: all)', wholeNumber(1, 1000))
     .option('--read', 'mark the listed ones as read, which removes them')
+    .addHelpText('after', example('quorate agent messages reviewer-1 --read'))
     .action(async (id: string, { limit, read }: { readonly limit?: number; readonly read?: boolean }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', pathOf('agent', id), { query: { limit, consistency: settings.consistency } });

@@ -5,6 +5,7 @@ import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { amount } from '../queue/queue-flags.ts';
@@ -73,6 +74,7 @@ export function addRun(agent: Command, context: Context): void {
   const run = agent
     .command('run')
     .description("run a worker: claim tasks and run a command or a coding agent for each, or cast a node's ballots")
+    .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
     .argument('[args...]', 'after --: more arguments for the tool of --preset')
     .option('--id <id>', 'id of the agent (required; with --preset the default is TOOL-HOST-PID)');
   withRegistration(run)

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { bytesIn, percentIn, secondsIn } from '../../cli/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { warnOfMemoryFolder } from './bench-folder.ts';
@@ -64,6 +65,7 @@ export function addBenchCommands(program: Command, context: Context): void {
       wholeNumber(0, 3600, secondsIn),
       4,
     )
+    .addHelpText('after', example('quorate bench kv --load writes,reads --beside etcd'))
     .action(async (flags: Flags<KvBench>, command: Command) => {
       const { benchKv } = await import('./kv.ts');
       const report = table<KvFigures>(command, context, {
@@ -88,6 +90,7 @@ export function addBenchCommands(program: Command, context: Context): void {
     .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 3 s', wholeNumber(1, 3600, secondsIn), 5)
     .option('--kill', 'kill the last node first', false)
     .option('--liar <script>', 'script that replaces the last node and may be Byzantine')
+    .addHelpText('after', example('quorate bench vote --nodes 4,7'))
     .action(async (flags: Flags<VoteBench>, command: Command) => {
       const { benchVote } = await import('./vote.ts');
       const report = table<VoteFigures>(command, context, {
@@ -159,6 +162,7 @@ const lines =
 function addTasksBench(bench: Command, context: Context): void {
   const tasks = withLoad(bench.command('tasks'))
     .description('tasks per second that are submitted, claimed, started and completed; p50 and p99 of each step in ms')
+    .addHelpText('after', example('quorate bench tasks --outstanding 1,10,50'))
     .option(
       '--outstanding <list>',
       'comma-separated numbers of tasks in flight, each with an agent of its own',
@@ -194,6 +198,7 @@ function addRegistryBench(bench: Command, context: Context): void {
     .option('--outstanding <list>', 'comma-separated numbers of calls in flight', wholeNumbers(1, 4096), [256])
     .option('--rounds <n>', 'how often both are measured', wholeNumber(1, 1000), 5)
     .addOption(partsOption('lookups', 'broadcast', 'cost'))
+    .addHelpText('after', example('quorate bench registry --agents 10000'))
     .action(async (flags: RegistryFlags & Parts, command: Command) => {
       const { benchLookups } = await import('./in-process.ts');
       if (flags.parts.includes('lookups')) await benchLookups(context.interrupt, lines(command, context));
@@ -223,6 +228,7 @@ function addBalanceBench(bench: Command, context: Context): void {
     .option('--outstanding <list>', 'comma-separated numbers of tasks in flight, instead of --busy-percent', wholeNumbers(1, 4096))
     .option('--work <duration>', 'how long an agent works on a task', duration, 20)
     .addOption(partsOption('choices', 'routes', 'learned', 'spread'))
+    .addHelpText('after', example('quorate bench balance --agents 16'))
     .action(async ({ work: workMs, outstanding: numbers = [undefined], ...flags }: BalanceFlags & Parts, command: Command) => {
       const { balanceParts } = await import('./in-process.ts');
       for (const [part, measure] of Object.entries(balanceParts))
@@ -253,6 +259,7 @@ function addSessionBench(bench: Command, context: Context): void {
       wholeNumber(0, 3600, secondsIn),
       4,
     )
+    .addHelpText('after', example('quorate bench session --seconds 30 --kills 5'))
     .action(async ({ ttl: ttlMs, ...flags }: Omit<Flags<SessionBench>, 'ttlMs'> & { readonly ttl: number }, command: Command) => {
       if (flags.kills > 0 && flags.nodes < 3) throw usageError('fewer than 3 nodes stop without their leader', 'set --kills 0');
       const { benchSession, sessionText } = await import('./session.ts');
@@ -282,6 +289,7 @@ function addFailoverBench(bench: Command, context: Context): void {
     .description("time to elect a group's leader, and to requeue the tasks and refill the seat of a lost agent")
     .option('--nodes <n>', 'daemons', wholeNumber(1, 99), 3)
     .option('--trials <n>', 'elections, and lost agents', wholeNumber(1, 10_000), 200)
+    .addHelpText('after', example('quorate bench failover --trials 200'))
     .action(async (flags: Flags<FailoverBench>, command: Command) => {
       const { benchFailover } = await import('./failover.ts');
       await benchFailover({ ...flags, ...context }, lines(command, context));
@@ -297,6 +305,7 @@ function addChaosBench(bench: Command, context: Context): void {
     .option('--nodes <n>', 'daemons', wholeNumber(3, 9), 5)
     .option('--rate <n>', 'maximum writes per second', wholeNumber(1, 10_000), 200)
     .option('--tasks <n>', 'maximum tasks per second', wholeNumber(1, 1000), 20)
+    .addHelpText('after', example('quorate bench chaos --duration 10m'))
     .action(async ({ duration: durationMs, rate, tasks, ...flags }: ChaosFlags, command: Command) => {
       const { benchChaos, chaosText, maxDurationMs } = await import('./chaos.ts');
       if (durationMs > maxDurationMs)
@@ -327,6 +336,7 @@ function addSnapshotBench(bench: Command, context: Context): void {
     .option('--value-bytes <n>', 'bytes of each value and payload', wholeNumber(1, 65_536), 4096)
     .option('--round-trip <ms>', 'round trip between the nodes', wholeNumber(0, 10_000), 0)
     .option('--mbit <n>', "speed of a node's link to the others, in Mbit/s", wholeNumber(1, 10_000), 10_000)
+    .addHelpText('after', example('quorate bench snapshot --megabytes 100'))
     .action(async (flags: SnapshotBenchFlags, command: Command) => {
       const { benchSnapshot } = await import('./snapshot.ts');
       const json = wantsJson(command, context);
@@ -354,6 +364,7 @@ function addGossipBench(bench: Command, context: Context): void {
     .option('--writers <n>', 'number of hosts that write at that rate', wholeNumber(1, 200), 2)
     .option('--seconds <n>', 'seconds at that rate', wholeNumber(1, 3600, secondsIn), 10)
     .addOption(new Option('--carrier <kind>', 'transport of the gossip').choices(['auto', 'mesh', 'gossipsub']).default('auto'))
+    .addHelpText('after', example('quorate bench gossip --nodes 60'))
     .action(async (flags: GossipBenchFlags, command: Command) => {
       const { benchGossip } = await import('./gossip.ts');
       await benchGossip(flags, context, (figures, text) => print(command, context, figures, text));

@@ -3,6 +3,7 @@ import { wholeNumber } from '../../cli/arguments.ts';
 import { cellsOption } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { bytesIn, secondsIn } from '../../cli/quantities.ts';
 import type { CellsBench } from './cells.ts';
 import type { Figure } from './figure.ts';
@@ -26,6 +27,7 @@ export function addCellsBench(
     .option('--warm-up <n>', 'seconds of load on each cluster before it is measured', wholeNumber(0, 3600, secondsIn), 4)
     .option('--idle <n>', 'seconds for which the idle daemons are watched', wholeNumber(1, 3600), 10)
     .addOption(new Option('--load <url>').hideHelp())
+    .addHelpText('after', example('quorate bench cells --rounds 5'))
     .action(async ({ load, ...flags }: Flags, command: Command) => {
       if (flags.cells === 1) throw usageError('one cell is what the others are compared with', 'choose --cells 2 or more');
       const { benchCells, runLoad } = await import('./cells.ts');

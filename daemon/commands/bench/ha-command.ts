@@ -7,6 +7,7 @@ import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { budgetMs, defaultObjective, objectivePercent, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { secondsIn } from '../../cli/quantities.ts';
 import { byRegion, regionPlanOf } from '../../cli/regions.ts';
 import { printerOf } from '../../cli/session.ts';
@@ -52,6 +53,7 @@ export function addHaBench(bench: Command, context: Context): void {
       '--from <executable>',
       'bin/quorate.js of the release with which upgrade begins (default: this one, at the previous state version)',
     )
+    .addHelpText('after', example('quorate bench ha leader_failure'))
     .action((chosen: ScenarioName | 'all', flags: HaFlags, command: Command) => run(chosen, flags, command, context));
 }
 

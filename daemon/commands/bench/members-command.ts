@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { duration, formerly, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { wantsJson } from '../../cli/session.ts';
 
 interface MembersFlags {
@@ -16,6 +17,7 @@ export function addMembersBench(bench: Command, context: Context): void {
   const members = bench
     .command('members')
     .description('grow from 1 to 3 to 5 nodes and shrink to 1 under load: lost writes and longest pause')
+    .addHelpText('after', example('quorate bench members --clients 8'))
     .option('--clients <n>', 'number of clients with one write in flight each', wholeNumber(1, 256), 8)
     .option('--every <duration>', 'least time between two writes of a client, in milliseconds', duration, 0)
     .option('--seconds <n>', 'seconds between changes', wholeNumber(1, 3600), 3)

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../cli/arguments.ts';
+import { example } from '../../cli/example.ts';
 import type { BusyFigures, PartitionBench, TrialFigures } from './partition.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
@@ -16,6 +17,7 @@ export function addPartitionBench(bench: Command, context: Context): void {
     .option('--agents <n>', 'number of registered agents', wholeNumber(1, 100_000), 10_000)
     .option('--tasks <n>', 'number of running tasks, one for each agent', wholeNumber(1, 100_000), 1000)
     .option('--busy-seconds <n>', 'seconds beside a process that uses a whole core', wholeNumber(0, 86_400), 0)
+    .addHelpText('after', example('quorate bench partition --trials 5 --kills 2'))
     .action((flags: Flags, command: Command) => run(flags, wantsJson(command, context), context));
 }
 

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationFrom, list, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { defaultObjective, objectivePercent, percentFrom } from '../../cli/error-budget.ts';
+import { example } from '../../cli/example.ts';
 import { bytesIn, isBareNumber, percentIn } from '../../cli/quantities.ts';
 import { openSession } from '../../cli/session.ts';
 import type { ChaosFlags } from './experiment.ts';
@@ -39,28 +40,41 @@ export function addChaosCommands(program: Command, context: Context): void {
         await experiment(kind, nodes.flatMap(list), flags, openSession(command, context));
       });
 
-  fault('kill', 'kill nodes (SIGKILL); they start again at the end, or when their service manager restarts them');
-  fault('pause', 'freeze nodes: their connections stay open, and they answer nothing');
+  fault('kill', 'kill nodes (SIGKILL); they start again at the end, or when their service manager restarts them').addHelpText(
+    'after',
+    example('quorate chaos kill leader --for 10s --budget 1%'),
+  );
+  fault('pause', 'freeze nodes: their connections stay open, and they answer nothing').addHelpText(
+    'after',
+    example('quorate chaos pause follower --for 30s'),
+  );
   fault('cut', 'drop the frames between these nodes and the others; clients still reach them')
+    .addHelpText('after', example('quorate chaos cut region:eu-west --for 1m'))
     .option(...peersFlag)
     .addOption(new Option('--direction <way>', 'the frames of these nodes to drop').choices(['both', 'in', 'out']).default('both'));
   fault('delay', 'delay the frames that these nodes get from the others')
+    .addHelpText('after', example('quorate chaos delay node-2 node-3 --by 200ms'))
     .option(...peersFlag)
     .addOption(new Option('--by <duration>', 'time added to each round trip').argParser(durationFrom('1ms', '10s')).default(100, '100ms'));
-  fault('memory', "take memory from the nodes' heaps, and never more than half of what the machine has free").addOption(
-    new Option('--size <size>', 'how much on each node').argParser(megabytes).default(256, '256MB'),
-  );
+  fault('memory', "take memory from the nodes' heaps, and never more than half of what the machine has free")
+    .addHelpText('after', example('quorate chaos memory leader --size 1GB'))
+    .addOption(new Option('--size <size>', 'how much on each node').argParser(megabytes).default(256, '256MB'));
   fault('processor', "keep the nodes' event loops busy")
+    .addHelpText('after', example('quorate chaos processor leader --percent 90'))
     .alias('cpu')
     .option('--percent <n>', 'share of the time', wholeNumber(1, 95, percentIn), 80);
-  fault('disk', 'let nodes find no free space on their disks; nothing is written to fill them').alias('full-disk');
+  fault('disk', 'let nodes find no free space on their disks; nothing is written to fill them')
+    .addHelpText('after', example('quorate chaos disk node-2'))
+    .alias('full-disk');
 
   chaos
     .command('status')
     .description('show which nodes allow faults, and the faults that they have')
+    .addHelpText('after', example('quorate chaos status'))
     .action(async (_flags: unknown, command: Command) => (await import('./members.ts')).showFaults(openSession(command, context)));
   chaos
     .command('stop')
     .description('take back the faults of all nodes that answer, whichever command began them')
+    .addHelpText('after', example('quorate chaos stop'))
     .action(async (_flags: unknown, command: Command) => (await import('./members.ts')).stopFaults(openSession(command, context)));
 }

@@ -3,6 +3,7 @@ import { checkHistory, type HistoryVerdict } from '../../../sim/linearizability/
 import { seconds } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { type Printer, tableText } from '../../cli/output.ts';
 import { jsonIn, readRecord } from '../../cli/record-file.ts';
 import { printerOf } from '../../cli/session.ts';
@@ -29,6 +30,7 @@ export function addCheckCommand(program: Command, context: Context): void {
     .argument('<file>', 'lines of JSON (docs/guide/testing.md#check-a-history), or - for stdin')
     .option('--budget <duration>', 'time limit of the search; a plain number is seconds', seconds, 60)
     .option('--initial <json>', 'value of every key at the beginning (default: absent)', jsonText)
+    .addHelpText('after', example('quorate check history.jsonl'))
     .action(async (path: string, { budget, initial = 'null' }: CheckFlags, command: Command) => {
       const printer = printerOf(command, context);
       const history = historyIn(await readRecord(path, context), path);

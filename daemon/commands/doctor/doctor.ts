@@ -4,6 +4,7 @@ import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import type { ApiError, Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
@@ -24,6 +25,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
     .command('doctor')
     .description('check the cluster, and with --data-dir a local node; exit 8 if something is wrong')
     .option('--data-dir <dir>', "a node's data directory (env QUORATE_DATA_DIR)")
+    .addHelpText('after', example('quorate doctor --data-dir /var/lib/quorate'))
     .action(async ({ dataDir = context.env['QUORATE_DATA_DIR'] }: { readonly dataDir?: string }, command: Command) => {
       const session = openSession(command, context);
       const checks = [

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { duration } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
 import { tableText } from '../../cli/output.ts';
 import { openSession } from '../../cli/session.ts';
@@ -20,6 +21,7 @@ export function addCheck(dr: Command, context: Context): void {
     .description('show spares, the lag of each region, the quorum without it, and the last copy; exit 8 if something is missing')
     .option('--max-lag <duration>', 'longest lag or silence of a member (default 10s)', duration)
     .option('--max-copy-age <duration>', 'highest age of the last copy (default 2h)', duration)
+    .addHelpText('after', example('quorate dr check --max-copy-age 90m'))
     .action(async ({ maxLag = 10_000, maxCopyAge = 7_200_000 }: Partial<Limits>, command: Command) => {
       const { http, printer } = openSession(command, context);
       const recovery = recoverySchema.parse(await http.request('GET', '/v1/dr'));

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { PromotionRequest } from '../../../src/verify/promotion.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
 import { alreadyExists, isThere } from '../../cli/files.ts';
 import { openSession, printerOf } from '../../cli/session.ts';
@@ -16,17 +17,30 @@ export function addRecoveryCommands(program: Command, context: Context): void {
   addCheck(dr, context);
   addSwitchover(dr, context);
   const promote = 'recover from the loss of a majority: make a stopped node the only voter of a new cluster';
-  asPromote(dr.command('promote').description(promote), context);
+  asPromote(
+    dr
+      .command('promote')
+      .description(promote)
+      .addHelpText('after', example('quorate dr promote --data-dir /var/lib/quorate --request promotion.json')),
+    context,
+  );
   addDrill(dr, context);
   addKeyCommands(dr, context);
   addVerify(dr, context);
-  asPromote(program.command('recover').description('the old name of `dr promote`'), context);
+  asPromote(
+    program
+      .command('recover')
+      .description('the old name of `dr promote`')
+      .addHelpText('after', example('quorate recover --data-dir /var/lib/quorate --dry-run')),
+    context,
+  );
 }
 
 function addKeyCommands(dr: Command, context: Context): void {
   dr.command('keygen')
     .description("create a person's recovery key, and print its id for `cluster init --recovery-keys`")
     .argument('<file>')
+    .addHelpText('after', example('quorate dr keygen ann.key'))
     .action(async (file: string, _flags: unknown, command: Command) => {
       const printer = printerOf(command, context);
       if (await isThere(file)) throw alreadyExists(file);
@@ -43,6 +57,7 @@ function addKeyCommands(dr: Command, context: Context): void {
     .argument('<file>', 'the request')
     .requiredOption('--key <file>', 'key of `dr keygen`')
     .option('--force', 'sign although this key has signed another promotion from the same cluster')
+    .addHelpText('after', example('quorate dr sign promotion.json --key ann.key'))
     .action(async (file: string, { key, force = false }: { readonly key: string; readonly force?: boolean }, command: Command) => {
       const printer = printerOf(command, context);
       const { signRequest } = await import('../../node/recovery-keys.ts');
@@ -56,6 +71,7 @@ function addVerify(dr: Command, context: Context): void {
     .description('check offline that the recovery keys of a cluster signed a new one; exit 0 if they did, 7 if not')
     .argument('<file>', 'the genesis of the new cluster')
     .option('--genesis <file>', "the old cluster's genesis.json, from a source you trust (default: that of the context in use)")
+    .addHelpText('after', example('quorate dr verify new-genesis.json --genesis genesis.json'))
     .action(async (file: string, flags: { readonly genesis?: string }, command: Command) => {
       const session = openSession(command, context);
       const { genesisFile, readInput, withGenesis } = await import('../vote/vote-verify.ts');

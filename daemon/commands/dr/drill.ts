@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os';
 import type { Command } from 'commander';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -20,6 +21,7 @@ export function addDrill(dr: Command, context: Context): void {
     .argument('<copies>', 'file of `snapshot save`, or a directory of them')
     .option('--dir <dir>', "directory in which the restored node lives until the drill ends (default: the system's temporary one)")
     .option('--no-report', "don't tell the cluster, whose metrics show the last drill")
+    .addHelpText('after', example('quorate dr drill /var/backups/quorate'))
     .action(async (copies: string, flags: DrillFlags, command: Command) => {
       const session = openSession(command, context);
       // Imported on demand, because it loads a whole node.

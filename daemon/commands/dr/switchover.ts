@@ -3,6 +3,7 @@ import { countIn, type Layout } from '../../../src/placement/layout.ts';
 import { duration } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import { textOfLayout } from '../../cli/regions.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -23,6 +24,7 @@ export function addSwitchover(dr: Command, context: Context): void {
     .requiredOption('--to <region>', 'the region that is to lead')
     .option('--within <duration>', 'time limit; the same command goes on where it stopped (default 2m)', duration)
     .option('--cert <file>', 'certificate that approves the next exchange of voters, where one is required')
+    .addHelpText('after', example('quorate dr switchover --to eu-central'))
     .action(async ({ to, within = 120_000, cert }: SwitchoverFlags, command: Command) => {
       const session = openSession(command, context);
       const { http, printer } = session;

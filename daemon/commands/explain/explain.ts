@@ -12,6 +12,7 @@ import {
 } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
@@ -43,21 +44,25 @@ export function addExplainCommands(program: Command, context: Context): void {
     .command('agent')
     .description('explain the status of an agent: evidence, breaker, seat, and tasks it holds')
     .argument('<id>')
+    .addHelpText('after', example('quorate explain agent worker-1'))
     .action(async (id: string, _flags: unknown, command: Command) => showAgent(session(command), id));
   explain
     .command('task')
     .description('explain the state of a task: its agent, or its closed gates with the commands that help')
     .argument('<id>')
+    .addHelpText('after', example('quorate explain task 7f3c'))
     .action(onTask(context, 'reads', (id, opened) => showTask(opened, id)));
   explain
     .command('leader')
     .description('show the leader, or explain why there is none')
     .argument('[id]', 'name or id of the member whose view is wanted (default: the node at --endpoints)')
+    .addHelpText('after', example('quorate explain leader'))
     .action(async (id: string | undefined, _flags: unknown, command: Command) => showLeader(session(command), id));
   explain
     .command('partition')
     .description('explain which links are down and whether this side has a quorum, or a past split')
     .argument('[id]', 'id of a past split, see `quorate partition history`')
+    .addHelpText('after', example('quorate explain partition'))
     .action(async (id: string | undefined, _flags: unknown, command: Command) => showPartition(session(command), id));
 }
 

@@ -9,6 +9,7 @@ import { systemTimers } from '../../../src/core/system-time.ts';
 import type { McpCluster } from '../../../src/mcp/cluster.ts';
 import type { Context } from '../../cli/context.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { openSession } from '../../cli/session.ts';
 import { type ClientSettings, usualTimeoutMs } from '../../cli/settings.ts';
 import { answersSinglePrompt } from './single-prompt.ts';
@@ -37,12 +38,14 @@ export function addMcpCommands(program: Command, context: Context): void {
     .addArgument(new Argument('<client>').choices(['claude', 'codex', 'cursor', 'vscode']))
     .option('--project', 'for this folder only (default: for this user)')
     .option('--http', "use a node's /mcp instead of the bridge")
+    .addHelpText('after', example('quorate mcp install claude --project'))
     .action(async (client: 'claude' | 'codex' | 'cursor' | 'vscode', _flags: unknown, command: Command) =>
       (await import('./install.ts')).install(client, command.optsWithGlobals(), openSession(command, context)).catch(forPeople),
     );
   mcp
     .command('wake')
     .description('for a Stop hook of Claude Code: wait for a message or work for its agent, tell it on stderr and exit with 2')
+    .addHelpText('after', example('quorate mcp wake --timeout 1h'))
     .action((_flags: unknown, command: Command) => wake(command, context));
 }
 

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { statusSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from './answers.ts';
 import { drawSplit } from '../../../sim/picture/split.ts';
@@ -14,11 +15,13 @@ export function addPartitionCommands(program: Command, context: Context): void {
   partition
     .command('status')
     .description('show the reachability matrix of one node')
+    .addHelpText('after', example('quorate partition status'))
     .action(async (_flags: unknown, command: Command) => showStatus(openSession(command, context)));
 
   partition
     .command('history')
     .description('list past splits with their heal reports')
+    .addHelpText('after', example('quorate partition history'))
     .action(async (_flags: unknown, command: Command) => showHistory(openSession(command, context)));
 
   partition
@@ -26,6 +29,7 @@ export function addPartitionCommands(program: Command, context: Context): void {
     .description('draw a past split: links, leaders, terms and commits of all nodes')
     .requiredOption('--svg <file>', 'file to write')
     .option('--split <id>', 'id of the split (default: the last)')
+    .addHelpText('after', example('quorate partition timeline --svg split.svg'))
     .action(async ({ svg, split }: { readonly svg: string; readonly split?: string }, command: Command) =>
       draw(openSession(command, context), svg, split),
     );

@@ -5,6 +5,7 @@ import { taskArgument } from '../../../src/core/ids.ts';
 import { registeredSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { wordsOf } from '../../cli/payload.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -21,6 +22,7 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .argument('<id>')
     .argument('<text>', 'its result: text or JSON, @file, or - for stdin')
     .option(...byFlag)
+    .addHelpText('after', example(`quorate answer which-title 'the second one'`))
     .action(async (id: string, text: string, { by }: { readonly by?: string }, command: Command) => {
       const session = openSession(command, context);
       const result = await wordsOf(text, context);

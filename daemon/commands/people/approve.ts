@@ -4,6 +4,7 @@ import { submittedSchema, taskSchema } from '../../cli/answers.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
@@ -31,6 +32,7 @@ export function addApproveCommand(program: Command, context: Context): void {
     .option('--reason <text>', "kept in the task's history")
     .option(...byFlag)
     .option('--open-for <duration>', 'time for the members to vote (default 10m)', durationFrom('100ms', '7d'))
+    .addHelpText('after', example(`quorate approve publish-7 --reason 'checked the draft'`))
     .action(
       onTask(context, 'changes', async (id, session, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags) => {
         const { http, printer } = session;

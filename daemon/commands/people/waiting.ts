@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { closedGateSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
 import { gateLines } from '../../cli/facts.ts';
 import { ApiError } from '../../cli/http.ts';
 import { itemsIn, visible } from '../../cli/output.ts';
@@ -48,6 +49,7 @@ export function addWaitingCommand(program: Command, context: Context): void {
   program
     .command('waiting')
     .description('list all that waits for a person, each with the command that helps')
+    .addHelpText('after', example('quorate waiting'))
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const { http, printer, settings } = session;

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
 import { type Address, address, withMetricsPort } from '../../cli/metrics-port.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -39,6 +40,7 @@ export function addPlanCommand(program: Command, context: Context): void {
     .option('--flushes <n>', 'flushes a second that a disk allows', wholeNumber(1, 1e8), 3000)
     .option('--bandwidth <mbit>', 'Mbit/s that the leader may send', wholeNumber(1, 1e6), 1000)
     .option('--listen <[host:]port>', 'keep running, plan every hour, and serve the result at /metrics for an alert', address)
+    .addHelpText('after', example('quorate plan --prometheus http://127.0.0.1:9090 --growth 10%/month --target-p99 20ms'))
     .action(async (flags: PlanFlags, command: Command) => {
       const session = openSession(command, context);
       if ((flags.prometheus ?? flags.sample ?? flags.from) === undefined)

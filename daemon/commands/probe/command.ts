@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { objectivePercent } from '../../cli/error-budget.ts';
+import { example } from '../../cli/example.ts';
 import { address } from '../../cli/metrics-port.ts';
 import { openSession } from '../../cli/session.ts';
 import type { ProbeFlags } from './probe.ts';
@@ -18,6 +19,7 @@ export function addProbeCommand(program: Command, context: Context): void {
     .option('--objective <percent>', 'share of the rounds that should succeed (default 99.99%)', objectivePercent)
     .option('--key <key>', 'the key to overwrite; several probes may share it', 'quorate-probe')
     .option('--quiet', 'print only the rounds that fail, and the summary')
+    .addHelpText('after', example('quorate probe --listen 7601 --quiet'))
     .action(async (flags: ProbeFlags, command: Command) => {
       const { probe } = await import('./probe.ts');
       await probe(openSession(command, context), flags);

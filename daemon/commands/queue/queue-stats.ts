@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { pageOf } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
 import { everyItem } from '../../cli/http.ts';
 import { tableText } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -60,6 +61,7 @@ export function addQueueStats(queue: Command, context: Context): void {
     .command('stats')
     .description('the work of all queues in the last hour, or of one in each minute; also with -o csv')
     .argument('[name]')
+    .addHelpText('after', example('quorate queue stats research -o csv'))
     .action(async (name: string | undefined, _flags: unknown, command: Command) => {
       const isCsv = command.optsWithGlobals<GlobalFlags>().output?.toLowerCase() === 'csv';
       // A session accepts only the formats that all commands have.

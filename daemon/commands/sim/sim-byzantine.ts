@@ -4,6 +4,7 @@ import type { VotePlan } from '../../../sim/votes/vote-plan.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { evaluationLines } from './check-lines.ts';
 import { failWith, type JobFlags, seedsInProcesses, seedsOf, withJobs, withSeeds, worse } from './seed-runs.ts';
@@ -21,6 +22,7 @@ export function addByzantineCommand(sim: Command, context: Context): void {
     .option('--twins', 'enumerate all 4,096 votes of four members with one twin over two views, instead of random votes')
     .option('--frames', 'simulate frames, keys and MACs too, which is 100 times slower (default: for one seed in 127)')
     .option('--progress <n>', 'print progress on stderr every n votes', wholeNumber(1, 1_000_000_000))
+    .addHelpText('after', example('quorate sim byzantine --seeds 1000'))
     .action((flags: VoteFlags, command: Command) => hold(context, flags, wantsJson(command, context)));
 }
 

@@ -5,6 +5,7 @@ import { directMembers } from '../../../src/core/direct-members.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { percentIn } from '../../cli/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { evaluationLines } from './check-lines.ts';
@@ -29,6 +30,7 @@ export function addGossipCommand(sim: Command, context: Context): void {
     .option('--spread', 'measure how fast updates spread over links with 1 ms latency')
     .option('--loss <percent>', 'with --spread: percentage of lost messages', wholeNumber(0, 90, percentIn), 5)
     .option('--updates <n>', 'with --spread: number of updates', wholeNumber(1, 1000), 20)
+    .addHelpText('after', example('quorate sim gossip --seeds 1000'))
     .action((flags: GossipFlags, command: Command) => {
       const json = wantsJson(command, context);
       return flags.spread === true ? spread(context, flags, json) : runWorlds(context, flags, json);

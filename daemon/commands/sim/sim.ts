@@ -3,6 +3,7 @@ import { maxNodes } from '../../../sim/plan/plan.ts';
 import { seconds, seedNumber, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { openSession, wantsJson } from '../../cli/session.ts';
 import { addMutantsCommand } from './ledger/command.ts';
 import { chosen, runSeeds, save, type SimFlags, setupsOf } from './runs.ts';
@@ -39,12 +40,14 @@ export function addSimCommands(program: Command, context: Context): void {
     .description('run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed, 11 if unmet')
     .option('--junit <file>', 'file for a JUnit report, with a test case for each run')
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
+    .addHelpText('after', example('quorate sim run random --seeds 100 --jobs 4'))
     .action((name: string, flags: SimFlags, command: Command) => runSeeds(context, name, flags, wantsJson(command, context)));
   withPictures(withBuilds(sim.command('replay')))
     .argument(...seedArgument)
     .argument('[scenario]', 'scenario of the run', 'random')
     .description('run one seed again and print every event')
     .option('--tla <file>', 'file for the Raft steps of every node as lines of JSON, to validate them against a TLA+ specification')
+    .addHelpText('after', example('quorate sim replay 42 random --svg run.svg'))
     .action((seed: number, name: string, flags: SimFlags, command: Command) =>
       runSeeds(context, name, { ...flags, seed, seeds: 1, jobs: 1, trace: true }, wantsJson(command, context)),
     );
@@ -54,8 +57,12 @@ export function addSimCommands(program: Command, context: Context): void {
     .description('reduce a failed run to the smallest scenario that still fails')
     .option('--budget <duration>', 'time limit; a plain number is seconds', seconds, 60)
     .option('--out <file>', 'file for the scenario (default: stdout)')
+    .addHelpText('after', example('quorate sim shrink 42 random --out small.json'))
     .action((seed: number, name: string, flags: ShrinkFlags) => shrinkSeed(context, seed, name, flags));
-  addExploring(withWorld(sim.command('explore')), context);
+  addExploring(
+    withWorld(sim.command('explore').addHelpText('after', example('quorate sim explore --corpus corpus --budget 10m --jobs 4'))),
+    context,
+  );
   addWhatIfCommands(sim, context);
   addByzantineCommand(sim, context);
   addGossipCommand(sim, context);
@@ -63,6 +70,7 @@ export function addSimCommands(program: Command, context: Context): void {
   sim
     .command('list')
     .description('list the scenarios')
+    .addHelpText('after', example('quorate sim list'))
     .action(async (_flags: unknown, command: Command) => {
       const { scenarios } = await import('../../../sim/plan/scenarios.ts');
       const items = [...scenarios].map(([name, { title }]) => ({ name, title }));

@@ -4,6 +4,7 @@ import { pageOf, taskSchema } from '../../cli/answers.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { ApiError, everyItem } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { onTask, withTask } from '../../cli/short-ids.ts';
@@ -30,6 +31,7 @@ export function addDlqCommands(program: Command, context: Context): void {
   const dlq = program.command('dlq').description('dead tasks: those whose attempts all failed');
   withFilter(withPages(dlq.command('list').description('list dead tasks')))
     .option('--agent <id>', 'only those that died at this agent')
+    .addHelpText('after', example('quorate dlq list --queue research'))
     .action(async (flags: Filter & PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/tasks', { query: { ...flags, state: 'dead', consistency: settings.consistency } });
@@ -49,17 +51,19 @@ export function addDlqCommands(program: Command, context: Context): void {
     .command('get')
     .description('show a dead task with its error and its history')
     .argument('<id>')
+    .addHelpText('after', example('quorate dlq get 7f3c'))
     .action(onTask(context, 'reads', showTask));
-  withFilter(dlq.command('retry').description('requeue a dead task, or all of a queue or a type').argument('[id]')).action(
-    async (id: string | undefined, filter: Filter, command: Command) => {
+  withFilter(dlq.command('retry').description('requeue a dead task, or all of a queue or a type').argument('[id]'))
+    .addHelpText('after', example('quorate dlq retry --queue research'))
+    .action(async (id: string | undefined, filter: Filter, command: Command) => {
       if ((id === undefined) === ((filter.queue ?? filter.type) === undefined))
         throw usageError('name either one task, or many with --queue or --type', '`quorate dlq list` shows them');
       const session = openSession(command, context);
       await (id === undefined ? retryAll(filter, session) : withTask(id, 'changes', session, (whole) => retryTask(whole, session)));
-    },
-  );
-  withFilter(dlq.command('purge').description('delete dead tasks, except those that other tasks wait for')).action(
-    async (filter: Filter, command: Command) => {
+    });
+  withFilter(dlq.command('purge').description('delete dead tasks, except those that other tasks wait for'))
+    .addHelpText('after', example('quorate dlq purge --type resize'))
+    .action(async (filter: Filter, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('DELETE', '/v1/tasks', {
         query: { ...filter, state: 'dead' },
@@ -70,8 +74,7 @@ export function addDlqCommands(program: Command, context: Context): void {
       if (purged === 0) await checkQueue(filter, http);
       printer.value(answer, () => `deleted ${count(purged, 'dead task')}`);
       if (purged === 0) printer.note('No dead task matches, or other tasks wait for those that do; see `quorate dlq list`');
-    },
-  );
+    });
 }
 
 /** Throws if the queue is unknown. Call it only if nothing has matched, because dead tasks outlast their queue. */

@@ -6,6 +6,7 @@ import { taskArgument } from '../../../src/core/ids.ts';
 import type { Context } from '../../cli/context.ts';
 import { readList } from '../../cli/document.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError, withStep } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { tallyText } from '../../cli/facts.ts';
 import type { Item } from '../../cli/json-items.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -35,6 +36,7 @@ export function addFlowCommands(program: Command, context: Context): void {
       'YAML or JSON: a list of tasks with the fields of HTTP or of the flags, each below those in its `after`; - for stdin',
     )
     .option('--id <id>', 'how the ids of tasks without one begin; submitting the same again changes nothing')
+    .addHelpText('after', example('quorate flow submit plan.yaml'))
     .action(async (file: string, { id = randomUUID().replaceAll('-', '') }: { readonly id?: string }, command: Command) => {
       const session = openSession(command, context);
       await submitFlow(await readList(file, taskList, context), id, session);

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
 import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import { type Session } from '../../cli/session.ts';
@@ -19,6 +20,7 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
     .description("print the last 64 KiB of the output of a task's newest attempt; it is only in the memory of one node")
     .argument('<id>')
     .option('-f, --follow', 'go on until the task has ended')
+    .addHelpText('after', example('quorate task output 7f3c --follow'))
     .action(
       onTask(context, 'reads', async (id, session, { follow = false }: { readonly follow?: boolean }) => {
         const { http, printer, settings } = session;

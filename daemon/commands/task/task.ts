@@ -7,6 +7,7 @@ import { durationFrom, formerly, keyword, list, type PageFlags, wholeNumber, wit
 import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -42,6 +43,7 @@ export function addTaskCommands(program: Command, context: Context): void {
     .command('cancel')
     .description('cancel a task')
     .argument('<id>')
+    .addHelpText('after', example('quorate task cancel 7f3c'))
     .action(
       onTask(context, 'changes', async (id, { http, printer }) => {
         const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
@@ -57,6 +59,7 @@ export function addTaskCommands(program: Command, context: Context): void {
     .command('retry')
     .description('requeue a dead task')
     .argument('<id>')
+    .addHelpText('after', example('quorate task retry 7f3c'))
     .action(onTask(context, 'changes', retryTask));
 }
 
@@ -76,6 +79,7 @@ function addGraphCommands(task: Command, context: Context): void {
     .description('show the predecessors of a task, and the tasks that wait for it')
     .argument('<id>')
     .option('--limit <n>', 'tasks to draw on each side, the nearest first; the rest is counted', wholeNumber(0, 1000), 20)
+    .addHelpText('after', example('quorate task tree publish-7'))
     .action(
       onTask(context, 'reads', async (id, { http, printer, settings }, { limit }: { readonly limit: number }) => {
         const answer = await http.request('GET', `${taskPath(id)}/tree`, { query: { consistency: settings.consistency } });
@@ -89,6 +93,7 @@ function addGraphCommands(task: Command, context: Context): void {
     .addOption(new Option('--gate <gate>', 'the gate to open; for approval see `quorate approve`').choices(['after']))
     .option('--reason <text>', "kept in the task's history")
     .option(...byFlag)
+    .addHelpText('after', example(`quorate task open publish-7 --gate after --reason 'read by hand'`))
     .action(
       onTask(context, 'changes', async (id, { http, printer }, { reason, by }: { readonly reason?: string; readonly by?: string }) => {
         const body = { open: true, by: personOf(by, context.env), reason };
@@ -105,6 +110,7 @@ function addSubmit(task: Command, context: Context): void {
   const submit = task
     .command('submit')
     .description('submit a task, or many with --from')
+    .addHelpText('after', example(`quorate task submit resize --requires gpu --payload '{"width":800}' --wait`))
     .argument('[type]')
     .option('--from <file>', 'tasks as lines of JSON, or as a list in JSON or YAML; - for stdin')
     .option('--id <id>', 'id of the task, or with --from how their ids begin; submitting the same again changes nothing');
@@ -170,14 +176,16 @@ function addReads(task: Command, context: Context): void {
     .command('get')
     .description('show a task')
     .argument('<id>')
+    .addHelpText('after', example('quorate task get 7f3c'))
     .action(onTask(context, 'reads', showTask));
   addList(task, context);
   task
     .command('wait')
     .description('wait for the result of a task; exit 1 if it fails')
     .argument('<id>')
+    .addHelpText('after', example('quorate task wait 7f3c --timeout 5m'))
     .action(onTask(context, 'reads', waitFor));
-  addWatch(task, context, 'task');
+  addWatch(task, context, 'task', 'quorate task watch 7f3c');
 }
 
 export async function showTask(id: string, { http, printer, settings }: Session): Promise<void> {
@@ -210,6 +218,7 @@ function addList(task: Command, context: Context): void {
   const command = task
     .command('list')
     .description('list tasks')
+    .addHelpText('after', example('quorate task list --state running --agent worker-1'))
     .option('--state <state>', 'only tasks in this state: blocked, pending, assigned, running, succeeded, dead, …', keyword);
   withPages(command)
     .option('--prefix <prefix>', 'only tasks whose id begins with this')

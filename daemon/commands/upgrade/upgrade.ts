@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { durationFrom, list } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { check, type CheckFlags } from './check.ts';
 import { finish } from './finish.ts';
@@ -16,6 +17,7 @@ export function addUpgradeCommands(program: Command, context: Context): void {
   upgrade
     .command('status')
     .description('show the state version of the cluster, the newest one that each member supports, and the permit to restart')
+    .addHelpText('after', example('quorate upgrade status'))
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const answer = upgradeSchema.loose().parse(await session.http.request('GET', '/v1/upgrade'));
@@ -32,6 +34,7 @@ export function addUpgradeCommands(program: Command, context: Context): void {
     .addOption(new Option('--again', 'begin a new round, in which every node is restarted').conflicts('back'))
     .option('--wait <duration>', 'how long to wait until it is safe (default 2s)', durationFrom('0s', '1h'))
     .option(...withoutFlag)
+    .addHelpText('after', example('quorate upgrade next --wait 10m'))
     .action((flags: NextFlags, command: Command) => next(openSession(command, context), flags));
 
   upgrade
@@ -39,12 +42,14 @@ export function addUpgradeCommands(program: Command, context: Context): void {
     .description('judge the last step by states, readiness, crashes, failed requests, p99 and elections; exit 8: go back')
     .option('--since <duration>', 'how far to look back (default 5m)', durationFrom('1s', '1h'))
     .option(...withoutFlag)
+    .addHelpText('after', example('quorate upgrade check --since 5m'))
     .action((flags: CheckFlags, command: Command) => check(openSession(command, context), flags));
 
   upgrade
     .command('finish')
     .description('remove former voters with the old release, and enable the new commands; a downgrade is impossible afterwards')
     .option(...withoutFlag)
+    .addHelpText('after', example('quorate upgrade finish'))
     .action(async ({ without }: { readonly without?: readonly string[] }, command: Command) => {
       const session = openSession(command, context);
       show(session, await finish(session, without));

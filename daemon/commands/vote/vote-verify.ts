@@ -13,6 +13,7 @@ import {
 import { pageOf } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { devDirectory } from '../../cli/known-clusters.ts';
 import { noteTo, visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
@@ -37,6 +38,10 @@ export function addVerify(vote: Command, context: Context): void {
     .option('--promoted <file>', 'genesis of the cluster that `dr promote` made from that of --genesis; its recovery keys must have signed')
     .option('--at-present', 'reject it if it has expired; with --chain also if it is older than the last epoch but one')
     .option('--allow-no-fault-tolerance', 'accept clusters of fewer than 4 members, which tolerate no Byzantine node')
+    .addHelpText(
+      'after',
+      example('quorate vote verify cert.json --genesis genesis.json --approves deploy deploy:web --payload @manifest.json'),
+    )
     .action(async (argument: string | undefined, { cert, ...flags }: VerifyFlags, command: Command) => {
       const session = openSession(command, context);
       const { printer } = session;
@@ -166,6 +171,7 @@ export function addEvidence(vote: Command, context: Context): void {
     .option('--genesis <file>', "the cluster's genesis.json, from a source you trust (default: that of the context in use)")
     .option('--chain <file>', 'chain of epochs since the founding, written by `quorate vote epoch FILE`')
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
+    .addHelpText('after', example('quorate vote evidence -o ndjson'))
     .action(async ({ check, genesis: flag, chain, allowUncertified = false }: EvidenceFlags, command: Command) => {
       const session = openSession(command, context);
       const { http, printer } = session;

@@ -4,6 +4,7 @@ import { membersSchema, pageOf } from '../../cli/answers.ts';
 import { choiceIn, durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
 import { exactTextOf } from '../../cli/payload.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { wholeVoteId } from '../../cli/short-ids.ts';
@@ -18,7 +19,7 @@ export function addVoteCommands(program: Command, context: Context): void {
 
   addOpening(vote, context);
   addReading(vote, context);
-  addWatch(vote, context, 'vote');
+  addWatch(vote, context, 'vote', 'quorate vote watch -o ndjson');
   addDecisionCommands(vote, context);
   addVerify(vote, context);
   addEvidence(vote, context);
@@ -43,6 +44,10 @@ function addOpening(vote: Command, context: Context): void {
   const open = vote
     .command('open')
     .description('open a vote')
+    .addHelpText(
+      'after',
+      example('quorate vote open deploy:web --kind deploy --payload @manifest.json --open-for 10m --wait --cert cert.json'),
+    )
     .argument('<subject>')
     .option('--kind <kind>', 'kind of decision, which selects the policy of the nodes (default decision)')
     .option('--payload <text>', 'what is voted on, at most 64 KiB: text, @file, or - for stdin')
@@ -84,6 +89,7 @@ function addOpening(vote: Command, context: Context): void {
     .option('--subject <subject>', 'cast it only if the vote has this subject')
     .option('-y, --yes', 'do not ask for confirmation')
     .option(...operatorFlag)
+    .addHelpText('after', example('quorate vote cast 5e1f approve --data-dir /var/lib/quorate'))
     .action(async (short: string, typed: string, flags: CastFlags, command: Command) => {
       const session = openOperatorSession(command, context);
       // A retry at another endpoint would cast another node's ballot.
@@ -144,30 +150,34 @@ function addReading(vote: Command, context: Context): void {
     .description('show a vote with its ballots and its result')
     .argument('<id>')
     .option('--wait', 'wait for the certificate')
+    .addHelpText('after', example('quorate vote get 5e1f --wait'))
     .action(async (id: string, { wait = false }: { readonly wait?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const answer = await session.http.request('GET', pathOf(await wholeVoteId(id, session)));
       await print(wait ? await decided(answer, session) : answer, session);
     });
-  withPages(vote.command('list').description('list votes, open ones first')).action(async (query: PageFlags, command: Command) => {
-    const { http, printer } = openSession(command, context);
-    const answer = await http.request('GET', '/v1/votes', { query: { ...query } });
-    const { items, cursor } = pageOf(voteSchema).parse(answer);
-    printer.rows(answer, items, ['ID', 'STATE', 'OUTCOME', 'KIND', 'SUBJECT'], (one) => [
-      one.id,
-      one.state,
-      one.outcome ?? '',
-      one.kind,
-      one.subject,
-    ]);
-    printer.more(cursor);
-  });
+  withPages(vote.command('list').description('list votes, open ones first'))
+    .addHelpText('after', example('quorate vote list --limit 10'))
+    .action(async (query: PageFlags, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('GET', '/v1/votes', { query: { ...query } });
+      const { items, cursor } = pageOf(voteSchema).parse(answer);
+      printer.rows(answer, items, ['ID', 'STATE', 'OUTCOME', 'KIND', 'SUBJECT'], (one) => [
+        one.id,
+        one.state,
+        one.outcome ?? '',
+        one.kind,
+        one.subject,
+      ]);
+      printer.more(cursor);
+    });
   vote
     .command('cert')
     .description("write a vote's certificate to a file, or to stdout")
     .argument('<id>')
     .argument('[file]', 'or --cert <file>')
     .addOption(new Option('--cert <file>').hideHelp())
+    .addHelpText('after', example('quorate vote cert 5e1f cert.json'))
     .action(async (id: string, name: string | undefined, { cert: file = name }: { readonly cert?: string }, command: Command) => {
       const session = openSession(command, context);
       const { http, printer } = session;

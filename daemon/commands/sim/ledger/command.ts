@@ -8,6 +8,7 @@ import { codeOf } from '../../../../src/core/errors.ts';
 import { processes, seconds as durationInSeconds, wholeNumber } from '../../../cli/arguments.ts';
 import type { Context } from '../../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../../cli/errors.ts';
+import { example } from '../../../cli/example.ts';
 import { openSession, type Session } from '../../../cli/session.ts';
 import { type MutantResult, readMutants } from '../mutants.ts';
 import type { MutantBudget } from './hunt.ts';
@@ -42,6 +43,7 @@ export function addMutantsCommand(sim: Command, context: Context): void {
     .option('--keep', 'keep the program with each bug that is found, and print the command that repeats the run')
     .option('--patches <dir>', 'write each bug as a patch with its source, symptom and cost in the ledger, and run nothing')
     .option('--list', 'list the bugs')
+    .addHelpText('after', example('quorate sim mutants --list'))
     .action((names: string[], flags: MutantsFlags, command: Command) => mutants(openSession(command, context), names, flags));
 }
 

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { maxNodes } from '../../../../sim/plan/plan.ts';
 import { duration, durationFrom, seedNumber, wholeNumber } from '../../../cli/arguments.ts';
 import type { Context } from '../../../cli/context.ts';
+import { example } from '../../../cli/example.ts';
 import { writeNewFile } from '../../../cli/files.ts';
 import { millisecondsIn } from '../../../cli/quantities.ts';
 import { printerOf } from '../../../cli/session.ts';
@@ -46,6 +47,7 @@ export function addWhatIfCommands(sim: Command, context: Context): void {
     .option('--lose-agent <name[@duration]>', 'an agent that dies this long after the first submission; may be repeated', lostAgent)
     .option('--from <index>', 'count only tasks that were submitted after this log index', wholeNumber(0, 2 ** 52))
     .option('--to <index>', 'count only tasks that were submitted up to this log index', wholeNumber(0, 2 ** 52))
+    .addHelpText('after', example('quorate sim what-if --heartbeat 50ms --election 300ms --rtt 80ms --loss 1% --fsync 20ms'))
     .action(async (source: string | undefined, flags: WhatIfFlags, command: Command) =>
       (await import('./what-if.ts')).whatIf(source, flags, context, printerOf(command, context)),
     );
@@ -55,6 +57,7 @@ export function addWhatIfCommands(sim: Command, context: Context): void {
     .argument('<file>', 'written by `quorate debug bundle`, or by `quorate partition history -o json`; - for stdin')
     .option('--last <duration>', 'only the faults of this time before the record was taken', duration)
     .option('--out <file>', 'new file for the scenario (default: stdout)')
+    .addHelpText('after', example('quorate sim import incident.json --out incident.txt'))
     .action(async (path: string, { last, out }: { readonly last?: number; readonly out?: string }, command: Command) => {
       const [{ readRecord }, { imported }] = await Promise.all([import('../../../cli/record-file.ts'), import('./import.ts')]);
       const printer = printerOf(command, context);
