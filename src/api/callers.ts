@@ -178,8 +178,8 @@ export function rightsOf(
     check: (subject: Subject = {}, scope?: Scope) => check(() => subject, scope),
     submit: async (command: Command, own?: string) => {
       check(() => subjectOf(command));
-      const invalid = inputRefusal(command);
-      if (invalid !== undefined) throw new QuorateError(invalid);
+      const flawed = inputRefusal(command);
+      if (flawed !== undefined) throw new QuorateError(flawed);
       return await node.submit(command, { signal, idempotencyKey: own, by: id });
     },
   };

@@ -1,6 +1,6 @@
 import type { AgentId } from '../core/ids.ts';
 import { textHash } from '../tasks/text-hash.ts';
-import type { CellNames, CommandFacts, Growth, JsonText } from './facts.ts';
+import type { CellNames, CommandFacts, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import { constant, type Field, type Fields, Flaw, group, type ValuesOf } from './field.ts';
 import type { StepTables } from './steps.ts';
@@ -39,7 +39,7 @@ interface Facts<Command> extends Pick<CommandFacts<object>, 'sender' | 'streamSc
   /** 0 unless it counts them. */
   steps(command: Command, state: StepTables): number;
   check(command: Command): string | undefined;
-  json(command: Command): JsonText | undefined;
+  json(command: Command): JsonInput | undefined;
   submissions(command: Command): readonly Submission[];
   unseats(command: Command, state: Pick<StepTables, 'tasks'>): readonly (AgentId | undefined)[];
   audited(command: Command): object;

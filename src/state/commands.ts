@@ -1,7 +1,7 @@
 import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
-import type { CellNames, CommandSender, Growth, JsonText } from './facts.ts';
+import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import type { CommandType } from './command.ts';
 import { agentsDown } from './commands/agents-down.ts';
@@ -191,7 +191,7 @@ export const senderOf = (command: Command): CommandSender => typeOf(command).sen
 export const streamScopeOf = (command: Pick<Command, 'op'>): CommandType['streamScope'] => typeOf(command).streamScope;
 export const isQuick = (command: Command): boolean => typeOf(command).isQuick;
 export const stepsToApply = (command: Command, state: StepTables): number => typeOf(command).steps(command, state);
-export const jsonOfCommand = (command: Command): JsonText | undefined => typeOf(command).json(command);
+export const jsonOfCommand = (command: Command): JsonInput | undefined => typeOf(command).json(command);
 export const submissionsIn = (command: Command): readonly Submission[] => typeOf(command).submissions(command);
 export const auditedOf = (command: Command): object => typeOf(command).audited(command);
 export const unseatedBy = (command: Command, state: Pick<StepTables, 'tasks'>): readonly (AgentId | undefined)[] =>

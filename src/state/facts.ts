@@ -57,7 +57,7 @@ export interface CommandFacts<Command> {
   readonly check: 'none' | ((command: Command) => string | undefined);
 
   /** Its field with JSON text. The stream parses the text before it proposes, because no route has. */
-  readonly json?: (command: Command) => JsonText;
+  readonly json?: (command: Command) => JsonInput;
   /** The tasks that it submits, at once or later. */
   readonly submissions?: (command: Command) => readonly Submission[];
   /** The agents that may lose their group's seat by it, also through a breaker. The leader names heirs first. */
@@ -66,7 +66,7 @@ export interface CommandFacts<Command> {
   readonly audited?: (command: Command) => object;
 }
 
-export interface JsonText {
+export interface JsonInput {
   readonly field: string;
   readonly text: string;
 }

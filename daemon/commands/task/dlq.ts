@@ -118,8 +118,8 @@ async function retryAll(filter: Filter, { http, printer }: Session): Promise<voi
   const refused = refusals.length;
   printer.value({ retried, refused }, () => `requeued ${count(retried, 'dead task')}`);
   const denial = refusals.find(({ error }) => error.status === 403);
-  const example = denial ?? refusals[0];
-  if (example === undefined) return;
-  const why = `${refused} of ${ids.length} were rejected, such as ${example.id}: ${example.error.message}`;
+  const shown = denial ?? refusals[0];
+  if (shown === undefined) return;
+  const why = `${refused} of ${ids.length} were rejected, such as ${shown.id}: ${shown.error.message}`;
   throw new CliError(denial?.error.exitCode ?? exitCodes.error, why, denial?.error.next);
 }
