@@ -88,7 +88,7 @@ function failSave(error: unknown): never {
     'a snapshot needs a leader and a majority of the voters, and no node that was asked reaches them',
     error.status,
     {
-      next: 'see `quorate status`; to keep what a node has without them, stop it and copy its data directory (docs/backup.md)',
+      next: 'see `quorate status`; to keep what a node has without them, stop it and copy its data directory (docs/recovery.md)',
       cause: error,
     },
   );

@@ -92,6 +92,6 @@ export function addTokenCommands(program: Command, context: Context): void {
         return printer.value(await http.request('DELETE', `/v1/tokens/${encodeURIComponent(id)}`), () => `${id} is revoked`);
       printer.value(await http.request('POST', '/v1/tokens/revoke'), () => 'all tokens of clients are revoked');
       printer.note('Next, at a voter: quorate token create --can admin --ttl 30d --data-dir DIR');
-      return printer.note('If there are several cells, give that token to the others (docs/cells.md)');
+      return printer.note('If there are several cells, give that token to the others (docs/deploy.md, "Running cells")');
     });
 }

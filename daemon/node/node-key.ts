@@ -15,7 +15,7 @@ export async function readKey(path: string): Promise<Uint8Array> {
   } catch (error) {
     const next = deniedCodes.has(codeOf(error))
       ? asOwner
-      : 'restore the key from a copy (docs/backup.md); without it, the node can only join again, with an empty directory';
+      : 'restore the key from a copy (docs/operations.md, "Replace a disk"); without it, the node can only join again, with an empty directory';
     throw new CliError(exitCodes.error, `the node's key ${path} can't be read: ${messageOf(error)}`, next, { cause: error });
   }
 }

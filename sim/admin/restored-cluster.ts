@@ -54,7 +54,7 @@ const kept: ReadonlySet<unknown> = new Set(
 /** It changes these, and drops all others. */
 const changed: ReadonlySet<unknown> = new Set(['state', 'seat', 'end']);
 
-/** Founds a world from a snapshot file, and checks what docs/backup.md promises of it. Then it grows. */
+/** Founds a world from a snapshot file, and checks what docs/recovery.md promises of it. Then it grows. */
 export function restoreAndUse(oldWorld: World, saved: Saved, aftermath: Aftermath): void {
   const old = ClusterState.restore(saved.records);
   const world = new World({

@@ -12,7 +12,7 @@ import { senderOf, writeRecord } from './record-steps.ts';
 import { drillTurns } from './turns.ts';
 import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
 
-/** Takes drawn steps in the state machine, scheduler and intake, without a cluster (docs/simulator.md, "Drills"). */
+/** Takes drawn steps in the state machine, scheduler and intake, without a cluster. */
 export function drill(random: Random, steps: number): void {
   drillTurns(new Bench(random));
   // With room for all ended tasks, only their queue's time removes them.

@@ -18,7 +18,7 @@ const name = 'merged-means-arrived';
 
 /**
  * Tells nodes that a peer is lost or back, as the partition watch does. A node may call the peer's gossip merged only
- * once it has the values that the peer came back with, and must do so in the end (docs/partitions.md, step H4).
+ * once it has the values that the peer came back with, and must do so in the end (docs/internals/network.md, step H4).
  */
 export class Reunions {
   readonly #open = new Map<string, Meeting>();

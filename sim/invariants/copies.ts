@@ -10,9 +10,9 @@ type CopyPorts = Pick<TreatmentPorts, 'nowUs' | 'hadLiars'>;
 const bytesPerMs = 256;
 
 /**
- * A command is in the log once, unless its node had a reason to send it again (docs/raft.md, "Commands on their way to
- * the log"). A follower may after an election timeout, and then after twice as long each time. A leader never does.
- * Copies have no effect, but they keep a slow cluster slow.
+ * A command is in the log once, unless its node had a reason to send it again (docs/internals/raft.md, "Commands on
+ * their way to the log"). A follower may after an election timeout, and then after twice as long each time. A leader
+ * never does. Copies have no effect, but they keep a slow cluster slow.
  */
 export class OneCopy implements Invariant {
   readonly name = 'one-copy';

@@ -99,7 +99,7 @@ export class SnapshotKeepsTheLog implements Invariant {
 
 /**
  * A leader that has heard of a lost disk doesn't count that member before an entry ends the loss. An answer from before
- * the loss may still arrive. The member too waits for that entry, and not for an earlier one (docs/raft.md).
+ * the loss may still arrive. The member too waits for that entry, and not for an earlier one (docs/internals/raft.md).
  */
 export class LostDisksStayOut implements Invariant {
   readonly name = 'lost-disks-stay-out';

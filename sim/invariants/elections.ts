@@ -78,7 +78,7 @@ export class OneVotePerTerm implements Invariant {
 /**
  * A signature for a candidate is a vote that is on the voter's disk, or the disk has a later term. So there is one in
  * each term, also across crashes.
- * Besides, nodes sign for leaders that were elected (docs/raft.md, "Elections with proof").
+ * Besides, nodes sign for leaders that were elected (docs/internals/raft.md, "Elections with proof").
  */
 export class SignedVotesAreDurable implements Invariant {
   readonly name = 'signed-votes-are-durable';
@@ -99,8 +99,8 @@ export class SignedVotesAreDurable implements Invariant {
 }
 
 /**
- * No node takes a term from one that never had a vote, nor gets one by an entry in a log (docs/raft.md, "Elections with
- * proof"; hashicorp/raft #525).
+ * No node takes a term from one that never had a vote, nor gets one by an entry in a log (docs/internals/raft.md,
+ * "Elections with proof"; hashicorp/raft #525).
  */
 export class TermsComeFromVoters implements Invariant {
   readonly name = 'terms-come-from-voters';
@@ -130,8 +130,8 @@ export class TermsComeFromVoters implements Invariant {
 }
 
 /**
- * An honest leader shows only votes whose signatures are right (docs/raft.md, "Elections with proof"). Otherwise one
- * liar could spoil its proof.
+ * An honest leader shows only votes whose signatures are right (docs/internals/raft.md, "Elections with proof").
+ * Otherwise one liar could spoil its proof.
  */
 export class ProofsAreSound implements Invariant {
   readonly name = 'proofs-are-sound';

@@ -4,7 +4,7 @@ import { hold } from '../violation.ts';
 
 /**
  * A node keeps one value of each writer under a key. Peers would reject an entry with two and blame the node, but only
- * if it is sent before the next write replaces both (docs/gossip.md).
+ * if it is sent before the next write replaces both (docs/internals/network.md, "Gossip").
  */
 export function checkOneValueEach(node: NodeId, entries: Iterable<readonly [string, GossipEntry]>): void {
   let doubled: string | undefined;

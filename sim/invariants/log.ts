@@ -69,7 +69,7 @@ export class LogMatching implements Invariant {
 const kinds = ['noop', 'command', 'configuration', 'rejoin', 'guarded'];
 
 /**
- * A node's chain is the hash over all entries that it has applied (docs/byzantine-protocol.md, "The chain over the
+ * A node's chain is the hash over all entries that it has applied (docs/internals/votes.md, "The chain over the
  * log"). So chains are equal at equal indices, also after restarts and installed snapshots.
  *
  * This class computes the chain independently. It also checks that no node reports a differing log unless that log was

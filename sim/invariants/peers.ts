@@ -10,8 +10,8 @@ import type { Facts, Invariant, NodeView } from './invariant.ts';
 const [quietHeartbeats, tornHeartbeats] = [3, 0.8 / 1.2];
 
 /**
- * No link is declared lost while its frames arrive, or wait to be read by a node that was paused (docs/partitions.md,
- * "Failure detection"; Lifeguard).
+ * No link is declared lost while its frames arrive, or wait to be read by a node that was paused
+ * (docs/internals/network.md, "Failure detection"; Lifeguard).
  */
 export class NoFalseLoss implements Invariant {
   readonly name = 'no-false-loss';
@@ -31,8 +31,8 @@ export class NoFalseLoss implements Invariant {
 }
 
 /**
- * No node rejects gossip of an honest node as malformed or forged (docs/gossip.md, "Who is believed"). Twenty
- * rejections in a second would spend that node's budget.
+ * No node rejects gossip of an honest node as malformed or forged (docs/internals/network.md, "Who is believed").
+ * Twenty rejections in a second would spend that node's budget.
  */
 export class NoFalseBlame implements Invariant {
   readonly name = 'no-false-blame';
@@ -49,7 +49,7 @@ export class NoFalseBlame implements Invariant {
 
 /**
  * A split is reported as healed only when every voter has, on its disk, all that was committed when the sides met
- * (docs/partitions.md, "Healing").
+ * (docs/internals/network.md, "Healing").
  */
 export class HealedMeansEqual implements Invariant {
   readonly name = 'healed-means-equal';

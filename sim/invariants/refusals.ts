@@ -6,7 +6,7 @@ const patienceMs = 3000;
 
 /**
  * A node whose links to a majority work, and that follows the leader, stops refusing requests with `no_quorum`. That
- * also holds while those links are held down for flapping (docs/partitions.md).
+ * also holds while those links are held down for flapping (docs/internals/network.md).
  */
 export class MajoritiesServe {
   #sinceMs = new Map<NodeId, number>();

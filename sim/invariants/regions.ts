@@ -8,7 +8,7 @@ import type { Deed, Invariant, NodeView } from './invariant.ts';
 
 /**
  * A whole layout that promises to survive a region keeps a majority without any one region, and in a guarded cluster a
- * certificate's quorum (docs/regions.md). It counts by itself, without the arithmetic of the nodes.
+ * certificate's quorum (docs/deploy.md, "Regions"). It counts by itself, without the arithmetic of the nodes.
  */
 class LayoutSurvives implements Invariant {
   readonly name = 'layout-survives-a-region';
@@ -66,8 +66,8 @@ class LayoutSurvives implements Invariant {
 const lagTimeouts = 1.5;
 
 /**
- * A leader hands over by preference only to a voter that has caught up (docs/regions.md). Otherwise the return of a
- * region would stop all writes again and again.
+ * A leader hands over by preference only to a voter that has caught up (docs/deploy.md, "Regions"). Otherwise the
+ * return of a region would stop all writes again and again.
  */
 class PreferredIsCaughtUp implements Invariant {
   readonly name = 'preferred-has-caught-up';

@@ -94,8 +94,8 @@ export function requestOf({ idempotencyKey, command }: Pick<SessionCommand, 'ide
 }
 
 /**
- * A leader answers `outcome_unknown` only for a command that is in its log (docs/raft.md, "Commands on their way to the
- * log"). Any other certainly had no effect, so its client may repeat it.
+ * A leader answers `outcome_unknown` only for a command that is in its log (docs/internals/raft.md, "Commands on their
+ * way to the log"). Any other certainly had no effect, so its client may repeat it.
  */
 export class UnknownHasAReason implements Invariant {
   readonly name = 'unknown-has-a-reason';
@@ -115,10 +115,7 @@ export class UnknownHasAReason implements Invariant {
   }
 }
 
-/**
- * A running node answers every request within its timeout, if only with `outcome_unknown` (docs/simulator.md,
- * "People").
- */
+/** A running node answers every request within its timeout, if only with `outcome_unknown`. */
 export class AnsweredInTime implements Invariant {
   readonly name = 'answered-in-time';
 

@@ -35,7 +35,7 @@ const explained: ReadonlySet<string | undefined> = new Set(['client', 'deadline'
 
 /**
  * An assigned task reaches its agent, unless a fault explains why not. Then it is requeued, and doesn't wait for the
- * end of its lease (docs/simulator.md, "How clients are treated").
+ * end of its lease (docs/internals/simulator.md, "How clients are treated").
  */
 export class AttemptsAreTried implements Invariant {
   readonly name = 'attempts-are-tried';
@@ -99,8 +99,8 @@ export class AttemptsAreTried implements Invariant {
 }
 
 /**
- * No task stays pending while an agent asks for work, has room and may take the task (docs/simulator.md, "How clients
- * are treated").
+ * No task stays pending while an agent asks for work, has room and may take the task (docs/internals/simulator.md, "How
+ * clients are treated").
  */
 export class StartsInTime implements Invariant {
   readonly name = 'starts-in-time';
@@ -174,8 +174,8 @@ export class StartsInTime implements Invariant {
 }
 
 /**
- * An agent whose process has ended is marked down soon after its time to live (docs/simulator.md, "How clients are
- * treated"). Until then it keeps its seat and its files.
+ * An agent whose process has ended is marked down soon after its time to live (docs/internals/simulator.md, "How
+ * clients are treated"). Until then it keeps its seat and its files.
  */
 export class TheDeadGoDown implements Invariant {
   readonly name = 'the-dead-go-down';
@@ -229,8 +229,8 @@ export class TheDeadGoDown implements Invariant {
 const ttlUs = 5_000_000;
 
 /**
- * Without a fault no node warns, and no agent is marked down (docs/simulator.md, "How clients are treated"). People
- * stop reading warnings that mean nothing.
+ * Without a fault no node warns, and no agent is marked down (docs/internals/simulator.md, "How clients are treated").
+ * People stop reading warnings that mean nothing.
  */
 export class NoWarningWithoutAFault implements Invariant {
   readonly name = 'no-warning-without-a-fault';
@@ -266,8 +266,8 @@ export class NoWarningWithoutAFault implements Invariant {
 const followUs = 500_000;
 
 /**
- * Without a fault all members soon follow a leader that was elected, whatever they missed (docs/raft.md, "Elections
- * with proof"). Only a node that is in a later term may have to wait.
+ * Without a fault all members soon follow a leader that was elected, whatever they missed (docs/internals/raft.md,
+ * "Elections with proof"). Only a node that is in a later term may have to wait.
  */
 export class WinnersAreFollowed implements Invariant {
   readonly name = 'winners-are-followed';
@@ -310,7 +310,7 @@ export class WinnersAreFollowed implements Invariant {
 /** Time without a fault after which a heal is over. */
 const healUs = 10_000_000;
 
-/** Without a liar, a heal doesn't outlast the faults by long (docs/partitions.md, "Healing"). */
+/** Without a liar, a heal doesn't outlast the faults by long (docs/internals/network.md, "Healing"). */
 export class HealsInTime implements Invariant {
   readonly name = 'heals-in-time';
   readonly #nowUs: () => number;
@@ -329,8 +329,8 @@ export class HealsInTime implements Invariant {
 }
 
 /**
- * The service that clients can expect while there is no fault (docs/simulator.md, "How clients are treated"). What a
- * fault excuses doesn't count as an evaluation.
+ * The service that clients can expect while there is no fault (docs/internals/simulator.md, "How clients are treated").
+ * What a fault excuses doesn't count as an evaluation.
  */
 export const treatment = ({
   nowUs,

@@ -56,7 +56,7 @@ const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray'
  * Reads a scenario: header lines (`title`, `nodes`, `seconds`, `network`, `disk`, `storage`, `clients`, `snapshot`,
  * `append`, `state`, `audit`, `reads`, `mixed settings`, `names`, `timeouts`, `link`, `exact faults`, `regions`),
  * then steps (`at 2s for 3s split n1 n2 | others`, `every 6s for 3s …`, `on election …`) and `expect` lines. `#` begins
- * a comment. The whole language is described in docs/simulator.md and docs/guide/testing.md#what-if.
+ * a comment. The whole language is described in docs/internals/simulator.md and docs/guide/testing.md#what-if.
  *
  * @throws ScenarioError
  */

@@ -8,8 +8,8 @@ export const minVoters = 3;
  * A data directory that was put back from a copy, until its node knows that. The node has forgotten what it promised,
  * so neither invariants nor clients look at it meanwhile.
  *
- * It is only promised to notice when it meets a node that heard it after a later start (docs/backup.md). So it gets no
- * connection to any other.
+ * It is only promised to notice when it meets a node that heard it after a later start (docs/recovery.md). So it gets
+ * no connection to any other.
  */
 export class OlderCopy {
   readonly #witnesses: ReadonlySet<NodeProcess>;

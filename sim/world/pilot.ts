@@ -34,7 +34,7 @@ const noticedUs = 5_000_000;
 
 /**
  * Turns autopilot on in a world, and checks it by what is true of machines and links, not by what nodes believe
- * (docs/autopilot.md):
+ * (docs/deploy.md, "Autopilot"):
  *
  * - The voters that are up are a quorum before and after each exchange, and the spare is one of them.
  * - The voters keep their number, no member leaves, and no region gains a majority.

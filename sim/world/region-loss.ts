@@ -13,8 +13,9 @@ const aftermathMs = 3000;
 const lookMs = 50;
 
 /**
- * After the loss of a region another one leads and takes writes within 3 s, if nothing else fails (docs/regions.md).
- * Call it before the steps are scheduled. It watches each step that takes a whole region away, and is alone.
+ * After the loss of a region another one leads and takes writes within 3 s, if nothing else fails (docs/deploy.md,
+ * "Regions"). Call it before the steps are scheduled. It watches each step that takes a whole region away, and is
+ * alone.
  */
 export function watchRegionLosses(world: World, plan: Plan): void {
   if (plan.regions === undefined || !isOrdinary(plan)) return;

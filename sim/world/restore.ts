@@ -16,8 +16,8 @@ export function fromItsCopy(step: Step): Step {
 }
 
 /**
- * Stops the node for a moment and copies its data directory, as docs/backup.md says. After `agoMs` the node crashes and
- * gets the copy back. It starts `forMs` later.
+ * Stops the node for a moment and copies its data directory, as docs/recovery.md says. After `agoMs` the node crashes
+ * and gets the copy back. It starts `forMs` later.
  */
 export function restoreLater(world: World, machine: Machine, agoMs: number, forMs: number): void {
   const { queue, counts } = world;

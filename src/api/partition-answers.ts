@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { splitClasses } from '../partition/classify.ts';
 import { answerParts, partitionState } from './answers.ts';
 
-// Responses about splits of the network. docs/partitions.md explains their fields. Nodes have their names here.
+// Responses about splits of the network. docs/internals/network.md explains their fields. Nodes have their names here.
 
 const { index, named, listOf } = answerParts;
 const [text, int, ms, flag] = [z.string(), z.int(), z.number(), z.boolean()];

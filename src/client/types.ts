@@ -26,7 +26,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Milliseconds after which the call fails; `Infinity` for no limit. The client's `timeoutMs` when absent. */
   readonly timeoutMs?: number | undefined;
-  /** For the calls of an agent that is registered in several cells (docs/cells.md). Other calls ignore it. */
+  /** For the calls of an agent that is registered in several cells (docs/deploy.md, "Cells"). Other calls ignore it. */
   readonly cell?: number | undefined;
 }
 

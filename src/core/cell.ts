@@ -1,6 +1,6 @@
 import { upgradeKeys } from './permit.ts';
 
-/** One of several Raft groups that clients see as one cluster (docs/cells.md). `0 <= number < of`. */
+/** One of several Raft groups that clients see as one cluster (docs/deploy.md, "Cells"). `0 <= number < of`. */
 export interface Cell {
   readonly number: number;
   /** A power of two. */

@@ -55,9 +55,9 @@ const collectEveryMs = 1000;
 const needPauseMs = 50;
 
 /**
- * One node's part in gossip: a replicated map of small values that every node may write (docs/gossip.md). It takes
- * writes and messages, and returns batches for a carrier and messages for single peers. Anti-entropy repairs what the
- * carrier loses, so all nodes converge.
+ * One node's part in gossip: a replicated map of small values that every node may write (docs/internals/network.md,
+ * "Gossip"). It takes writes and messages, and returns batches for a carrier and messages for single peers.
+ * Anti-entropy repairs what the carrier loses, so all nodes converge.
  *
  * It never loses a concurrent write, never restores a removed key, and accepts a batch only with its origin's
  * signature. It decides nothing: decisions go through the log.
@@ -172,7 +172,7 @@ export class Gossip {
     this.#antiEntropy.linkDown(peer);
   }
 
-  // Splits: step H4 of healing (docs/partitions.md).
+  // Splits: step H4 of healing (docs/internals/network.md).
 
   /** How much of each node's writes this node has. */
   get digest(): StreamDigest {

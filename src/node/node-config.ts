@@ -32,8 +32,8 @@ export interface NodeConfig {
   /** Interval of the checks for damage on the disk. By default a week. */
   readonly storeCheckMs?: number;
   /**
-   * `lease`: a leader may answer linearizable reads alone, which relies on the nodes' clocks (docs/raft.md). By default
-   * `safe`.
+   * `lease`: a leader may answer linearizable reads alone, which relies on the nodes' clocks (docs/internals/raft.md).
+   * By default `safe`.
    */
   readonly readMode?: 'safe' | 'lease';
   readonly requestTimeoutMs?: number;

@@ -32,8 +32,8 @@ interface PlacementPorts {
 const [readPauseMs, writePauseMs] = [1000, 10_000];
 
 /**
- * A node's part in choosing where the leader is (docs/regions.md): its turn in an election, the move to a preferred
- * voter, and its own labels.
+ * A node's part in choosing where the leader is (docs/deploy.md, "Regions"): its turn in an election, the move to a
+ * preferred voter, and its own labels.
  */
 export class NodePlacement {
   readonly #ports: PlacementPorts;

@@ -60,9 +60,9 @@ const lapsed = 'too few voters are left to approve a spare; if you trust it, run
 export const isClean = (split: SplitClass): boolean => split === 'none' || split === 'node-loss' || split === 'complete';
 
 /**
- * Decides whether one voter should be exchanged for a spare now (docs/autopilot.md). An exchange is all that autopilot
- * can do, so the number of voters stays and no node is removed. Only the reason `exchange` permits one. With any other,
- * `exchange` is what it would do.
+ * Decides whether one voter should be exchanged for a spare now (docs/deploy.md, "Autopilot"). An exchange is all that
+ * autopilot can do, so the number of voters stays and no node is removed. Only the reason `exchange` permits one. With
+ * any other, `exchange` is what it would do.
  */
 export function plan(view: LeaderView): Finding {
   const { mode } = view.policy;

@@ -22,7 +22,7 @@ const waits = [
 /** Autopilot can't go on without a person. */
 const stops = ['no_spare', 'no_quorum', 'region_majority', 'too_many_changes', 'guard_lapsed'] as const;
 
-/** Why autopilot acts or doesn't (docs/autopilot.md). */
+/** Why autopilot acts or doesn't (docs/deploy.md, "Autopilot"). */
 export const reasons = ['off', 'healthy', 'exchange', ...waits, ...stops] as const;
 export type Reason = (typeof reasons)[number];
 

@@ -12,8 +12,8 @@ const maxSent = 1024;
  * A leader's right to answer reads alone (thesis §6.4.1). A majority has promised to vote for no other node for a time,
  * counted from when the leader sent the heartbeat that they answered.
  *
- * The driver tells the time; without a clock no lease is held. docs/raft.md explains why no other node can lead
- * meanwhile.
+ * The driver tells the time; without a clock no lease is held. docs/internals/raft.md explains why no other node can
+ * lead meanwhile.
  */
 export class Lease {
   /** The leader's own limit for a promise, in milliseconds; 0: no lease is ever held. */

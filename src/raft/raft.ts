@@ -316,7 +316,7 @@ export class Raft {
   /** Handles a message from a peer, or from this node itself (see `Ready`). No message can crash the node. */
   step(from: NodeId, message: RaftMessage, maySave?: ChunkFilter): void {
     if (message.term > maxNumber) return undefined;
-    // Checked before the terms are compared: docs/raft.md has the histories that break without this.
+    // Checked before the terms are compared: docs/internals/raft.md has the histories that break without this.
     if (message.type === 'RequestVote' && message.term >= this.#term && !message.transfer && this.#timer.isBound) return undefined;
     if (message.term < this.#term) return this.#onLowerTerm(from, message);
     if (message.term > this.#term && !this.#onHigherTerm(from, message)) return undefined;

@@ -3,7 +3,7 @@ import type { Configuration, Entry, HardState, Position, RequestVote, RequestVot
 import { isAsNew } from './raft-log.ts';
 
 // A node that lost its disk has forgotten its votes and acknowledgements. It may give no others until a majority
-// without it has committed an entry that was made after the loss. docs/raft.md explains why that is enough.
+// without it has committed an entry that was made after the loss. docs/internals/raft.md explains why that is enough.
 
 const nonceBytes = 8;
 

@@ -71,7 +71,7 @@ export interface ReplicaOptions extends QueueLimits {
   readonly appendBytes: number;
   /**
    * How linearizable reads are confirmed: `safe` asks a majority each time; `lease` relies on a leader's lease, and so
-   * on the clocks (docs/raft.md).
+   * on the clocks (docs/internals/raft.md).
    */
   readonly readMode: 'safe' | 'lease';
   /** Verifies guarded entries. Without it there are none, and membership changes need no certificate. */

@@ -49,8 +49,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.
  * `PutAutopilot` sets the policy of autopilot, and `RecordExchange` keeps what it has done.
  * A node that could not send a task doesn't release it once its agent has begun.
- * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/cells.md).
- * While the end of a task has yet to reach some successors, only a `Tick` moves any.
+ * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/deploy.md,
+ * "Cells"). While the end of a task has yet to reach some successors, only a `Tick` moves any.
  * An agent is full once its tasks name 20,000 predecessors. `RetryTask` limits the names of all unfinished tasks.
  * Sessions keep 250,000 results; then the one with the oldest ends. Long errors of tasks that stay have less room.
  * Beyond 4,096 long failures, an idempotency key keeps one without its texts.

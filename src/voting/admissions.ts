@@ -12,7 +12,7 @@ const pauseMs = 600_000;
 /**
  * Decides which proposals of other members this node takes. An approval binds a member until its vote has ended, and
  * that may need all honest members. So a vote on the members that another member has approved is taken at that member's
- * cost, even if its proposer has no room left (docs/byzantine-protocol.md).
+ * cost, even if its proposer has no room left (docs/internals/votes.md).
  */
 export class Admissions {
   readonly #open: OpenVotes;

@@ -11,7 +11,7 @@ import { type Question, questionFields, readQuestion, readReply, type Reply, rep
 import { messageFields, readMessage } from './raft-messages.ts';
 import { agentNameIn, FieldReader, nodeNameIn, taskNameIn } from './reader.ts';
 
-/** An index of a node's log and the hash chain up to there, signed by the node (docs/byzantine-protocol.md). */
+/** An index of a node's log and the hash chain up to there, signed by the node (docs/internals/votes.md). */
 export interface SignedHead {
   readonly node: NodeId;
   readonly index: LogIndex;

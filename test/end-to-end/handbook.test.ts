@@ -6,7 +6,7 @@ import { createProgram } from '../../daemon/program.ts';
 import { alertRules, textOf } from './monitoring-files.ts';
 
 const handbook = 'docs/operations.md';
-const pages = [handbook, 'docs/deploy.md', 'docs/probe.md', 'docs/capacity.md'];
+const pages = [handbook, 'docs/deploy.md', 'docs/observability.md', 'docs/recovery.md', 'docs/upgrades.md', 'docs/security.md'];
 
 /** The words of each call of the executable in the code of a page. */
 const callsIn = (page: string): string[][] =>

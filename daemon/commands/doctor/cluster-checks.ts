@@ -214,7 +214,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       name: 'addresses',
       ok: misplaced.length === 0,
       detail: misplaced.length === 0 ? 'no other node answers for a member' : misplaced.join('; '),
-      next: 'if it has moved or was replaced, see docs/operations.md, "Move a node" or "Replace a node"; if a copy of this cluster runs there, stop one of them; if it leads alone, see docs/backup.md, "Copy a data directory"',
+      next: 'if it has moved or was replaced, see docs/operations.md, "Move a node" or "Replace a node"; if a copy of this cluster runs there, stop one of them; if it leads alone, see docs/recovery.md, "An empty volume is no new node"',
     },
     {
       name: 'members',

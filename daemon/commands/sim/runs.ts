@@ -35,7 +35,7 @@ export async function chosen(name: string, { nodes, steps }: Pick<SimFlags, 'nod
     for (const { plan } of found.values()) plan(0, nodes, steps);
     return found;
   } catch (error) {
-    if (error instanceof ScenarioError) throw usageError(`${name}: ${error.message}`, 'docs/simulator.md describes the language');
+    if (error instanceof ScenarioError) throw usageError(`${name}: ${error.message}`, 'docs/internals/simulator.md describes the language');
     throw usageError(`${name} can't be read (${messageOf(error)})`, '`quorate sim list` names the built-in scenarios');
   }
 }

@@ -84,7 +84,7 @@ copies:
   # The drill downloads the copies of this time, and fails if there is none.
   maxAge: 2h
 
-# The job for `quorate dr promote`, after a majority is lost: docs/deploy.md.
+# The job for `quorate dr promote`, after a majority is lost: docs/recovery.md, "In Kubernetes".
 promote:
   # The pod whose volume is to be promoted. Needs `replicas: 0`.
   pod: ''

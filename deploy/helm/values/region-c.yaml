@@ -7,7 +7,7 @@ join: { url: 'http://quorate.example.org:7401', role: spare }
 allowedHosts: [quorate.example.org]
 
 env:
-  # Lets the members certify autopilot's exchanges without a person. See docs/autopilot.md for what that costs.
+  # Lets the members certify autopilot's exchanges without a person. For the risk, see docs/deploy.md, "Autopilot".
   QUORATE_VOTES_AUTO_APPROVE: autopilot
 
 service:

@@ -64,7 +64,7 @@ export const workInvariants = (): readonly WorkInvariant[] => [
 /** Commands between two comparisons of the book with the state, and with a restored copy of it. */
 const [compareEvery, restoreEvery] = [32, 128];
 
-/** Keeps the book, and checks the invariants of queues, gates and groups against it (docs/simulator.md, "Queues"). */
+/** Keeps the book, and checks the invariants of queues, gates and groups against it. */
 export class WorkIsInOrder implements Invariant {
   readonly name = 'work-is-in-order';
   /** The kinds of events that have happened, like `queue outage` or `task blocked`. */

@@ -4,8 +4,8 @@ import { BoundedMemory, FairEvidence, HonestSupport, LiarsMoveNobody } from './l
 import { DurableBeforeSent, Monotonic, OneBallot, OneVotePerPhase } from './members.ts';
 
 /**
- * The invariants of every vote (docs/simulator.md, "Byzantine votes"). Causes come before their consequences, because a
- * run reports the first violation.
+ * The invariants of every vote (docs/internals/simulator.md, "Byzantine votes"). Causes come before their consequences,
+ * because a run reports the first violation.
  */
 export const voteInvariants = (facts: VoteFacts, agreement: Agreement): readonly VoteInvariant[] => [
   new Monotonic(),

@@ -11,7 +11,7 @@ import type { VoteFacts, VoteInvariant } from './invariant.ts';
 
 /**
  * All honest members decide the same outcome, never change it, and every certificate agrees
- * (docs/byzantine-protocol.md, "How the members agree").
+ * (docs/internals/votes.md, "How the members agree").
  */
 export class Agreement implements VoteInvariant {
   readonly name = 'agreement';
@@ -47,7 +47,7 @@ export class Agreement implements VoteInvariant {
 
 /**
  * Once liars could complete the quorum of a value's last votes in a view, no honest member votes for another value in a
- * later view (docs/byzantine-protocol.md, "How the members agree"). A bug breaks this far more often than `agreement`.
+ * later view (docs/internals/votes.md, "How the members agree"). A bug breaks this far more often than `agreement`.
  */
 export class DecidableValuesStay implements VoteInvariant {
   readonly name = 'decidable-values-stay';
@@ -87,7 +87,7 @@ export class DecidableValuesStay implements VoteInvariant {
 
 /**
  * The first vote of a view, and so every decision, is for a value with a valid witness (rule R7 of
- * docs/byzantine-protocol.md).
+ * docs/internals/votes.md).
  */
 export class ValidWitness implements VoteInvariant {
   readonly name = 'valid-witness';
@@ -149,9 +149,9 @@ export class SoundCertificate implements VoteInvariant {
 }
 
 /**
- * Without faults and after the ballot deadline, all honest members decide within N+F+1 views (docs/simulator.md,
- * "Byzantine votes"). F+1 views suffice once every leader has an outcome. Before that perhaps only one member has, and
- * it may be the last of N to lead.
+ * Without faults and after the ballot deadline, all honest members decide within N+F+1 views
+ * (docs/internals/simulator.md, "Byzantine votes"). F+1 views suffice once every leader has an outcome. Before that
+ * perhaps only one member has, and it may be the last of N to lead.
  */
 export class DecidesInTime implements VoteInvariant {
   readonly name = 'decides-in-time';

@@ -10,7 +10,7 @@ import type { VoteFacts, VoteInvariant } from './invariant.ts';
 
 /**
  * Liars alone can't make an honest member ask for a view or enter one (rules R1, R4 and R5 of
- * docs/byzantine-protocol.md).
+ * docs/internals/votes.md).
  * - A member whose view has timed out asks for the next one. Otherwise it asks only for views that an honest member
  *   asked for before.
  * - It enters a view only if all honest members of some quorum have asked for it.
@@ -40,7 +40,7 @@ export class LiarsMoveNobody implements VoteInvariant {
 
 /**
  * No option wins and no item expires by the word of liars: at most one ballot and one expiry of each liar count
- * (docs/simulator.md, "Byzantine votes").
+ * (docs/internals/simulator.md, "Byzantine votes").
  */
 export class HonestSupport implements VoteInvariant {
   readonly name = 'honest-support';
@@ -79,7 +79,7 @@ export class FairEvidence implements VoteInvariant {
   }
 }
 
-/** The memory that a member uses for a vote is bounded, whatever liars send (docs/byzantine-protocol.md). */
+/** The memory that a member uses for a vote is bounded, whatever liars send (docs/internals/votes.md). */
 export class BoundedMemory implements VoteInvariant {
   readonly name = 'bounded-memory';
 

@@ -10,8 +10,8 @@ import { hold } from '../../violation.ts';
 import type { VoteInvariant } from './invariant.ts';
 
 /**
- * The view, the requested view, the revision and the boot number of a member never decrease (docs/simulator.md,
- * "Byzantine votes").
+ * The view, the requested view, the revision and the boot number of a member never decrease
+ * (docs/internals/simulator.md, "Byzantine votes").
  */
 export class Monotonic implements VoteInvariant {
   readonly name = 'monotonic';
@@ -25,7 +25,7 @@ export class Monotonic implements VoteInvariant {
 }
 
 /**
- * A member votes for one value per view and phase, also across restarts (docs/byzantine-protocol.md, "How the members
+ * A member votes for one value per view and phase, also across restarts (docs/internals/votes.md, "How the members
  * agree").
  */
 export class OneVotePerPhase implements VoteInvariant {
@@ -48,7 +48,7 @@ export class OneVotePerPhase implements VoteInvariant {
 }
 
 /**
- * A member casts one final ballot per proposal, and its expiry only grows (docs/byzantine-protocol.md, "When ballots
+ * A member casts one final ballot per proposal, and its expiry only grows (docs/internals/votes.md, "When ballots
  * don't close a vote").
  */
 export class OneBallot implements VoteInvariant {
@@ -66,7 +66,7 @@ export class OneBallot implements VoteInvariant {
 
 /**
  * A member sends only what is on its disk, so that it never contradicts itself after a restart
- * (docs/byzantine-protocol.md, "How a node takes part").
+ * (docs/internals/votes.md, "How a node takes part").
  */
 export class DurableBeforeSent implements VoteInvariant {
   readonly name = 'durable-before-sent';

@@ -38,8 +38,9 @@ const plainFaults: ReadonlySet<Action['kind']> = new Set([
 const listenedMs = ({ node, clock }: NodeProcess): number => node.partition.protocol.detector.health.listenedMs(clock.monotonicMs());
 
 /**
- * Once the network has been stable for a while, each node reports it as it is (docs/partitions.md): first its own
- * links, and then its side (`reports-are-true`). A leader and a member with a common neighbour talk (`relays-bridge`).
+ * Once the network has been stable for a while, each node reports it as it is (docs/internals/network.md): first its
+ * own links, and then its side (`reports-are-true`). A leader and a member with a common neighbour talk
+ * (`relays-bridge`).
  */
 export class LinksAreKnown implements Invariant {
   readonly name = 'links-are-known';

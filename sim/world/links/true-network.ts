@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/core/ids.ts';
 import type { SplitClass } from '../../../src/partition/classify.ts';
 import type { PartitionState } from '../../../src/partition/partition-state.ts';
 
-/** The links between the members as they are, and what docs/partitions.md concludes from them. */
+/** The links between the members as they are, and what docs/internals/network.md concludes from them. */
 export class TrueNetwork {
   readonly members: readonly NodeId[];
   readonly voters: readonly NodeId[];

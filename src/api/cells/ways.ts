@@ -132,7 +132,7 @@ const ways = new Map<string, Way>([
   ['GET /v1/epoch', toFirst],
 ]);
 
-/** The table of docs/cells.md. A route that it doesn't name is for the cell of the node that is asked. */
+/** The cells that serve each route. A route that is not listed is for the cell of the node that is asked. */
 export function routingOf(method: string, path: string): { readonly home: Home | undefined; readonly way: Way | undefined } {
   const name = `${method} ${path}`;
   return { home: homes.find(([pattern]) => pattern.test(name))?.[1], way: ways.get(name) };

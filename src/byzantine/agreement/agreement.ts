@@ -28,7 +28,7 @@ interface AgreementParts {
 
 /**
  * One member's part in agreeing on one value: single-shot TetraBFT (Yu, Losa, Wang, PODC 2024), as rules R1 to R7 in
- * docs/byzantine-protocol.md. The rules look at the newest statement of every member.
+ * docs/internals/votes.md. The rules look at the newest statement of every member.
  *
  * It votes once per view and phase, and never in a view below its own. In phase 1 it votes only for a value that it has
  * a witness for. It knows nothing of ballots, time or messages.

@@ -8,7 +8,7 @@ import { type Item, type Proposal, type ProposalId, proposalLimits as limits, ty
 import type { Outcome, Value, Witness } from '../ballots/witness.ts';
 
 // The canonical encodings of everything that is hashed, signed or stored; the tables are in
-// `docs/byzantine-protocol.md`. Numbers and layouts are permanent: a new layout gets a new format number. Decoders
+// `docs/internals/votes.md`. Numbers and layouts are permanent: a new layout gets a new format number. Decoders
 // check only sizes and ranges that need no context; `invalidField` and the engine check the rest.
 
 /** The first byte of a proposal, a configuration and a certificate. */

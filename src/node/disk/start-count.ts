@@ -49,7 +49,7 @@ export class StartCount {
     this.isOlderCopy = true;
     const { files, boot, logger, onFatal } = this.#options;
     const last = Math.max(seen, boot);
-    logger.error({ last }, 'the data directory is an older copy, see docs/backup.md; this node starts again, and the others repair it');
+    logger.error({ last }, 'the data directory is an older copy, see docs/recovery.md; this node starts again, and the others repair it');
     const forsake = (): void =>
       runRoutine(forsakeCopy(files, last, voters > 2), (outcome) =>
         onFatal('value' in outcome ? damaged(files.pathOf(''), 'it is an older copy') : errorOf(outcome.error)),

@@ -22,8 +22,8 @@ interface Lost {
 }
 
 /**
- * Plans dials to all lost members (step H0 in docs/partitions.md). Each dial uses a new connection, because the old one
- * may wait for its retransmissions for tens of seconds.
+ * Plans dials to all lost members (step H0 in docs/internals/network.md). Each dial uses a new connection, because the
+ * old one may wait for its retransmissions for tens of seconds.
  */
 export class DialPlan {
   readonly #self: NodeId;

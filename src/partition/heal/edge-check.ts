@@ -13,9 +13,9 @@ interface Echo {
 }
 
 /**
- * Checks whether a restored edge is reliable (step H1 in docs/partitions.md). It takes three successive echoes, each in
- * time and from the same start of the peer. A flapping edge takes six, then twelve, so that a bad cable doesn't start a
- * heal at every contact. Both ends check, which covers both directions.
+ * Checks whether a restored edge is reliable (step H1 in docs/internals/network.md). It takes three successive echoes,
+ * each in time and from the same start of the peer. A flapping edge takes six, then twelve, so that a bad cable doesn't
+ * start a heal at every contact. Both ends check, which covers both directions.
  */
 export class EdgeCheck {
   #required = firstRequired;

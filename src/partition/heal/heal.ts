@@ -101,9 +101,9 @@ interface HealReady {
 }
 
 /**
- * One node's part in the heal protocol (steps H0 to H7 in docs/partitions.md). Every node dials, checks and compares
- * for itself. The Raft leader declares the heal finished and writes the report. Normal work continues meanwhile. The
- * heal decides nothing: the log, fences and certificates determine what stays.
+ * One node's part in the heal protocol (steps H0 to H7 in docs/internals/network.md). Every node dials, checks and
+ * compares for itself. The Raft leader declares the heal finished and writes the report. Normal work continues
+ * meanwhile. The heal decides nothing: the log, fences and certificates determine what stays.
  *
  * It can restart at any point. A peer that is lost again begins from scratch, independently of the others, and the heal
  * ends when the last one is whole. Every message may be lost, repeated or late.

@@ -15,7 +15,7 @@ export interface HeldLease {
   readonly fence: number;
 }
 
-/** A node's state when it meets another again (step H2 in docs/partitions.md). */
+/** A node's state when it meets another again (step H2 in docs/internals/network.md). */
 export interface Summary {
   /** The epoch of the Byzantine votes: the number of certified membership changes that it knows. */
   readonly epoch: number;

@@ -12,7 +12,7 @@ const draw = (seed: number): Plan => drawPlan(seed, 3, 3000);
 
 /**
  * Stands for a program with a deep state, since true runs take too long here. Each crash of the leader leads one step
- * deeper. docs/simulator.md has the figures of true runs.
+ * deeper.
  */
 const depthsOf = ({ plan }: Trial): string[] =>
   plan.steps.filter(({ action }) => action.kind === 'crash' && action.who[0] === 'leader').map((_, depth) => `depth ${depth}`);
