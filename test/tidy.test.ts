@@ -244,6 +244,12 @@ describe('tidiness', () => {
     expect(found).to.deep.equal([]);
   });
 
+  it('compares state versions with named rules, never with numbers', () => {
+    const found = files.filter((file) => file.startsWith('src/') && /version(Of)?[()]* ([<>]=?|[!=]==) [1-9]/i.test(withoutComments(file)));
+
+    expect(found).to.deep.equal([]);
+  });
+
   it('has one thing under each exported name of src', () => {
     const places = new Map<string, string[]>();
     for (const file of files.filter((each) => each.startsWith('src/') && each !== 'src/legacy.ts'))

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { NodeService } from '../node/service.ts';
 import { type CommandOf, fingerprint, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
@@ -40,7 +41,8 @@ export function asFirstWritten(state: ClusterState, write: SessionCommand): Sess
  * connection without `open`. Its nonces are UUIDs with dashes, and those of later libraries have none.
  */
 export const isRoamingSession = ({ sessions, version }: ClusterState, session: number, by: string | undefined): boolean =>
-  /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(sessions.nonceOf(session) ?? '') && (version < 2 || sessions.ownerOf(session) === by);
+  /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(sessions.nonceOf(session) ?? '') &&
+  (version < versionWith.tokens || sessions.ownerOf(session) === by);
 
 /** @deprecated The place of a subscription without `ts`. A stream has one, and each such `sub` replaces it. */
 export const soleSubscription = -1;

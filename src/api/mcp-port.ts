@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { failure, QuorateError } from '../core/errors.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { Room } from '../intake/room.ts';
 import type { McpDoor, McpResult } from '../mcp/calls.ts';
 import { handleOf, textInHandle } from '../mcp/handles.ts';
@@ -179,7 +180,8 @@ function byHandles(node: NodeService): McpIdentity {
     if (node.state().handleKey === undefined) await node.readPoint('linearizable');
     const { handleKey, version } = node.state();
     if (handleKey !== undefined) return handleKey;
-    if (version < 4) throw new QuorateError(failure('upgrade_unfinished', `MCP needs state version 4; the cluster has ${version}`));
+    if (version < versionWith.handles)
+      throw new QuorateError(failure('upgrade_unfinished', `MCP needs state version 4; the cluster has ${version}`));
     throw new QuorateError(failure('unavailable', 'the cluster has just started, and has no key for handles yet'));
   };
   return {

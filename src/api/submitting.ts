@@ -3,6 +3,7 @@ import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { drawnId } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import { dayMs, maxDelayMs, maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
@@ -103,8 +104,9 @@ export function withContext({ node, header }: Pick<Submitter, 'node' | 'header'>
   if (parent === undefined && members === undefined) return command;
   const [{ version }, { options }] = [node.state(), command];
   const fitting = fittingBaggage(members ?? '');
-  const traceparent = options?.traceparent ?? (version >= 3 && traceparentPattern.test(parent ?? '') ? parent : undefined);
-  const baggage = options?.baggage ?? (version >= 4 && baggagePattern.test(fitting) ? fitting : undefined);
+  const traceparent =
+    options?.traceparent ?? (version >= versionWith.traceparent && traceparentPattern.test(parent ?? '') ? parent : undefined);
+  const baggage = options?.baggage ?? (version >= versionWith.baggage && baggagePattern.test(fitting) ? fitting : undefined);
   return traceparent === undefined && baggage === undefined ? command : { ...command, options: { ...options, traceparent, baggage } };
 }
 
@@ -192,7 +194,7 @@ export function submissionFor(
       ? withFirstDigest(node.state(), submissionOf(taskId(id), body, sha256), key)
       : datedSubmission(node, taskId(id), body, body.startAt);
   // Without queues, no default can differ.
-  return node.state().version < 3 ? { ...command, own: undefined } : command;
+  return node.state().version < versionWith.queues ? { ...command, own: undefined } : command;
 }
 
 /** How long ago a start may be: people name it by the minute, and clocks differ. */

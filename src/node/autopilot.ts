@@ -1,4 +1,5 @@
 import type { NodeId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { SplitClass, View } from '../partition/classify.ts';
 import { isClean } from '../placement/autopilot.ts';
 import { defaultPolicy, modes } from '../placement/policy.ts';
@@ -21,7 +22,7 @@ export async function askAutopilot(
   { timeoutMs, signal }: RequestBounds,
 ): Promise<AutopilotStatus> {
   const { reason, detail, exchange, members } =
-    replica.state.version < 5
+    replica.state.version < versionWith.autopilot
       ? beforeAutopilot
       : await settle<AutopilotReport>((done) => replica.requests.ask({ kind: 'autopilot' }, timeoutMs, done), signal, false);
   const { autopilot = defaultPolicy, exchanges } = replica.state.placement;

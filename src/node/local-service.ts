@@ -3,6 +3,7 @@ import type { Clock, Timers } from '../core/clock.ts';
 import { QuorateError, failure, type Answer, type Failure } from '../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { isObject } from '../core/object-of.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { nodeHashes } from '../crypto/node.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
 import type { Configuration, SnapshotMeta } from '../raft/messages.ts';
@@ -216,7 +217,7 @@ export class LocalService implements NodeService {
   /** The other members that can be asked for output. Before state version 3, some may not know the question. */
   #heard(): readonly NodeId[] {
     const { id, links, state } = this.#replica;
-    const members = state.version < 3 ? [] : this.#parts.peers.members();
+    const members = state.version < versionWith.taskReports ? [] : this.#parts.peers.members();
     return members.map(({ nodeId }) => nodeId).filter((node) => node !== id && links.isReachable(node, this.now()));
   }
 
@@ -252,7 +253,7 @@ export class LocalService implements NodeService {
     const { version } = this.#replica.state;
     const refused = refusalOf(command, version) ?? this.#refusalOf(command);
     if (refused !== undefined) return Promise.reject(new QuorateError(refused));
-    const known = version < 2 ? undefined : by;
+    const known = version < versionWith.tokens ? undefined : by;
     const submit = (done: (answer: Answer<CommandResult>) => void): void =>
       this.#replica.requests.submit(command, idempotencyKey, timeoutMs, (answer) => done(withRetryAfter(answer, this)), known);
     return settle((done) => submit(this.steps.vitals.write(done, true)), signal, true);
@@ -288,7 +289,7 @@ export class LocalService implements NodeService {
 
   async heartbeat(agent: AgentId, generation: number, { seq, ...report }: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
     const reply = await this.#ask(
-      { kind: 'beat', agent, generation, report, seq: this.state().version < 3 ? undefined : seq },
+      { kind: 'beat', agent, generation, report, seq: this.state().version < versionWith.seats ? undefined : seq },
       options,
       false,
     );
@@ -335,10 +336,10 @@ export class LocalService implements NodeService {
   }
 
   async taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
-    const fits = this.state().version >= 6 || Math.abs(report.progress ?? 0) <= earlierMaxProgress;
+    const fits = this.state().version >= versionWith.wideProgress || Math.abs(report.progress ?? 0) <= earlierMaxProgress;
     const progress = fits ? report.progress : undefined;
     checkKnownForm(task, this.state().version);
-    const { usage, note, output }: TaskReport = this.state().version < 3 ? {} : report;
+    const { usage, note, output }: TaskReport = this.state().version < versionWith.taskReports ? {} : report;
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
     // The leader has confirmed the fence.
     if (output !== undefined) this.outputs.write(fence, output);

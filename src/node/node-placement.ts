@@ -2,6 +2,7 @@ import type { Clock } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import { permitOf } from '../core/permit.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { type Layout, leadsLast, rankOf } from '../placement/layout.ts';
 import { type Contender, LeaderChoice, type LeaderMove, orderOfCandidates, type Outlook } from '../placement/leader-choice.ts';
 import { defaultPolicy } from '../placement/policy.ts';
@@ -120,7 +121,7 @@ export class NodePlacement {
     if (wanted === undefined || own === undefined || nowMs < this.#labelDueMs) return;
     const { lead, ...kept } = own.labels ?? {};
     if (lead === wanted.lead && Object.entries(wanted).every(([name, value]) => own.labels?.[name] === value)) return;
-    if (state.version < 2 || raft.leader === undefined || !raft.configuration.voters.includes(id)) return;
+    if (state.version < versionWith.memberLabels || raft.leader === undefined || !raft.configuration.voters.includes(id)) return;
     this.#labelDueMs = nowMs + readPauseMs;
     // The record has its addresses and its role too, which must be the newest.
     replica.requests.read('linearizable', readPauseMs, (answer) => {

@@ -1,5 +1,6 @@
 import { assert } from '../core/assert.ts';
 import type { LogIndex, NodeId, Term } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { Inbox } from '../intake/inbox.ts';
 import { members } from '../raft/configuration.ts';
@@ -440,7 +441,7 @@ export class Replica {
         this.#context.onCommand?.(index, sent, result, events.slice(from));
         this.#pipeline.onApplied(sent, result);
         this.leadership.onCommand(command);
-        if (command.op === 'PutSecret' && this.state.version < 2) this.divergence.withhold();
+        if (command.op === 'PutSecret' && this.state.version < versionWith.sealedSecrets) this.divergence.withhold();
         if (command.op === 'AuditState' && result.ok) this.divergence.audit.begin(this.state);
         if (result.ok || result.failure.code !== 'stale_fence') return;
         if ('task' in command) this.counters.staleFences++;

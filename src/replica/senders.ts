@@ -1,6 +1,7 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { fieldsIn, permitKey } from '../core/permit.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { isVoter } from '../raft/configuration.ts';
 import { decodeConfigurationChange } from '../raft/configuration-change.ts';
 import { type Command, notYetKnown, senderOf, type SessionCommand, subjectOf } from '../state/commands.ts';
@@ -19,7 +20,8 @@ interface View {
 }
 
 /** Learners of release 0.1.0 pass nothing on to voters. */
-const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean => applier.state.version === 1 || isVoter(raft.configuration, node);
+const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean =>
+  applier.state.version < versionWith.votersAdminister || isVoter(raft.configuration, node);
 
 export function mayForward(view: View, from: NodeId, { session, idempotencyKey, command }: SessionCommand): boolean {
   const { op } = command;
@@ -40,7 +42,7 @@ export function withoutEvicted<T extends { readonly from: NodeId; readonly sent:
   batch: readonly T[],
 ): readonly T[] {
   const needsSeat = ({ from, sent }: T): boolean => from !== id && senderOf(sent.command) === 'voter';
-  if (guard?.guardsMembership !== true || applier.state.version === 1 || !batch.some(needsSeat)) return batch;
+  if (guard?.guardsMembership !== true || applier.state.version < versionWith.votersAdminister || !batch.some(needsSeat)) return batch;
   const changes = raft.changesUpTo().flatMap(({ data }) => decodeConfigurationChange(data)?.changes ?? []);
   const staying = raft.configuration.voters.filter((voter) => changes.every(({ type, node }) => node !== voter || type === 'add-voter'));
   return batch.filter((item) => !needsSeat(item) || staying.includes(item.from));
@@ -50,7 +52,7 @@ const noVoter = failure('unavailable', 'this node is not a voter; use another no
 
 /** The keys of an upgrade stop autopilot and the repair of states, and let nodes restart. So only voters write them. */
 export function refusalOfWriter(view: View, from: NodeId, command: Command): Failure | undefined {
-  if (!writesUpgrade(subjectOf(command)) || view.applier.state.version < 5) return undefined;
+  if (!writesUpgrade(subjectOf(command)) || view.applier.state.version < versionWith.protectedNames) return undefined;
   return mayAdminister(view, from) || endsOwnPermit(view, from, command) ? undefined : noVoter;
 }
 

@@ -1,4 +1,5 @@
 import type { LogIndex, TaskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bucket.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { isDecidedBy } from '../tasks/graph.ts';
@@ -63,7 +64,7 @@ export function swarmConflict({ name, settings: { swarm } }: Queue, task: Submis
 
 /** The rejection of a task that would expire before it may start. */
 export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infinity }: Submission): CommandOutcome | undefined {
-  if (version < 6 || delayMs < deadlineMs) return undefined;
+  if (version < versionWith.delayBeforeDeadline || delayMs < deadlineMs) return undefined;
   const times = `its delay is ${spanText(delayMs)}, and its deadline ${spanText(deadlineMs)}, both from the submission`;
   return refused('invalid_argument', `the task would expire before it starts: ${times}; give a later deadline, or an attempt timeout`);
 }
@@ -96,7 +97,7 @@ function planned(
 
 /** A removed task can't be submitted again while its id is remembered. */
 function absenceOf({ version, tasks }: Machine, id: TaskId): string {
-  const purged = version < 6 ? undefined : tasks.purged(id);
+  const purged = version < versionWith.removedPredecessors ? undefined : tasks.purged(id);
   return purged === undefined
     ? 'there is no such task; submit that first'
     : `that ended as ${purged.state} and was removed; leave it out, or submit it under a new id`;
@@ -105,7 +106,7 @@ function absenceOf({ version, tasks }: Machine, id: TaskId): string {
 /** Why a queue can't take its part of the tasks now, or why they name too many others. */
 function lackInQueues(machine: Machine, added: readonly StoredTask[]): CommandOutcome | undefined {
   const { version, tasks, limits } = machine;
-  if (version < 3) return undefined;
+  if (version < versionWith.queues) return undefined;
   const [first] = added;
   if (added.length === 1 && first !== undefined && first.extras === undefined) return lackInQueue(machine, machine.queues.of(first), 1);
   const counts = new Map<Queue, number>();

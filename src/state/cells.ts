@@ -1,5 +1,6 @@
 import { type Cell, cellOf, cellOfKey, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { cellNamesOf, type Command } from './commands.ts';
 import type { CellNames } from './facts.ts';
 
@@ -42,5 +43,5 @@ export function cellRefusal(command: Command, own: Cell): Failure | undefined {
 
 /** @throws QuorateError for an id with braces before state version 5: a leader of an earlier release can't read it. */
 export function checkKnownForm(task: string, version: number): void {
-  if (version < 5 && /[{}]/.test(task)) throw new QuorateError(failure('unknown_task', `there is no task ${task}`));
+  if (version < versionWith.bracesInIds && /[{}]/.test(task)) throw new QuorateError(failure('unknown_task', `there is no task ${task}`));
 }

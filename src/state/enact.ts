@@ -1,4 +1,5 @@
 import { isTaskId, type LogIndex, taskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import type { Decision } from './decisions.ts';
 import { accepted, type CommandOutcome, type Machine, refused, unknownTask, wrongState } from './machine.ts';
@@ -51,7 +52,8 @@ export function deedOf(machine: Machine, { payload, notAfterMs, ...approved }: G
   if (decisions.isForgotten(approved))
     return refused('already_completed', 'the decision is too old: whether it was already carried out is no longer known');
   if (ts > notAfterMs) return refused('wrong_state', `the decision expired ${ts - notAfterMs} ms ago; vote again`);
-  if (kind === 'task-approve' && machine.version >= 3) return approveTask(machine, restOf(subject, 'task:'), payload, approved.proposal);
+  if (kind === 'task-approve' && machine.version >= versionWith.approvals)
+    return approveTask(machine, restOf(subject, 'task:'), payload, approved.proposal);
   switch (kind) {
     case 'deployment-approve':
       return () => {};
@@ -72,7 +74,8 @@ function unlock({ version, secrets, ts }: Machine, name: string, payload: string
   if (secret === undefined) return refused('not_found', `there is no secret ${JSON.stringify(name)}; the subject is secret:NAME`);
   const terms = termsOf(payload, version);
   if (terms === undefined) {
-    const fields = version < 2 ? '{"forMs": n}, with n' : '{"version": v, "forMs": n}, with the version of the secret, and n';
+    const fields =
+      version < versionWith.unlockByVersion ? '{"forMs": n}, with n' : '{"version": v, "forMs": n}, with the version of the secret, and n';
     return refused('invalid_argument', `the payload must be ${fields} from 1 to ${unlockMs.most}`);
   }
   if (terms.version !== undefined && terms.version !== secret.version)
@@ -87,7 +90,7 @@ function unlock({ version, secrets, ts }: Machine, name: string, payload: string
     return refused('invalid_argument', 'the secret is in clear text, and every client could read it: the payload must name no recipient');
   if (isPlain(secret)) return () => secrets.put({ ...secret, unlockedUntilTs: untilTs });
   // JSON can escape half of a surrogate pair, which a snapshot would store as other characters.
-  if (to?.length !== keyLength || (version >= 5 && /\p{Cs}/u.test(to)) || commit !== commitOf(secret.value))
+  if (to?.length !== keyLength || (version >= versionWith.wellFormedRecipients && /\p{Cs}/u.test(to)) || commit !== commitOf(secret.value))
     return refused('invalid_argument', 'the payload must also name the public key of the recipient, "to", and the "commit" of the secret');
   if (secret.openings.length >= maxOpenings)
     return refused('overloaded', `the secret is being opened ${maxOpenings} times; try again later`);
@@ -110,7 +113,7 @@ interface Terms {
  * one has voted on. Before state version 2 it named none.
  */
 function termsOf(payload: string, stateVersion: number): Terms | undefined {
-  const isOld = stateVersion < 2;
+  const isOld = stateVersion < versionWith.unlockByVersion;
   const nothing = { version: undefined, to: undefined, commit: undefined };
   if (isOld && payload === '') return { ...nothing, forMs: unlockMs.usual };
   let value: unknown;
@@ -146,7 +149,7 @@ function endTask(machine: Machine, id: string, payload: string): Deed | CommandO
   const task = isTaskId(id) ? machine.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (isTerminal(task.state)) return wrongState(task);
-  if (machine.version >= 5 && !mayForce(payload, task))
+  if (machine.version >= versionWith.forceByIndex && !mayForce(payload, task))
     return refused('version_mismatch', `the taskIndex of the approval is not that of the last submission or retry of ${id}; vote again`);
   return () => end(machine, task, 'cancelled', { cancelReason: 'client' }, 'forced');
 }

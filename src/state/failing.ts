@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { sparesAttempts } from '../tasks/gates/outage.ts';
 import { backoffMs, type StoredTask, withError } from '../tasks/task.ts';
@@ -26,9 +27,13 @@ export function failAttempt(machine: Machine, task: StoredTask, failure: FailedA
     endCancelling(machine, task, 'failed');
   } else if (retryable && (isTrial || task.attempt < task.maxAttempts)) {
     const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
-    const kept = keptOf(task, failure, (length) => machine.version < 2 || (hasRoomFor(machine, length) && mayStay(machine, length)));
+    const kept = keptOf(
+      task,
+      failure,
+      (length) => machine.version < versionWith.allTextCounted || (hasRoomFor(machine, length) && mayStay(machine, length)),
+    );
     const spared = isTrial && { attempt: task.attempt - 1, extras: { ...kept.extras, trials: (task.extras?.trials ?? 0) + 1 } };
-    const avoided = machine.version >= 6 &&
+    const avoided = machine.version >= versionWith.failedAgentsAvoided &&
       task.agent !== undefined && {
         excluded: remembered(task.excluded, task.agent),
         exclusionEndsTs: notBeforeTs + machine.limits.exclusionMs,
@@ -58,4 +63,4 @@ const maxShortError = 200;
  * it. A million may fail together, and no node refuses a failure. So long errors get only a small part of the room.
  */
 const mayStay = ({ version, tasks, limits }: Machine, length: number): boolean =>
-  version < 5 || length <= maxShortError || tasks.liveErrorText + length <= limits.maxTaskText / 16;
+  version < versionWith.boundedErrors || length <= maxShortError || tasks.liveErrorText + length <= limits.maxTaskText / 16;

@@ -2,6 +2,7 @@ import { defined } from '../core/assert.ts';
 import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { AgingMap } from '../core/aging-map.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { frozenEntries } from '../registry/former.ts';
 import type { StateLimits } from '../tasks/limits.ts';
 import { type CommandResult, shortened } from './results.ts';
@@ -86,7 +87,7 @@ export class IdempotencyKeys {
   }
 
   remember(key: string, first: FirstAnswer, version: number): void {
-    const isCrowded = version >= 5 && this.#longFailures >= maxLongFailures;
+    const isCrowded = version >= versionWith.boundedErrors && this.#longFailures >= maxLongFailures;
     this.restore(key, isCrowded ? { ...first, result: shortened(first.result) } : first);
     if (this.#answers.size <= this.#limits.maxIdempotencyKeys) return;
     const areRecent = first.ts - (this.#oldestTs ?? 0) < protectedMs;

@@ -1,4 +1,5 @@
 import { type Failure, failure, type FailureCode } from '../core/errors.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Seat } from '../registry/seats.ts';
 import type { RuleTable } from '../tasks/routing.ts';
@@ -92,13 +93,13 @@ export function lackOfRoom(machine: Machine, added: readonly Task[]): CommandOut
   const { tasks, limits, version } = machine;
   if (tasks.live + added.length > limits.maxTasks)
     return refused('overloaded', 'there are as many tasks as this cluster keeps', { maxTasks: limits.maxTasks });
-  const length = added.reduce((sum, task) => sum + task.payload.length + (version < 2 ? 0 : needsLength(task)), 0);
+  const length = added.reduce((sum, task) => sum + task.payload.length + (version < versionWith.allTextCounted ? 0 : needsLength(task)), 0);
   return hasRoomFor(machine, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
 }
 
 /** Whether unfinished tasks may have so much more text. */
 export const hasRoomFor = ({ tasks, limits, version }: Machine, length: number): boolean =>
-  tasks.liveText + (version < 2 ? 0 : tasks.liveOtherText) + length <= limits.maxTaskText;
+  tasks.liveText + (version < versionWith.allTextCounted ? 0 : tasks.liveOtherText) + length <= limits.maxTaskText;
 
 /**
  * Whether a task may end with so much text. One that an unfinished task names can't be removed to make room. It may use

@@ -1,4 +1,5 @@
 import type { AgentId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { areOverlapping, readingsOf } from './path-overlap.ts';
 import { type PrefixEntry, meetBelow, oldestIn, type PrefixTree, withEntry, withoutEntry } from './prefix-tree.ts';
@@ -85,7 +86,7 @@ export class Reservations {
   conflictOf(wish: Wish): Reservation | undefined {
     const wanted = prefixOf(this.#spelled(wish.path));
     const oldest = this.#oldestAround(wanted, wish);
-    if (oldest === undefined || this.#versionOf() < 6 || !/[[{]/.test(oldest.path + wish.path)) return oldest;
+    if (oldest === undefined || this.#versionOf() < versionWith.exactPathOverlap || !/[[{]/.test(oldest.path + wish.path)) return oldest;
     const readings = ({ path }: Wish) => readingsOf(plainOf(this.#spelled(path)));
     const own = readings(wish);
     let compared = 0;
@@ -99,7 +100,7 @@ export class Reservations {
 
   /** macOS writes `é` as two characters, and most other programs as one. */
   #spelled(path: string): string {
-    return this.#versionOf() < 6 ? path : path.normalize('NFC');
+    return this.#versionOf() < versionWith.exactPathOverlap ? path : path.normalize('NFC');
   }
 
   /** The oldest rival whose prefix covers this one or is covered by it. */

@@ -2,6 +2,7 @@ import { type Failure, failure } from '../core/errors.ts';
 import { matches } from '../core/glob.ts';
 import { type AgentId, agentId, isName } from '../core/ids.ts';
 import { upgradeKeys } from '../core/permit.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import { type Command, subjectOf } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
@@ -21,7 +22,7 @@ function holderOf(held: Holding, tasks: Tables['tasks']): AgentId | undefined {
 /** A rejection as its token may see it. Without `read`, a worker learns the state of its own tasks only. */
 export function shownTo(token: Token, command: Command, why: Failure, { tasks, registry, version }: Tables): Failure {
   const state = why.data?.['state'];
-  if (version < 5 || state === undefined || mayRead(token)) return why;
+  if (version < versionWith.hiddenTasks || state === undefined || mayRead(token)) return why;
   // The agent is told which gates keep it from a pending task.
   if (command.op === 'TakeTask') return state === 'pending' ? why : failure(why.code, 'the task is not pending');
   const isOwn = (subjectOf(command).held ?? []).every((held) => {
@@ -53,7 +54,7 @@ export function refusalBeyond(
   const refused = (what: string, to: string): Failure => failure('forbidden', `token ${id} is for ${to}, not for ${what}`);
   // This node may not know of the newest assignment yet. No agent can do anything with the fence of another one.
   const holders = (about.held ?? []).map((held) => holderOf(held, tasks));
-  const mayAnswer = version < 3 || scopes.includes('approve');
+  const mayAnswer = version < versionWith.approvals || scopes.includes('approve');
   const noPerson = (): Failure =>
     failure('forbidden', `the capability person needs the scope approve; token ${id} has ${scopes.join(', ')}`, { scope: 'approve' });
   if (about.isPerson === true && !mayAnswer) return noPerson();
@@ -66,7 +67,7 @@ export function refusalBeyond(
     const agent = registry.get(agentId(name));
     if (swarm !== undefined && agent !== undefined && swarmsOf(agent).some((one) => one !== swarm))
       return refused(`agent ${name}, which is in others, or in none`, `swarm ${swarm}`);
-    const isFree = version < 5 || agent?.state === 'down';
+    const isFree = version < versionWith.noTakeover || agent?.state === 'down';
     const owner = about.isNew === true && isFree ? id : (agent?.by ?? id);
     if (owner !== id && tokens.get(owner) !== undefined) {
       const next = isFree ? 'register it again to take it over' : 'choose another name, or wait until it is down or that token is revoked';
@@ -92,10 +93,10 @@ export function refusalBeyond(
     if (queue !== undefined) return refused(`queue ${queue}, which is for another, or for none`, `swarm ${swarm}`);
   }
   // A schedule leaves out a date whose id is taken.
-  const dated = about.submitted?.find((task) => version >= 5 && schedules.has(scheduleOfTask(task) ?? ''));
+  const dated = about.submitted?.find((task) => version >= versionWith.protectedNames && schedules.has(scheduleOfTask(task) ?? ''));
   if (dated !== undefined) return failure('forbidden', `the id ${dated} belongs to a schedule; choose another`, { scope: 'admin' });
   // The permit stops autopilot, and lets nodes restart.
-  if (version >= 5 && writesUpgrade(about))
+  if (version >= versionWith.protectedNames && writesUpgrade(about))
     return failure('forbidden', `keys that begin with ${upgradeKeys} need the scope admin; token ${id} has ${scopes.join(', ')}`, {
       scope: 'admin',
     });

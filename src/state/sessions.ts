@@ -1,5 +1,6 @@
 import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { earlierMaxResults, type StateLimits } from '../tasks/limits.ts';
@@ -157,9 +158,9 @@ export class Sessions {
   remember({ session: id, seq, checksum }: Numbered, result: CommandResult, version: number): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
-    const isCrowded = version >= 5 && this.#results >= maxWholeResults;
+    const isCrowded = version >= versionWith.boundedResults && this.#results >= maxWholeResults;
     this.#add(session, seq, { result: isCrowded ? shortened(result) : result, checksum });
-    if (version >= 5) this.#boundResults(session);
+    if (version >= versionWith.boundedResults) this.#boundResults(session);
     else if (this.#results > earlierMaxResults) this.#dropOldest(session);
   }
 
@@ -192,7 +193,7 @@ export class Sessions {
     const detail = `the session has ${most} results that its client did not acknowledge`;
     const refusal: CommandResult = { ok: false, index, failure: failure('overloaded', detail, { maxSessionResults: most }) };
     this.#add(session, seq, { result: refusal, checksum });
-    if (version >= 5) this.#boundResults(session);
+    if (version >= versionWith.boundedResults) this.#boundResults(session);
     return refusal;
   }
 

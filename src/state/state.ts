@@ -4,6 +4,7 @@ import { assert } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { Registry } from '../registry/registry.ts';
 import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
@@ -117,7 +118,7 @@ export class ClusterState {
   apply(index: LogIndex, ts: number, entry: SessionCommand, events: StateEvent[]): CommandResult {
     this.#advance(index, ts);
     if (entry.session === 0) return this.#applyOnce(entry, events);
-    const numbered = this.#version < 2 ? { ...entry, checksum: undefined } : entry;
+    const numbered = this.#version < versionWith.commandChecksums ? { ...entry, checksum: undefined } : entry;
     const known = this.sessions.admit(numbered, index, this.#ts, this.#version);
     if (known !== undefined) return known;
     const result = this.#applyOnce(entry, events);
@@ -157,7 +158,7 @@ export class ClusterState {
    * Time at which a Tick has something to do, or undefined. The leader proposes a Tick once its clock has reached it.
    */
   nextDueTs(): number | undefined {
-    if (this.tasks.graph.due !== undefined || (this.version >= 5 && tooMany(this) !== undefined)) return 0;
+    if (this.tasks.graph.due !== undefined || (this.version >= versionWith.backlogForTicks && tooMany(this) !== undefined)) return 0;
     const { oldest } = this.messages;
     const memory = earliest(
       oldest && oldest.ts + this.limits.messageMs,
@@ -241,13 +242,15 @@ export class ClusterState {
     if (key === undefined) return this.#execute(command, by, events);
     if (idempotencyKey === '') return { ok: false, index, failure: failure('invalid_argument', 'the idempotency key is empty') };
     // The first date of a schedule is not the client's: a node computes it again for each copy of the request.
-    const request = fingerprint(command.op === 'PutSchedule' && this.#version >= 5 ? { ...command, nextTs: 0 } : command);
+    const request = fingerprint(
+      command.op === 'PutSchedule' && this.#version >= versionWith.repeatableRequests ? { ...command, nextTs: 0 } : command,
+    );
     const first = this.idempotency.admit(key, request, index);
     if (first !== undefined) return first;
     const result = this.#execute(command, by, events);
     // `overloaded` is temporary, so it is not remembered: the client may repeat the same request.
     if (!result.ok && result.failure.code === 'overloaded') return result;
-    const token = by === undefined || this.#version < 5 ? undefined : this.tokens.get(by);
+    const token = by === undefined || this.#version < versionWith.fairIdempotencyKeys ? undefined : this.tokens.get(by);
     this.idempotency.remember(key, { fingerprint: request, ts: this.#ts, result, by: token?.id }, this.#version);
     return result;
   }
@@ -319,7 +322,7 @@ export class ClusterState {
 
   /** Successors that earlier commands have left are for Ticks, because one entry may have thousands of commands. */
   get #movesOfNext(): number {
-    return this.#version >= 5 && this.tasks.graph.due !== undefined ? 0 : maxMovesPerCommand;
+    return this.#version >= versionWith.backlogForTicks && this.tasks.graph.due !== undefined ? 0 : maxMovesPerCommand;
   }
 
   /** The successors of a task go on in the command that ends it. */

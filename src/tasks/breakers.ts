@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { trialTsOf } from './gates/agent.ts';
 import { hasOutage, outageFailures } from './gates/outage.ts';
@@ -12,7 +13,7 @@ import { indexOfFence, type Task } from './task.ts';
 const maxErrorKept = 200;
 
 const holderOf = ({ version, registry }: TaskMachine, { agent }: Task): Agent | undefined =>
-  version < 3 || agent === undefined ? undefined : registry.get(agent);
+  version < versionWith.breakers || agent === undefined ? undefined : registry.get(agent);
 
 /**
  * Counts a failed or lost attempt of a task that its agent still holds. The same task counts once in a row, so one bad
@@ -37,7 +38,7 @@ export function countFailure(machine: TaskMachine, task: Task, error: string, is
         .slice(0, maxErrorKept)
         .join(''),
       trialTs,
-      sinceTs: machine.version >= 6 && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
+      sinceTs: machine.version >= versionWith.freeOutages && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
     };
     if (count === outageFailures) emitQueue(machine, queue.name, 'outage');
   }

@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import { signatureOf, signatureWith } from './signature.ts';
 import { namedAgentOf, type StoredTask, type Task } from './task.ts';
 
@@ -26,4 +27,4 @@ export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredT
 
 /** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */
 export const unnamed = (task: StoredTask, version: number): Partial<ReturnType<typeof passedOn>> =>
-  version < 4 || namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);
+  version < versionWith.passedTasksReopen || namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);

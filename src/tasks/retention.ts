@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import { byText } from '../core/text-order.ts';
 import { type EndedTasks, endOf } from './ended-tasks.ts';
 import { earlierMaxDead, earlierRetentionMs } from './limits.ts';
@@ -22,27 +23,32 @@ const earlier = (a: Removal | undefined, b: Removal | undefined): Removal | unde
 
 /** How long a queue keeps its ended tasks, other than the dead ones. */
 export const keepMsOf = ({ limits, version, queues }: Omit<Kept, 'tasks'>, queue: string): number =>
-  version < 6 ? Math.min(limits.retentionMs, earlierRetentionMs) : (queues.get(queue)?.settings.keepMs ?? limits.retentionMs);
+  version < versionWith.retentionByQueue
+    ? Math.min(limits.retentionMs, earlierRetentionMs)
+    : (queues.get(queue)?.settings.keepMs ?? limits.retentionMs);
 
 /** The next removal among the tasks that are not kept by queue: all before state version 3, and none from 6 on. */
 export function nextForgotten(kept: Kept): Removal | undefined {
   const { tasks, limits, version } = kept;
-  if (version >= 6) return undefined;
+  if (version >= versionWith.retentionByQueue) return undefined;
   const keepMs = keepMsOf(kept, defaultQueue);
-  const dead = version >= 3 ? undefined : removalOf(tasks.dead, version >= 2 ? limits.deadRetentionMs : keepMs);
+  const dead =
+    version >= versionWith.queues
+      ? undefined
+      : removalOf(tasks.dead, version >= versionWith.deadTasksApart ? limits.deadRetentionMs : keepMs);
   return earlier(earlier(removalOf(tasks.ended, keepMs), removalOf(tasks.needed, keepMs)), dead);
 }
 
 /** When the oldest dead task of a queue is removed; 0 if it has too many, and Infinity if it has none. */
 export function deadDueTs({ queues, version }: Kept, queue: string, dead: EndedTasks): number {
-  if (dead.first === undefined || version < 3) return Infinity;
+  if (dead.first === undefined || version < versionWith.queues) return Infinity;
   const { keep, forMs } = (queues.get(queue)?.settings ?? defaultSettings).dead;
   return dead.size > keep ? 0 : endOf(dead.first) + forMs;
 }
 
 /** The same for its other ended tasks. */
 const endedDueTs = (kept: Kept, queue: string, ended: EndedTasks): number =>
-  ended.first === undefined || kept.version < 6 ? Infinity : endOf(ended.first) + keepMsOf(kept, queue);
+  ended.first === undefined || kept.version < versionWith.retentionByQueue ? Infinity : endOf(ended.first) + keepMsOf(kept, queue);
 
 const queueDueTs = (kept: Kept, queue: string, { dead, ended }: QueueTally): number =>
   Math.min(deadDueTs(kept, queue, dead), endedDueTs(kept, queue, ended));
@@ -68,16 +74,20 @@ export function tooMany(kept: Kept): StoredTask | undefined {
   const { limits, version } = kept;
   const { ended, needed, dead } = kept.tasks;
   const isOver = (size: number, text: number, max: number, maxText: number): boolean => size > 1 && (size > max || text > maxText);
-  if (version < 2)
+  if (version < versionWith.deadTasksApart)
     return isOver(ended.size + dead.size, ended.text + dead.text, limits.maxTerminal, limits.maxTerminalText)
       ? nextForgotten(kept)?.task
       : undefined;
-  const maxDead = version < 3 ? Math.min(limits.maxDead, earlierMaxDead) : limits.maxDead;
+  const maxDead = version < versionWith.queues ? Math.min(limits.maxDead, earlierMaxDead) : limits.maxDead;
   if (isOver(dead.size, dead.text + dead.otherText, maxDead, limits.maxDeadText)) return dead.first;
   const neededText = needed.text + needed.otherText;
   if (!isOver(ended.size + needed.size, ended.text + ended.otherText + neededText, limits.maxTerminal, limits.maxTerminalText))
     return undefined;
   // Results that a retry needs may take half of the room. With more, new results would be gone before they are read.
-  const areSpared = version >= 6 && ended.size > 1 && 2 * needed.size <= limits.maxTerminal && 2 * neededText <= limits.maxTerminalText;
+  const areSpared =
+    version >= versionWith.retentionByQueue &&
+    ended.size > 1 &&
+    2 * needed.size <= limits.maxTerminal &&
+    2 * neededText <= limits.maxTerminalText;
   return areSpared ? ended.first : earlier(removalOf(ended, 0), removalOf(needed, 0))?.task;
 }

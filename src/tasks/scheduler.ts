@@ -1,4 +1,5 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import { isPassedOver, waitsForOther } from './avoidance.ts';
@@ -219,7 +220,7 @@ class Round {
     const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
     // `mayAssign` of version 1 would reject the next ones.
     const isLast = lane.passedOver === maxPassedOver;
-    const mayAvoid = !isLast || work.version < 2;
+    const mayAvoid = !isLast || work.version < versionWith.leaderAvoidsAgents;
     const takers = (): Iterable<AgentId> => (group.takers ??= this.#workers.takersFor(group.pending));
     const busy: FreeAgent[] = [];
     let wasAvoided = false;
@@ -346,6 +347,6 @@ export function mayAssign(machine: GateTables & { readonly ts: number }, task: S
     task.attempt < task.maxAttempts &&
     agent.generation === generation &&
     closedGates(machine, task, agent, ts).length === 0 &&
-    (version >= 2 || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))
+    (version >= versionWith.leaderAvoidsAgents || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))
   );
 }

@@ -1,4 +1,5 @@
 import type { AgentId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Seat } from '../registry/seats.ts';
 import type { TaskMachine } from './task-machine.ts';
@@ -12,7 +13,7 @@ export const isBroken = ({ breaker }: Agent): boolean => breaker?.trialTs !== un
  * `heirs` are those of `AgentsDown`, which are newer than the ones that the seat remembers.
  */
 export function fillSeat(machine: TaskMachine, group: string | undefined, heirs?: ReadonlySet<AgentId>): void {
-  if (group === undefined || machine.version < 3) return;
+  if (group === undefined || machine.version < versionWith.seats) return;
   const { registry, seats } = machine;
   const seat = seats.get(group);
   const holder = seat?.holder === undefined ? undefined : registry.get(seat.holder);
@@ -25,7 +26,7 @@ export function fillSeat(machine: TaskMachine, group: string | undefined, heirs?
   const named = heirs === undefined ? rememberedBy(machine, seat) : heirs.size === 0 ? [] : [...members].filter(({ id }) => heirs.has(id));
   const isFit = (agent: Agent): boolean => first !== undefined && isBroken(agent) === isBroken(first);
   // A holder that has registered again is a new process, without the state that the others have.
-  const hasRestarted = machine.version >= 5 && first?.id === seat?.holder;
+  const hasRestarted = machine.version >= versionWith.restartYieldsSeat && first?.id === seat?.holder;
   const heir = named.find(isFit) ?? (hasRestarted ? nextOf(members) : first);
   if (heir !== undefined || seat?.holder !== undefined) giveSeat(machine, group, heir);
 }

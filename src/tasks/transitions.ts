@@ -1,5 +1,6 @@
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
@@ -49,7 +50,7 @@ export function become(
 export function assign(machine: TaskMachine, task: StoredTask, agent: Agent, fence: number, via: NodeId | undefined): void {
   const { version, queues, ts } = machine;
   if (task.extras?.usage !== undefined) machine.tasks.move(task, { extras: { ...task.extras, usage: undefined } });
-  const assignedTs = version < 3 ? undefined : ts;
+  const assignedTs = version < versionWith.measuredAttempts ? undefined : ts;
   become(
     machine,
     task,
@@ -70,7 +71,7 @@ function endAttempt(
   changes: Changes,
   reason: string | undefined,
 ): EndedAttempt | undefined {
-  if (machine.version < 3 || task.agent === undefined) return undefined;
+  if (machine.version < versionWith.measuredAttempts || task.agent === undefined) return undefined;
   const isAnswered = next === 'succeeded' || reason === 'failed' || reason === 'attempts_exhausted' || reason === 'not_retryable';
   const isBegun = isAnswered || hasBegun(task);
   if (isBegun) settleUsage(machine, task);
@@ -87,7 +88,7 @@ function endAttempt(
 /** Tells watchers when a queue fills up or has room again. It stays at a level until it is a tenth below its bound. */
 export function noteFill(machine: TaskMachine, name: string): void {
   const queue = machine.queues.get(name);
-  if (machine.version < 3 || queue === undefined) return;
+  if (machine.version < versionWith.queues || queue === undefined) return;
   const { maxWaiting, warnAt } = queue.settings;
   const fill = machine.tasks.of(name).waiting / maxWaiting;
   const isWarning = fill >= warnAt || (queue.level !== 'normal' && fill > 0 && fill + 0.1 >= warnAt - 1e-9);
@@ -107,7 +108,7 @@ export function end(
   become(machine, task, state, merged(changes, { endedTs: machine.ts }), reason, note);
   const { dead } = machine.tasks.of(task.queue);
   if (state === 'dead' && dead.first !== undefined && deadDueTs(machine, task.queue, dead) === 0) purge(machine, dead.first);
-  purgeExcess(machine, machine.version < 5 ? Infinity : maxPurgesPerEnd);
+  purgeExcess(machine, machine.version < versionWith.backlogForTicks ? Infinity : maxPurgesPerEnd);
 }
 
 /** Removes the oldest finished tasks while there are too many, up to a limit. */
@@ -122,7 +123,7 @@ export function purgeExcess(machine: TaskMachine, limit: number): void {
 /** Removes a finished task, and remembers its id for a while. */
 export function purge(machine: TaskMachine, task: StoredTask): void {
   machine.tasks.purge(task, machine.ts);
-  if (task.state === 'dead' && machine.version >= 3) emitQueue(machine, task.queue, 'dropped', task.id);
+  if (task.state === 'dead' && machine.version >= versionWith.queues) emitQueue(machine, task.queue, 'dropped', task.id);
   while (machine.tasks.purgedIds().size > machine.limits.maxPurgedIds) machine.tasks.forgetPurged();
 }
 
@@ -144,16 +145,16 @@ export function lose(
   if (namedAgentOf(task) !== undefined) machine.tasks.move(task, unnamed(task, machine.version));
   if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
   // It has not arrived. If it crashed its agent on the way, its node has said so (`RequeueTasks`).
-  if (machine.version >= 3 && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))
+  if (machine.version >= versionWith.freeReturns && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))
     return giveBack(machine, task, { isSpared: true, charge: 0 }, reason);
-  if (machine.version >= 3 && task.state === 'running') {
+  if (machine.version >= versionWith.breakers && task.state === 'running') {
     const extras = { ...task.extras, losses: (task.extras?.losses ?? 0) + 1 };
     machine.tasks.move(task, { extras, signature: signatureWith(task, extras) });
   }
   // `notBeforeTs` doesn't change, so the task keeps its place in the queue.
   const excluded = task.agent === undefined ? task.excluded : remembered(task.excluded, task.agent);
-  const isSpared = machine.version >= 2 && task.state === 'assigned' && task.releases < maxReturns;
-  const exclusionMs = machine.version < 2 ? earlierExclusionMs : machine.limits.exclusionMs;
+  const isSpared = machine.version >= versionWith.attemptsOnceBegun && task.state === 'assigned' && task.releases < maxReturns;
+  const exclusionMs = machine.version < versionWith.leaderAvoidsAgents ? earlierExclusionMs : machine.limits.exclusionMs;
   return giveBack(machine, task, { isSpared, excluded, exclusionEndsTs: machine.ts + exclusionMs }, reason);
 }
 

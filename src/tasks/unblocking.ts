@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { afterGate } from './gates/after.ts';
 import { approvalGate } from './gates/approval.ts';
@@ -24,7 +25,7 @@ export function approve(machine: TaskMachine, task: StoredTask, note: string | u
 
 /** As how many moves the end of a task counts: it leaves the edges of all its predecessors. */
 export const movesOfEnd = ({ version }: Pick<TaskMachine, 'version'>, { extras }: Task): number =>
-  version < 4 ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / namesPerMove);
+  version < versionWith.weighedEnds ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / namesPerMove);
 
 /** The same for all tasks of an agent, which may end when it is lost. */
 export const movesOfLoss = ({ tasks }: Pick<TaskMachine, 'tasks'>, { id, load }: Agent): number =>

@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import { byText } from '../core/text-order.ts';
 import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
@@ -12,7 +13,9 @@ export const isSameUnit = (a: string, b: string): boolean => a.toLowerCase() ===
 
 /** The amounts that count as this unit of a budget. */
 const reportedAs = ({ version }: Pick<TaskMachine, 'version'>, amounts: Amounts | undefined, unit: string): readonly number[] =>
-  [...(amounts ?? [])].flatMap(([name, amount]) => ((version < 6 ? name === unit : isSameUnit(name, unit)) ? amount : []));
+  [...(amounts ?? [])].flatMap(([name, amount]) =>
+    (version < versionWith.caselessUnits ? name === unit : isSameUnit(name, unit)) ? amount : [],
+  );
 
 const amountOf = (machine: TaskMachine, amounts: Amounts | undefined, unit: string): number =>
   Math.max(0, ...reportedAs(machine, amounts, unit));

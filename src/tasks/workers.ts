@@ -1,4 +1,5 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt, servesQueue } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
@@ -223,10 +224,10 @@ export class Workers {
     const { registry, version } = this.#facts.work;
     const takers: AgentId[] = [];
     const before = this.#forTakers.lookups;
-    for (const id of registry.able(group.requires, group.swarm, version < 2 ? undefined : this.#forTakers)) {
+    for (const id of registry.able(group.requires, group.swarm, version < versionWith.leaderAvoidsAgents ? undefined : this.#forTakers)) {
       const agent = registry.get(id);
       // `mayAssign` of version 1 counts them all.
-      if (version < 2 || (agent !== undefined && this.#takes(agent, group))) takers.push(id);
+      if (version < versionWith.leaderAvoidsAgents || (agent !== undefined && this.#takes(agent, group))) takers.push(id);
       if (takers.length > maxExcluded) break;
     }
     this.#facts.memory.lookups += before - this.#forTakers.lookups;

@@ -1,5 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId as taskIdOf } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { seatView } from '../../node/work/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
@@ -295,7 +296,12 @@ export const agentRoutes = (node: NodeService): Route[] => [
       let index = begun;
       const drain = async ({ agent, generation }: (typeof all)[number]): Promise<void> => {
         // One that has left or was replaced meanwhile is rejected.
-        const result = await submit({ op: 'DrainAgent', agent, generation: version < 2 ? undefined : generation, withinMs });
+        const result = await submit({
+          op: 'DrainAgent',
+          agent,
+          generation: version < versionWith.drainByGeneration ? undefined : generation,
+          withinMs,
+        });
         if (result.ok) agents.push(agent);
         index = Math.max(index, result.index);
       };
@@ -327,7 +333,7 @@ async function received(
   takeBack: () => void,
 ): Promise<readonly HandedTask[]> {
   // In state version 1, the node has started them.
-  if (items.length === 0 || node.state().version < 2) return items;
+  if (items.length === 0 || node.state().version < versionWith.namedDeliverer) return items;
   const tasks = items.map(({ taskId: task, fence }) => ({ task, fence }));
   const release = (): void => node.release(items, false);
   const confirm = async (onRefused: () => void): Promise<boolean> => {

@@ -1,5 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { weightOfJson } from '../../core/json-text.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { hasDefault, queuedFields } from '../../state/work-fields.ts';
@@ -55,7 +56,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
       const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
       const nextTs = firstDate(schedule, node.logTs());
       // Earlier state versions take a repeat with a later first date for another request, and refuse it.
-      const key = node.state().version < 5 ? undefined : idempotencyKey;
+      const key = node.state().version < versionWith.repeatableRequests ? undefined : idempotencyKey;
       const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs }, key));
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },

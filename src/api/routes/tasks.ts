@@ -1,6 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { maxResultLength } from '../../state/bounds.ts';
@@ -48,7 +49,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
       const send = (): Promise<RouteAnswer> => (Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn));
       // An old state version drops fields, and this node may only have missed the upgrade.
-      return node.state().version < 3 ? node.readPoint('linearizable', { signal }).then(send) : send();
+      return node.state().version < versionWith.queues ? node.readPoint('linearizable', { signal }).then(send) : send();
     },
   }),
   route({

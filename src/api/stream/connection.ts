@@ -3,6 +3,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, type NodeId, taskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import type { Logger } from '../../core/logger.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
@@ -438,7 +439,7 @@ export class ClientConnection {
       throw new QuorateError(
         failure('overloaded', `too many new sessions on this stream; the limit is ${maxSessions} in ${pingMs / 1000} s`),
       );
-    const by = this.#node.state().version < 2 ? undefined : this.#caller.id;
+    const by = this.#node.state().version < versionWith.tokens ? undefined : this.#caller.id;
     if (!this.#node.state().sessions.knows(nonce, by)) {
       if (!this.#room.sessions.take(0))
         throw new QuorateError(failure('overloaded', 'too many new sessions at this node; use another node or retry later'));

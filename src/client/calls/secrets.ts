@@ -1,5 +1,6 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import { codeOf, failure, QuorateError } from '../../core/errors.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { commitOf } from '../../crypto/sealed-records.ts';
 import { bytesOfText, maxValueBytes, openValue, sealValue, textOfBytes } from '../../crypto/sealed-value.ts';
 import { systemClock, systemTimers } from '../../core/system-time.ts';
@@ -102,7 +103,7 @@ export async function putSecret(
     );
   const { items: keys, stateVersion = 0 } = await ask<SealKeys>(connection, 'GET', '/v1/seal-keys');
   // Earlier nodes can't open shares that name their epoch, and a liar must not get any that don't.
-  if (stateVersion < 5)
+  if (stateVersion < versionWith.sharesByEpoch)
     throw refused('upgrade_unfinished', 'storing a secret needs state version 5: upgrade every node, then run quorate upgrade finish');
   // One key each: with two keys, a dishonest member would get two shares.
   const holders = members.flatMap((member) => keys.find((key) => key.node === member && isOwnKey(key)) ?? []);

@@ -5,6 +5,7 @@ import { faultTolerance } from '../../byzantine/quorum.ts';
 import type { Timers } from '../../core/clock.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import type { Logger } from '../../core/logger.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { commitOf } from '../../crypto/sealed-records.ts';
 import { bytesOfText, type EpochVoters, handShare, openShare, textOfBytes } from '../../crypto/sealed-value.ts';
 import { createSealKey, type SealKey } from '../../crypto/sealing.ts';
@@ -161,7 +162,7 @@ export class ShareHolder {
     const { id: node, state, raft } = replica;
     const known = state.secrets.keyOf(node);
     const publicKey = textOfBytes(key.publicKey);
-    if (state.version < 2 || raft.configuration.voters.length < minVoters || known?.key === publicKey) return;
+    if (state.version < versionWith.sealedSecrets || raft.configuration.voters.length < minVoters || known?.key === publicKey) return;
     const record = { node, generation: known === undefined ? await this.#firstGeneration() : known.generation + 1, key: publicKey };
     await this.#submit({ op: 'PutSealKey', ...record, signature: textOfBytes(sign(sealKeyText(record))) });
   }
@@ -210,7 +211,7 @@ export class ShareHolder {
 
   #epochs(): readonly EpochVoters[] {
     const { state, guard } = this.#parts.replica;
-    return state.version < 5 ? [] : (guard?.voters ?? []);
+    return state.version < versionWith.sharesByEpoch ? [] : (guard?.voters ?? []);
   }
 
   #forget(approval: Approval): void {

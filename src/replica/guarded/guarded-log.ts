@@ -1,6 +1,7 @@
 import { emptyBytes } from '../../core/bytes.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -72,7 +73,7 @@ export class GuardedLog {
   onRejoin({ data }: Entry, { version, epochs }: ClusterState): void {
     const { node, nonce } = decodeRejoin(data);
     const voter = this.#parts.guard?.configurationOf(epochs.current)?.members.find(({ nodeId }) => nodeId === node);
-    if (version > 1 && isCertainLoss(nonce) && voter !== undefined) epochs.noteLoss(voter.nodeId);
+    if (version >= versionWith.lostDisksNoted && isCertainLoss(nonce) && voter !== undefined) epochs.noteLoss(voter.nodeId);
   }
 
   /** Reports the changes of the members where the state has arrived, and enters the epoch that begins there, if any. */
@@ -84,7 +85,7 @@ export class GuardedLog {
     const record = guard?.takeLink(index);
     if (record === undefined) return;
     state.enterEpoch(record);
-    if (state.version < 5 || guard?.lapsesWith(state.epochs.current) !== true) return;
+    if (state.version < versionWith.lapseEndsJoins || guard?.lapsesWith(state.epochs.current) !== true) return;
     // Any of them may be an evicted liar's, and no vote would stand between it and a seat.
     state.members.endTokensAndPromotions();
     logger.warn({ index }, lapsed);

@@ -2,6 +2,7 @@ import { empty } from '../../core/empty.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
 import { permitOf } from '../../core/permit.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { approves, isClean, type MemberView, type Observed, plan, type LeaderView } from '../../placement/autopilot.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
 import { type Exchange, stateOf, type Finding } from '../../placement/finding.ts';
@@ -99,7 +100,7 @@ export class Autopilot {
     this.#health.look(passedMs, nowMs);
     if (!leader.isServing) return;
     this.#servedMs += passedMs;
-    const report = applier.state.version < 5 ? beforeAutopilot : this.#decide(passedMs, nowMs);
+    const report = applier.state.version < versionWith.autopilot ? beforeAutopilot : this.#decide(passedMs, nowMs);
     this.#report = report;
     this.#tell(report);
     for (const respond of [...this.#asking.values()].flat()) respond({ kind: 'autopilot', ...report });

@@ -1,4 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { type Heir, maxHeirs, type Seat } from '../../registry/seats.ts';
 import type { Command } from '../../state/commands.ts';
@@ -11,7 +12,7 @@ import { maxCompared, seatsFreedBy } from '../requests/freed-seats.ts';
  * Naming heirs after each report would fill the log: the members of a busy group overtake each other all the time.
  */
 export function namingsBefore(commands: readonly Command[], state: ClusterState, seqs: ReadonlyMap<AgentId, number>): readonly Command[] {
-  if (seqs.size === 0 || state.version < 5) return [];
+  if (seqs.size === 0 || state.version < versionWith.namedHeirs) return [];
   const namings: Command[] = [];
   for (const seat of new Set(commands.flatMap((command) => seatsFreedBy(command, state)))) {
     const heirs = rankedFor(seat, state, seqs);

@@ -1,6 +1,7 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import type { Agent } from '../../registry/agent.ts';
@@ -150,7 +151,11 @@ export class LeaderDuties {
         this.#liveness.beat(question.agent, question.generation, heartbeatSign(from, nowMs, question.report));
         // The agent wants no more work. Only a command in the log can keep new tasks from it.
         if (question.report.status === 'draining' && state.registry.get(question.agent)?.state === 'up')
-          this.#pipeline.add({ op: 'DrainAgent', agent: question.agent, generation: state.version < 2 ? undefined : question.generation });
+          this.#pipeline.add({
+            op: 'DrainAgent',
+            agent: question.agent,
+            generation: state.version < versionWith.drainByGeneration ? undefined : question.generation,
+          });
         if (question.seq !== undefined) this.#seqs.set(question.agent, question.seq);
         return respond(merged(beatReply(state, question.agent), ordersFor(question.agent, state, this.#accused, this.#pipeline.now())));
       }
@@ -317,7 +322,10 @@ export class LeaderDuties {
         pending: tasks.pending,
       });
       if (assignments.length === 0) return false;
-      const nodes = state.version < 2 ? {} : { nodes: this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs) };
+      const nodes =
+        state.version < versionWith.namedDeliverer
+          ? {}
+          : { nodes: this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs) };
       const index = propose({ op: 'AssignTasks', assignments, ...nodes });
       if (index === undefined) return false;
       for (const { task, agent } of assignments) {
@@ -430,7 +438,7 @@ export class LeaderDuties {
    */
   #taskBeat(question: QuestionOf<'taskBeat'>, from: NodeId, state: ClusterState, nowMs: number, respond: Respond): void {
     const { task: id, fence, progress, usage } = question;
-    const note = state.version < 3 ? undefined : question.note;
+    const note = state.version < versionWith.taskReports ? undefined : question.note;
     const task = state.tasks.get(id);
     if (task === undefined) return respond({ kind: 'failure', failure: failure('unknown_task', `there is no task ${id}`) });
     const lease = this.#leases.get(id);
@@ -448,7 +456,7 @@ export class LeaderDuties {
     lease.via = undefined;
     if (task.agent !== undefined) this.#liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
     if (task.state === 'running' && progress !== undefined) this.#progress.hear({ task: id, fence, progress, note });
-    if (usage !== undefined && state.version >= 3) this.#logUsage(id, lease, usage, nowMs);
+    if (usage !== undefined && state.version >= versionWith.taskReports) this.#logUsage(id, lease, usage, nowMs);
     if (task.state !== 'assigned')
       return respond({ kind: 'taskBeat', leaseMs: lease.leaseMs, cancelRequested: task.state === 'cancelling' });
     this.#pipeline.add({ op: 'StartTask', task: id, fence });

@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
 import type { Sizes } from '../../core/sizes.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { priceOfCertificate, prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
@@ -124,7 +125,8 @@ export class Leader {
   /** Starts serving. */
   begin(nowMs: number): void {
     const { id, raft, applier, placing } = this.#context;
-    if (applier.state.version >= 5) this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
+    if (applier.state.version >= versionWith.termsInLog)
+      this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
     this.#duties.begin(applier.state, nowMs);
     this.#keyTimers.begin();
     this.#membership.begin(nowMs);
@@ -270,7 +272,7 @@ export class Leader {
 
   #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {
     const { knownVersion = newestVersion, budgets } = this.#context;
-    if (reply.kind !== 'upgrade' || Math.min(knows, knownVersion) < 5) return reply;
+    if (reply.kind !== 'upgrade' || Math.min(knows, knownVersion) < versionWith.replicationReports) return reply;
     budgets.charge(prices.item * reply.known.length);
     return { ...reply, replication: this.replication() };
   }
@@ -329,7 +331,7 @@ export class Leader {
   /** Proposes the key once in a term, if the cluster has none. A daemon's random source is that of the system. */
   #makeHandleKey(): void {
     const { applier, random } = this.#context;
-    if (this.#hasProposedKey || applier.state.version < 4 || applier.state.handleKey !== undefined) return;
+    if (this.#hasProposedKey || applier.state.version < versionWith.handles || applier.state.handleKey !== undefined) return;
     this.#hasProposedKey = this.#propose({ op: 'PutHandleKey', hex: nonceOf(random) + nonceOf(random) }) !== undefined;
   }
 

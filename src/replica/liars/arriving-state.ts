@@ -1,4 +1,5 @@
 import type { LogIndex } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { EpochRecord } from '../../state/members.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { checkNewRules } from '../../state/snapshot/work-records.ts';
@@ -34,7 +35,7 @@ export class ArrivingState {
   constructor(own: ClusterState, isTrusted: boolean) {
     this.#state = ClusterState.restoring({}, !isTrusted);
     this.#leastVersion = own.version;
-    this.#ownRules = isTrusted || own.version < 5 || own.index === 0 ? undefined : own.rules.rules;
+    this.#ownRules = isTrusted || own.version < versionWith.boundedRules || own.index === 0 ? undefined : own.rules.rules;
     this.#isTrusted = isTrusted;
   }
 
@@ -86,7 +87,7 @@ export class ArrivingState {
     [this.#index, this.#ts] = [index, ts];
     if (version < this.#leastVersion) throw new RangeError(`it has state version ${version}, and this node has ${this.#leastVersion}`);
     const [kind] = record;
-    if (version === 1 || kind === 'state') return;
+    if (version < versionWith.snapshotHead || kind === 'state') return;
     if (kind !== 'epoch') this.#epochs ??= epochs.all();
     else if (this.#epochs !== undefined) throw new RangeError('an epoch follows other records');
   }

@@ -3,6 +3,7 @@ import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import type { Sizes } from '../../core/sizes.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
@@ -298,14 +299,14 @@ export class Claims {
     const named = this.#named.get(nameOf({ agent, generation })) ?? new Map<undefined, number>();
     const maxText = claims.reduce((sum, { request }) => sum + (request.maxText ?? Infinity), 0);
     const { version } = this.#context.applier.state;
-    const isMixed = version >= 5 && [...named.values()].some((count) => count < asked);
+    const isMixed = version >= versionWith.detailedClaims && [...named.values()].some((count) => count < asked);
     const question = {
       agent,
       generation,
       slots,
       types: this.#typesOf({ agent, generation }),
       ...(isMixed ? { byType: new Map(named) } : {}),
-      ...(version >= 5 && slots > 0 && maxText < Infinity ? { maxText } : {}),
+      ...(version >= versionWith.detailedClaims && slots > 0 && maxText < Infinity ? { maxText } : {}),
       waitMs,
       applied: this.#context.applier.index,
     };

@@ -1,6 +1,7 @@
 import type { Answer } from '../../core/errors.ts';
 import type { AgentId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { maxItems } from '../../state/bounds.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -65,7 +66,7 @@ export class Deliveries {
   /** True if an open claim may have the task. */
   isOpen({ state, via, fence }: Task): boolean {
     // State version 1 doesn't name the node. Later, a task without one has arrived.
-    const isOurs = via === this.#context.id || (via === undefined && this.#context.applier.state.version < 2);
+    const isOurs = via === this.#context.id || (via === undefined && this.#context.applier.state.version < versionWith.namedDeliverer);
     return this.#isCurrent && state === 'assigned' && isOurs && !this.#delivered.has(fence) && !this.#strays.has(fence);
   }
 
@@ -95,7 +96,7 @@ export class Deliveries {
    */
   take(command: CommandOf<'TakeTask'>, deadlineMs: number, done: (answer: Answer<CommandResult>) => void, by?: string): void {
     const { id, applier } = this.#context;
-    if (applier.state.version < 5) return this.#pipeline.submit(command, undefined, deadlineMs, done, by);
+    if (applier.state.version < versionWith.takenTasksDelivered) return this.#pipeline.submit(command, undefined, deadlineMs, done, by);
     const onAnswer = (answer: Answer<CommandResult>): void => {
       const task = applier.state.tasks.get(command.task);
       if (answer.ok && task?.via === id && task.fence === fenceOf(answer.value.index, 0)) {
@@ -127,7 +128,7 @@ export class Deliveries {
    * false: no byte of the answer has left this node. A task that its agent has begun meanwhile stays with it.
    */
   release(task: TaskId, fence: number, wasSent: boolean): void {
-    const unsent = this.#context.applier.state.version < 3 ? {} : { unsent: !wasSent };
+    const unsent = this.#context.applier.state.version < versionWith.freeReturns ? {} : { unsent: !wasSent };
     this.#unsent.set(fence, { task, wasSent, againMs: this.#context.clock.monotonicMs() + againMs });
     this.#submit({ op: 'ReleaseTask', task, fence, ...unsent }, (answer) => {
       if (answer.ok) this.#unsent.delete(fence);

@@ -1,6 +1,7 @@
 import { type Answer, failure, type Failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
@@ -137,12 +138,12 @@ export class Requests {
   timeToLive(key: string, renews: boolean, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>, by?: string): void {
     const { applier } = this.#context;
     const ask = (): void => this.ask({ kind: 'ttl', key, renews }, timeoutMs, done, by);
-    if (applier.state.version >= 5) return ask();
+    if (applier.state.version >= versionWith.keysThatExpire) return ask();
     // A leader of an earlier release can't read the question. But this node may only be behind.
     return this.read('linearizable', timeoutMs, (read) => {
       const { version } = applier.state;
-      if (read.ok && version >= 5) ask();
-      else done(read.ok ? { ok: false, failure: upgradeNeeded('a time to live', 5, version) } : read);
+      if (read.ok && version >= versionWith.keysThatExpire) ask();
+      else done(read.ok ? { ok: false, failure: upgradeNeeded('a time to live', versionWith.keysThatExpire, version) } : read);
     });
   }
 

@@ -1,4 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { done, emitAgent } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { loseAgent } from '../lapses.ts';
@@ -31,7 +32,7 @@ export const agentsDown = command({
     const lost = agents.flatMap(({ agent: id, generation }) => {
       const agent = registry.get(id);
       if (agent?.generation !== generation || agent.state === 'down') return [];
-      const drainEndsTs = machine.version >= 4 && agent.state === 'draining' ? machine.ts : undefined;
+      const drainEndsTs = machine.version >= versionWith.lastingDrains && agent.state === 'draining' ? machine.ts : undefined;
       return [registry.setState(id, 'down', drainEndsTs)];
     });
     const named = new Set(heirs.map(({ agent }) => agent));

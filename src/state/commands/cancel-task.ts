@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { isTerminal, isWaiting } from '../../tasks/task.ts';
 import { become, end } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
@@ -20,7 +21,8 @@ export const cancelTask = command({
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);
     // The client may repeat a request whose answer was lost.
-    if (task.state === 'cancelling' || task.state === 'cancelled') return machine.version < 2 ? wrongState(task) : taskAccepted(task);
+    if (task.state === 'cancelling' || task.state === 'cancelled')
+      return machine.version < versionWith.repeatableCancel ? wrongState(task) : taskAccepted(task);
     if (isTerminal(task.state)) return wrongState(task);
     if (isWaiting(task.state)) end(machine, task, 'cancelled', { cancelReason: 'client' }, 'client');
     else become(machine, task, 'cancelling', { cancelReason: 'client' }, 'client');

@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 import { type StoredTask, withError } from '../../tasks/task.ts';
 import { end } from '../../tasks/transitions.ts';
@@ -60,7 +61,7 @@ export const completeTask = command({
 /** True if another token has completed the task, and this one may not read. A repeat would confirm its guess. */
 function isResultHidden({ version, tokens, by }: Machine, { history }: StoredTask): boolean {
   const token = by === undefined ? undefined : tokens.get(by);
-  return version >= 5 && token !== undefined && !mayRead(token) && (history.at(-1)?.by ?? by) !== by;
+  return version >= versionWith.hiddenTasks && token !== undefined && !mayRead(token) && (history.at(-1)?.by ?? by) !== by;
 }
 
 /** Keeps a late result for inspection. A fence that was never issued is a caller's error, not a late result. */

@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { digestLength, maxDelayMs, maxKeyLength, maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, setOf, text, whole } from '../field.ts';
@@ -27,7 +28,7 @@ export const createToken = command({
   check: 'none',
   apply({ tokens, limits, index, ts, by, version }, { token: id, ttlMs, ...rest }) {
     if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
-    if (id === 'leader' && version >= 5)
+    if (id === 'leader' && version >= versionWith.leaderIdReserved)
       return refused('invalid_argument', 'the id leader stands for the leader in an audit; choose another');
     tokens.expire(ts);
     if (tokens.get(id) !== undefined) return refused('id_conflict', `there is a token ${id} already`);

@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { awaitedBy } from '../../tasks/gates/after.ts';
 import { isFailure } from '../../tasks/task.ts';
 import { end } from '../../tasks/transitions.ts';
@@ -45,7 +46,8 @@ export const openGate = command({
     else {
       const awaited = awaitedBy(machine, task);
       // Those that are passed over already count too, so that a repeat changes nothing.
-      const hasFailed = machine.version >= 6 && after.some((each) => isFailure(tasks.get(each)?.state ?? 'succeeded'));
+      const hasFailed =
+        machine.version >= versionWith.onlyFailedPassed && after.some((each) => isFailure(tasks.get(each)?.state ?? 'succeeded'));
       for (const before of hasFailed ? awaited.filter(({ state }) => isFailure(state)) : awaited) tasks.open({ before, task });
       onGateOpened(machine, task, 'opened', note);
     }

@@ -1,4 +1,5 @@
 import { isObject, objectOf } from '../../core/object-of.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { isSameRate, underRate } from '../../tasks/bucket.ts';
 import { periodEndTs } from '../../tasks/gates/budget.ts';
 import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
@@ -44,10 +45,11 @@ export const putQueue = command({
     if (settings instanceof Flaw) return refused('invalid_argument', settings.detail);
     const wasPaused = queue.pause !== undefined;
     // Tasks that came together beyond the burst are still being paid off.
-    const keepsIntake = machine.version >= 5 && isSameRate(queue.settings.intake, settings.intake);
+    const keepsIntake = machine.version >= versionWith.intakeKept && isSameRate(queue.settings.intake, settings.intake);
     const spentUntilTs = (queue.settings.budget && periodEndTs(queue.settings.budget, queue.spentTs)) ?? Infinity;
     // Without periods, the spending of one that has ended would count again, and forever.
-    if (machine.version >= 5 && settings.budget?.perMs === undefined && spentUntilTs <= ts) queue.spent = new Map();
+    if (machine.version >= versionWith.endedPeriodsForgotten && settings.budget?.perMs === undefined && spentUntilTs <= ts)
+      queue.spent = new Map();
     queues.set(id, queue);
     queue.settings = settings;
     queue.rateUs = underRate(settings.rate, queue.rateUs, ts);
@@ -84,7 +86,10 @@ function inKnownUnits(changes: Readonly<Record<string, unknown>>, before: QueueS
 function settingsAfter(before: QueueSettings, patch: string, version: number): QueueSettings | Flaw {
   const changes = patchField.read([patch], 0);
   if (changes instanceof Flaw) return changes;
-  const settings = settingsField.read([patched(before, version < 6 ? changes : inKnownUnits(changes, before), 5)], 0);
+  const settings = settingsField.read(
+    [patched(before, version < versionWith.caselessUnits ? changes : inKnownUnits(changes, before), 5)],
+    0,
+  );
   if (settings instanceof Flaw) return settings;
   const { intake, budget } = settings;
   return {

@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { excessOf, ruleTargets } from '../../tasks/rule.ts';
 import { maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -27,7 +28,7 @@ export const putRoutes = command({
       if (unknown !== undefined) return refused('invalid_argument', `rule ${rule.id}: there is no queue ${unknown.queue}; create it first`);
     }
     // Earlier releases have taken such rules.
-    const flaw = (stateVersion >= 5 ? excessOf(rules) : undefined) ?? table.replace(rules, index);
+    const flaw = (stateVersion >= versionWith.boundedRules ? excessOf(rules) : undefined) ?? table.replace(rules, index);
     return flaw === undefined ? done : refused('invalid_argument', flaw);
   },
 });

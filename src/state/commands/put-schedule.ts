@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { ruleTargets } from '../../tasks/rule.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { swarmConflict, timeConflict } from '../admission.ts';
@@ -29,7 +30,8 @@ export const putSchedule = command({
     const [task] = schedule.tasks;
     const queue = task?.queue;
     if (queue !== undefined && !queues.has(queue)) return unknownQueue(queue);
-    const conflict = version < 5 || task === undefined ? undefined : (conflictOf(machine, task) ?? timeConflict(machine, task));
+    const conflict =
+      version < versionWith.checkedSchedules || task === undefined ? undefined : (conflictOf(machine, task) ?? timeConflict(machine, task));
     if (conflict !== undefined) return conflict;
     // A script that sets the same dates again and again must not skip one that is due.
     const nextTs = before?.cron === schedule.cron && before.tz === schedule.tz ? before.nextTs : schedule.nextTs;

@@ -1,5 +1,6 @@
 import { defined } from '../../core/assert.ts';
 import type { AgentId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { type Agent, registrationLength } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { flawOfTags } from '../input-rules.ts';
@@ -90,7 +91,7 @@ export const registerAgent = command({
       const { id, generation, state } = before;
       return refused('stale_generation', `another process has registered agent ${id} since`, { generation, state });
     }
-    const maxText = version < 2 ? Infinity : limits.maxAgentText;
+    const maxText = version < versionWith.allTextCounted ? Infinity : limits.maxAgentText;
     if (textOfUp(registry, before) + registrationLength(registration) > maxText)
       return refused('overloaded', 'capabilities, swarms and labels of agents fill the room they have');
     if (before !== undefined) {

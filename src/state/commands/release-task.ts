@@ -1,4 +1,5 @@
 import { isName } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { type Agent, restAt } from '../../registry/agent.ts';
 import { handOverMs, maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
 import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
@@ -54,10 +55,10 @@ export const releaseTask = command({
     const task = heldTask(machine, release);
     if (isRefusal(task)) return task;
     // The agent has learned of the task in another way, and relies on its lease.
-    if (machine.version >= 5 && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
+    if (machine.version >= versionWith.begunTasksStay && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
     const isUntouched = release.begun === false;
     if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched || release.rest !== undefined ? {} : undefined), true);
-    const isCounted = machine.version >= 2;
+    const isCounted = machine.version >= versionWith.attemptsOnceBegun;
     if (task.state === 'cancelling' && isCounted) {
       endCancelling(machine, task, 'released');
       return taskAccepted(task);
@@ -69,7 +70,7 @@ export const releaseTask = command({
       return taskAccepted(task);
     }
     // An agent that drains or rests gets no other task, so this can't repeat.
-    const isDraining = machine.version >= 3 && giver?.state === 'draining';
+    const isDraining = machine.version >= versionWith.freeReturns && giver?.state === 'draining';
     const isResting = giver !== undefined && restAt(giver, machine.ts) !== undefined;
     const isFree = isDraining || isResting || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
@@ -78,7 +79,7 @@ export const releaseTask = command({
     const needs = release.to === undefined ? (isGivenUp ? unnamed(task, machine.version) : {}) : passedOn(task, release.to);
     // It asks for work again at once, and would get the same task until that has no attempt left.
     const avoided =
-      machine.version >= 4 && giver?.soft === true && isGivenUp && release.to === undefined
+      machine.version >= versionWith.softGiverAvoided && giver?.soft === true && isGivenUp && release.to === undefined
         ? { excluded: remembered(task.excluded, giver.id), exclusionEndsTs: machine.ts + handOverMs }
         : {};
     giveBack(machine, task, { isSpared, charge, ...needs, ...avoided }, 'released');

@@ -1,4 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { fenceOf } from '../../tasks/task.ts';
 import { maxNoteLength, reservationBounds } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -50,7 +51,7 @@ export const reservePaths = command({
     for (const [k, path] of wanted.entries()) {
       if (reservations.conflictOf({ agent, path, isShared }) !== undefined) continue;
       const own = reservations.of(agent).get(path);
-      const isOutdated = machine.version >= 5 && own !== undefined && isOfOldCluster(own.fence, index);
+      const isOutdated = machine.version >= versionWith.recoveredReservations && own !== undefined && isOfOldCluster(own.fence, index);
       const kept = own?.isShared === isShared && !isOutdated ? own : undefined;
       // The fence of an exclusive reservation is higher than those of all that shared its files.
       if (own !== undefined && kept === undefined) endReservation(machine, own, 'released');

@@ -1,4 +1,5 @@
 import type { TaskId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { signatureWith } from '../../tasks/signature.ts';
 import { isFailure, type StoredTask } from '../../tasks/task.ts';
@@ -28,7 +29,7 @@ export const retryTask = command({
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
-    const refusal = machine.version < 3 ? lackOfRoom(machine, [task]) : obstacleOf(machine, task);
+    const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [task]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
@@ -42,7 +43,7 @@ export const retryTask = command({
       stack: undefined,
       asked: task.extras.approval && { index, ts },
     };
-    const extras = machine.version < 5 ? kept : { ...kept, retriedIndex: index };
+    const extras = machine.version < versionWith.forceByIndex ? kept : { ...kept, retriedIndex: index };
     const changes = {
       ...passedOn({ ...task, extras, signature: signatureWith(task, extras) }, undefined),
       attempt: 0,
@@ -71,11 +72,13 @@ function obstacleOf({ tasks, queues, limits, version }: Machine, task: StoredTas
   if (tasks.graph.isDue(task)) return refused('overloaded', 'the end of the task has yet to reach all its successors; try again');
   // Ended tasks may have many times as many names as the graph has room for.
   const names = task.extras?.after?.length ?? 0;
-  if (version >= 5 && names > 0 && tasks.graph.size + names > retriedEdges * limits.maxEdges)
+  if (version >= versionWith.boundedPredecessors && names > 0 && tasks.graph.size + names > retriedEdges * limits.maxEdges)
     return refused('overloaded', 'unfinished tasks name as many predecessors as this cluster keeps');
   // A failed predecessor that the task has passed over had no result for it.
   const isPassed = (id: TaskId): boolean =>
-    version >= 6 && isFailure(tasks.purged(id)?.state ?? 'succeeded') && task.extras?.waitsFor?.includes(id) !== true;
+    version >= versionWith.removedPredecessors &&
+    isFailure(tasks.purged(id)?.state ?? 'succeeded') &&
+    task.extras?.waitsFor?.includes(id) !== true;
   const gone = task.extras?.after?.find((id) => tasks.predecessor(task, id) === undefined && !isPassed(id));
   return gone === undefined ? undefined : refused('unknown_task', `the task is to run after ${gone}, which was removed`);
 }

@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { done, type Machine } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { defaultQueue } from '../../tasks/task.ts';
@@ -36,17 +37,18 @@ export const setStateVersion = command({
   check: 'none',
   apply(machine, { version }) {
     const { tasks } = machine;
+    const reaches = (first: number): boolean => machine.version < first && version >= first;
     // In version 1, a node begins a task before its agent gets it. Later, only the node that an assignment names
     // delivers it, and these name none.
-    const undelivered = machine.version < 2 && version >= 2 ? [...tasks.held()].filter(({ state }) => state === 'assigned') : [];
+    const undelivered = reaches(versionWith.namedDeliverer) ? [...tasks.held()].filter(({ state }) => state === 'assigned') : [];
     for (const { id } of undelivered) {
       const task = tasks.record(id);
       if (task !== undefined) become(machine, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, 'undelivered');
     }
     machine.raiseVersion(version);
-    if (machine.version < 3 && version >= 3) beginQueues({ ...machine, version });
+    if (reaches(versionWith.queues)) beginQueues({ ...machine, version });
     // Their prefixes are spelled otherwise from here on.
-    if (machine.version < 6 && version >= 6) for (const reservation of machine.reservations.all()) machine.reservations.put(reservation);
+    if (reaches(versionWith.exactPathOverlap)) for (const reservation of machine.reservations.all()) machine.reservations.put(reservation);
     return done;
   },
 });

@@ -1,3 +1,4 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
 import { admit } from '../admission.ts';
 import { maxAfterInCommand, maxRuleSteps } from '../bounds.ts';
@@ -35,7 +36,10 @@ export const submitTasks = command({
     const edges = tasks.reduce((sum, { options }) => sum + (options?.after?.length ?? 0), 0);
     if (edges > maxAfterInCommand)
       return refused('too_large', `the tied tasks have ${edges} names in after; the limit is ${maxAfterInCommand}; submit them in parts`);
-    if (machine.version >= 4 && machine.rules.stepsFor(tasks.filter(({ queue }) => queue === undefined)) > maxRuleSteps)
+    if (
+      machine.version >= versionWith.boundedTiedTasks &&
+      machine.rules.stepsFor(tasks.filter(({ queue }) => queue === undefined)) > maxRuleSteps
+    )
       return refused('too_large', 'the rules would take too long for the tied tasks; name their queues, or submit them in parts');
     const added = admit(machine, tasks);
     return 'ok' in added ? added : done;

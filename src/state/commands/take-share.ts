@@ -1,5 +1,6 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import type { NodeId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { commitOf, type SplitShare } from '../../crypto/sealed-records.ts';
 import { isSignedBy } from '../../crypto/signed-text.ts';
 import { keyLength, maxNameLength, maxShareLength, maxShares, maxTakes, signatureLength } from '../bounds.ts';
@@ -74,7 +75,7 @@ function moved(secret: SealedSecret, { from, commits }: TakenShare, { shares: ho
   if (commitOf({ commits }) !== commitOf(secret.value)) return secret;
   const taken = secret.taken.filter((one) => areEqual(one.from, from) && areEqual(one.commits, commits));
   // Voters without a key are no holders, so F by the holders alone could be too low.
-  const liars = version < 5 ? 0 : commits.length - 1;
+  const liars = version < versionWith.quorumOfShares ? 0 : commits.length - 1;
   if (taken.length < Math.max(holders.length - faultTolerance(holders.length), 2 * liars + 1)) return secret;
   const shares = holders.map((one) => ({ ...one, sealed: taken.find(({ node }) => node === one.node)?.sealed ?? '' }));
   return {

@@ -1,4 +1,5 @@
 import { assert } from '../../core/assert.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { dueForRemoval, nextForgotten } from '../../tasks/retention.ts';
 import { done, type Machine } from '../machine.ts';
 import { type StoredTask, timeoutTsOf } from '../../tasks/task.ts';
@@ -33,7 +34,7 @@ export const tick = command({
       moved += movesOfEnd(machine, task) - 1;
     }
     passOnEnds(machine, limits.maxMovesPerTick);
-    if (machine.version >= 5) purgeExcess(machine, limits.maxMovesPerTick);
+    if (machine.version >= versionWith.backlogForTicks) purgeExcess(machine, limits.maxMovesPerTick);
     let dropped = 0;
     for (const task of dueForRemoval(machine, ts)) {
       if (dropped++ === limits.maxMovesPerTick) break;

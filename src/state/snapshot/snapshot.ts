@@ -1,4 +1,5 @@
 import { type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/former.ts';
@@ -187,21 +188,21 @@ function* write(view: View, at: Moment): Generator<SnapshotRecord, void, undefin
 
 function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefined> {
   // State version 1 was not written.
-  yield at.version === 1 ? ['state', format, at.index, at.ts] : ['state', format, at.index, at.ts, at.version];
+  yield at.version < versionWith.snapshotHead ? ['state', format, at.index, at.ts] : ['state', format, at.index, at.ts, at.version];
   // First, so that a node can check them before it takes the rest from a leader.
-  if (at.version > 1) yield* epochsIn(view);
+  if (at.version >= versionWith.snapshotHead) yield* epochsIn(view);
   for (const { key, value, version, ttlMs } of view.keys)
     yield ttlMs === undefined ? ['key', key, value, version] : ['key', key, value, version, ttlMs];
   for (const member of view.members) yield writeMember(member);
   for (const [hash, endTs] of view.tokens) yield ['token', hash, endTs];
-  if (at.version === 1) yield* epochsIn(view);
+  if (at.version < versionWith.snapshotHead) yield* epochsIn(view);
   for (const decision of view.decisions) yield writeDecision(decision);
   for (const [proposer, proposerSeq] of view.forgotten) yield ['forgotten', proposer, proposerSeq];
   for (const token of view.access) yield writeToken(token);
   for (const id of view.retired) yield ['retired', id];
   yield* writeSecrets(view.secrets, view.sealKeys);
   yield* view.placement;
-  if (at.version > 2) yield* view.work;
+  if (at.version >= versionWith.queues) yield* view.work;
   yield* view.teamwork;
   yield* view.copies;
   for (const agent of view.agents) yield writeAgent(agent);

@@ -1,4 +1,5 @@
 import { type AgentId, agentId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { type Agent, capacityOf, restAt } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
@@ -9,7 +10,7 @@ type Tables = Pick<GateTables, 'version' | 'registry' | 'seats' | 'tasks'>;
 /** True for an agent with a role while another one holds its group's seat. */
 export function isBackup({ version, registry, seats }: Omit<Tables, 'tasks'>, { id, role, group }: Agent): boolean {
   if (role === undefined || group === undefined) return false;
-  return version < 3 ? role === 'backup' && registry.hasPrimary(group) : seats.get(group)?.holder !== id;
+  return version < versionWith.seats ? role === 'backup' && registry.hasPrimary(group) : seats.get(group)?.holder !== id;
 }
 
 /** When the agent's breaker lets the next task through; undefined if it keeps none from the agent. */
@@ -17,12 +18,13 @@ export const trialTsOf = ({ registry }: Pick<Tables, 'registry'>, { breaker }: A
   breaker?.trialTs === undefined || registry.areMostBroken ? undefined : breaker.trialTs;
 
 /** Whether the agent's tasks name so many predecessors that it gets no further ones. */
-export const holdsManyNames = ({ version, tasks }: Tables, { id }: Agent): boolean => version >= 5 && tasks.namesAt(id) >= maxHeldNames;
+export const holdsManyNames = ({ version, tasks }: Tables, { id }: Agent): boolean =>
+  version >= versionWith.boundedPredecessors && tasks.namesAt(id) >= maxHeldNames;
 
 /** How many more tasks the agent may hold. Only plain work comes ahead of need. */
 export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolean): number {
   // Before version 3, only the leader keeps tasks from a backup.
-  if (agent.state !== 'up' || (tables.version >= 3 && isBackup(tables, agent)) || holdsManyNames(tables, agent)) return 0;
+  if (agent.state !== 'up' || (tables.version >= versionWith.seats && isBackup(tables, agent)) || holdsManyNames(tables, agent)) return 0;
   if (restAt(agent, ts) !== undefined) return 0;
   const trialTs = trialTsOf(tables, agent);
   if (trialTs !== undefined) return Math.min(Number(ts >= trialTs), agent.concurrency - agent.load);
@@ -47,8 +49,10 @@ export function awaitedFor(tables: GateTables, task: Task): AgentId | undefined 
   const named = namedAgentOf(task);
   if (named === undefined) return undefined;
   const heir = tables.registry.get(agentId(named));
-  if (tables.version >= 5 && heir !== undefined && isBackup(tables, heir)) return undefined;
-  return tables.version < 4 || (heir?.state === 'up' && isAble(tables, task, heir)) ? agentId(named) : undefined;
+  if (tables.version >= versionWith.backupsNotAwaited && heir !== undefined && isBackup(tables, heir)) return undefined;
+  return tables.version < versionWith.passedTasksReopen || (heir?.state === 'up' && isAble(tables, task, heir))
+    ? agentId(named)
+    : undefined;
 }
 
 /** Whether the task waits for another agent. */
@@ -60,6 +64,6 @@ export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: 
   isForOther(tables, task, agent) ||
   !servesQueue(agent, task.queue) ||
   // The leader may have chosen the agent for another submission of this id, which was then rejected.
-  (tables.version >= 5 && !mayWorkIn(tables, task.swarm, agent)) ||
+  (tables.version >= versionWith.swarmOfToken && !mayWorkIn(tables, task.swarm, agent)) ||
   !tables.registry.satisfies(agent.id, task.requires, task.swarm) ||
   (isSuspect(task) && holdsSuspect(tables, agent));

@@ -1,0 +1,155 @@
+/**
+ * The first state version with each rule that older ones lack (`src/state/versions.ts`). Code asks
+ * `version >= versionWith.rule`, and never compares with a number. The old behaviour has to stay: a cluster keeps its
+ * version until its upgrade is finished, and old entries must have the same effect whenever they are applied.
+ */
+export const versionWith = {
+  /** An assignment names the node that delivers the task. Before, the node that starts it does. */
+  namedDeliverer: 2,
+  /** An attempt counts only once the agent has begun. `ReleaseTask` ends a task that is being cancelled. */
+  attemptsOnceBegun: 2,
+  /** Only the leader keeps a task from the agent that lost it, and for 5 s instead of 30. */
+  leaderAvoidsAgents: 2,
+  /** `CancelTask` may be repeated. */
+  repeatableCancel: 2,
+  /** `DrainAgent` can name one registration. */
+  drainByGeneration: 2,
+  /** Dead tasks have room of their own, and stay for 7 days. */
+  deadTasksApart: 2,
+  /** The text of registrations has a limit, and that of tasks includes requirements and errors. */
+  allTextCounted: 2,
+  /** Commands and sessions belong to the token that gave them. */
+  tokens: 2,
+  /** A session tells a repeated command from another one with the same number. */
+  commandChecksums: 2,
+  /** Only voters forward the commands of administrators. */
+  votersAdminister: 2,
+  /** Members have labels. */
+  memberLabels: 2,
+  /** Secrets are sealed, so that no node can read them. */
+  sealedSecrets: 2,
+  /** An approval to unlock a secret names its version. */
+  unlockByVersion: 2,
+  /** A snapshot begins with its state version and the epochs. */
+  snapshotHead: 2,
+  /** An epoch notes the voters that have lost their disks. */
+  lostDisksNoted: 2,
+
+  /** Tasks belong to queues, which have limits, defaults and events, and keep their own dead tasks. */
+  queues: 3,
+  /** Tasks may wait for a person or a vote. An agent that is a person needs the scope `approve`. */
+  approvals: 3,
+  /** One member of a group holds its seat, and heartbeats report the state that each member has. */
+  seats: 3,
+  /** Failures count against agents and queues, and losses against tasks. */
+  breakers: 3,
+  /** The log notes when an attempt began and how it ended. */
+  measuredAttempts: 3,
+  /** The heartbeat of a task may have usage, a note and output. */
+  taskReports: 3,
+  /** A task may have a `traceparent`. */
+  traceparent: 3,
+  /** A return costs a task nothing if it never reached its agent, or if that drains. */
+  freeReturns: 3,
+  /** `RetryTask` needs no room in the cluster. */
+  retryWithoutRoom: 3,
+
+  /** The cluster has a key for the handles of MCP. */
+  handles: 4,
+  /** A task may have `baggage`. */
+  baggage: 4,
+  /** A drain outlasts the loss of its agent. */
+  lastingDrains: 4,
+  /** A task that was passed to an agent waits only while that is up, and is open to all once it is lost. */
+  passedTasksReopen: 4,
+  /** A task avoids a soft agent that has released it to anyone. */
+  softGiverAvoided: 4,
+  /** `SubmitTasks` limits the steps of the rules. */
+  boundedTiedTasks: 4,
+  /** A task with many predecessors counts as several moves when it ends. */
+  weighedEnds: 4,
+
+  /** A key may have a time to live. */
+  keysThatExpire: 5,
+  /** The leader runs autopilot, and answers questions about it. */
+  autopilot: 5,
+  /** The leader reports how far each member has come. */
+  replicationReports: 5,
+  /** A new leader's first command is `BeginTerm`. */
+  termsInLog: 5,
+  /** No token may be named `leader`. */
+  leaderIdReserved: 5,
+  /** Idempotency keys cover schedules, and requests of many commands. */
+  repeatableRequests: 5,
+  /** The id of a task may have braces, which choose its cell. */
+  bracesInIds: 5,
+  /** A claim tells the leader its slots by type, and its limit of text. */
+  detailedClaims: 5,
+  /** `TakeTask` names the node that delivers the task. */
+  takenTasksDelivered: 5,
+  /** A node that could not send a task doesn't release it once its agent has begun. */
+  begunTasksStay: 5,
+  /** The leader names the heirs of a seat before a command frees it. */
+  namedHeirs: 5,
+  /** The holder of a seat that registers again yields it, also if it is a primary. */
+  restartYieldsSeat: 5,
+  /** A task that was passed to a backup doesn't wait for it. */
+  backupsNotAwaited: 5,
+  /** No task without a swarm is assigned to an agent whose token is for one. */
+  swarmOfToken: 5,
+  /** Only administrators write an upgrade's keys, through voters, or submit tasks with a schedule's ids. */
+  protectedNames: 5,
+  /** No token takes over another's agent that is not down. */
+  noTakeover: 5,
+  /** A token without `read` learns neither state nor result of another's task from an answer. */
+  hiddenTasks: 5,
+  /** `PutSchedule` rejects a task that is for another swarm than its queue. */
+  checkedSchedules: 5,
+  /** `PutRoutes` rejects rules that would take too long to compile. */
+  boundedRules: 5,
+  /** A `PutQueue` that leaves `intake` as it is doesn't change its bucket. */
+  intakeKept: 5,
+  /** Removing a budget's `perMs` forgets the spending of a period that has ended. */
+  endedPeriodsForgotten: 5,
+  /** Only a `Tick` goes on with the successors and removals that the end of a task has left. */
+  backlogForTicks: 5,
+  /** An agent is full once its tasks name 20,000 predecessors. `RetryTask` limits those of all tasks. */
+  boundedPredecessors: 5,
+  /** Sessions keep 250,000 results; then the one with the oldest ends. */
+  boundedResults: 5,
+  /** Long errors have less room in tasks that stay, and in idempotency keys. */
+  boundedErrors: 5,
+  /** If all idempotency keys are recent, the token with the most loses its oldest. */
+  fairIdempotencyKeys: 5,
+  /** `RetryTask` notes its index, and `force` checks the `taskIndex` of its payload. */
+  forceByIndex: 5,
+  /** A reservation from before a recovery gets a new fence when it is renewed. */
+  recoveredReservations: 5,
+  /** Shares of secrets name their epoch. */
+  sharesByEpoch: 5,
+  /** New shares replace the old ones only once 2F + 1 members have theirs, with F by all voters. */
+  quorumOfShares: 5,
+  /** The recipient of a secret can't have half of a surrogate pair. */
+  wellFormedRecipients: 5,
+  /** The change that leaves too few voters for the guard ends all join tokens and promotions. */
+  lapseEndsJoins: 5,
+
+  /** Ended tasks stay as long as their queue says, and while a failed successor is kept. */
+  retentionByQueue: 6,
+  /** A removed predecessor is told from an unknown one. A retry needs none that was passed over. */
+  removedPredecessors: 6,
+  /** A task avoids the agents at which it failed. */
+  failedAgentsAvoided: 6,
+  /** A failure during an outage costs no attempt. */
+  freeOutages: 6,
+  /** A delay must end before the deadline. */
+  delayBeforeDeadline: 6,
+  /** `OpenGate` passes over only the failed predecessors, if there are any. */
+  onlyFailedPassed: 6,
+  /** The case of a budget's unit doesn't count. */
+  caselessUnits: 6,
+  /** Reserved paths are compared in Unicode's form NFC, and beyond their brackets. */
+  exactPathOverlap: 6,
+  /** The progress of a task may exceed `earlierMaxProgress`. */
+  wideProgress: 6,
+} as const;
