@@ -1,7 +1,7 @@
 import { open, rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { AgingMap } from '../../src/core/aging-map.ts';
+import { BoundedMap } from '../../src/core/bounded-map.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { nodeId } from '../../src/core/ids.ts';
 import type { Deed } from '../../src/index.ts';
@@ -128,13 +128,12 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
  */
 async function tokenNamer(): Promise<(part: z.infer<typeof partSchema>) => readonly Deed[]> {
   const { deedsOf } = await server();
-  const tokens = new AgingMap<string, string>();
+  const tokens = new BoundedMap<string, string>(maxSessions);
   return ({ entries, sessions, renewals }) => {
     const owners = new Map(sessions.map(({ id, by }) => [`session ${id}`, by]));
     return entries.flatMap(deedsOf).map((deed) => {
       if (renewals.includes(deed.index)) return { ...deed, about: { type: 'renewal' } };
       if (deed.what === 'OpenSession' && deed.by !== 'session 0') tokens.set(`session ${deed.index}`, deed.by);
-      if (tokens.size > maxSessions) tokens.delete(tokens.oldest ?? '');
       return { ...deed, by: tokens.get(deed.by) ?? owners.get(deed.by) ?? deed.by };
     });
   };

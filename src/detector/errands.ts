@@ -1,3 +1,4 @@
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { NodeId } from '../core/ids.ts';
 
 /** A probe that this node makes for another, until it is answered or forgotten. */
@@ -17,7 +18,7 @@ const maxPerSecond = 20;
 
 /** Probes that this node makes on behalf of other nodes. */
 export class Errands {
-  readonly #open = new Map<number, Errand>();
+  readonly #open = new BoundedMap<number, Errand>(maxErrands);
   /** The requests of this second, by asker and target. */
   readonly #counts = new Map<string, number>();
   #secondBeganMs = -Infinity;
@@ -35,8 +36,6 @@ export class Errands {
   }
 
   add(nonce: number, errand: Errand): void {
-    const [oldest] = this.#open.keys();
-    if (this.#open.size === maxErrands && oldest !== undefined) this.#open.delete(oldest);
     this.#open.set(nonce, errand);
   }
 

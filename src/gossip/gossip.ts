@@ -1,3 +1,4 @@
+import { BoundedMap } from '../core/bounded-map.ts';
 import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Random } from '../core/random.ts';
@@ -80,7 +81,7 @@ export class Gossip {
   /** The latest write that each node reported about itself. Other nodes' reports beyond it may be false. */
   readonly #named = new Map<NodeId, number>();
   /** Ids of batches that arrived before earlier ones, which `have` doesn't cover. The oldest are dropped first. */
-  readonly #early = new Set<string>();
+  readonly #early = new BoundedMap<string, true>(maxRemembered);
   readonly #neededMs = new Map<NodeId, number>();
   #counter: number;
   #flushAtMs = Number.POSITIVE_INFINITY;
@@ -334,7 +335,7 @@ export class Gossip {
     this.counters.batchesTaken++;
     if (this.#store.streams.haveOf(origin, bootOf(high)) >= low - 1) this.#store.streams.advance({ node: origin, counter: high });
     else {
-      this.#remember(batchId(origin, high));
+      this.#early.set(batchId(origin, high), true);
       this.#missed(from, header, undefined, now);
     }
     return fair.length === updates.length ? taken : this.refusals.reject('spoofed', origin);
@@ -350,14 +351,6 @@ export class Gossip {
       this.#antiEntropy.hurry(now.ms);
     }
     return why === undefined ? taken : this.refusals.ignore(why);
-  }
-
-  #remember(id: string): void {
-    this.#early.add(id);
-    for (const oldest of this.#early) {
-      if (this.#early.size <= maxRemembered) break;
-      this.#early.delete(oldest);
-    }
   }
 
   /**

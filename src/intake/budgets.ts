@@ -1,3 +1,4 @@
+import { type BucketLimits, TokenBucket } from '../core/token-bucket.ts';
 import type { Clock } from '../core/clock.ts';
 
 /**
@@ -59,8 +60,7 @@ const refillMs = 2000;
 const minPurses = 1024;
 
 interface Purse {
-  left: number;
-  filledMs: number;
+  readonly bucket: TokenBucket;
   blamedMs: number;
 }
 
@@ -71,7 +71,7 @@ interface Purse {
  */
 export class Budgets<Sender> {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #perSecond: number;
+  readonly #limits: BucketLimits;
   readonly #onRefused: (sender: Sender) => void;
   readonly #purses = new Map<Sender, Purse>();
   #sweepAt = minPurses;
@@ -81,18 +81,18 @@ export class Budgets<Sender> {
   /** @param onRefused called each time that a sender is refused. */
   constructor(clock: Pick<Clock, 'monotonicMs'>, perSecond = memberPerSecond, onRefused: (sender: Sender) => void = () => {}) {
     this.#clock = clock;
-    this.#perSecond = perSecond;
+    this.#limits = { perSecond, burst: perSecond, maxDebt: perSecond };
     this.#onRefused = onRefused;
   }
 
   /** Further budgets of half the size, for work that third parties can cause. A refusal there has no consequences. */
   aside(): Budgets<Sender> {
-    return new Budgets(this.#clock, this.#perSecond / 2);
+    return new Budgets(this.#clock, this.#limits.perSecond / 2);
   }
 
   /** True if the sender has something left; otherwise it is refused. */
   admits(sender: Sender): boolean {
-    const isAdmitted = this.#purseOf(sender).left > 0;
+    const isAdmitted = this.#purseOf(sender).bucket.tokens > 0;
     if (!isAdmitted) this.#onRefused(sender);
     return isAdmitted;
   }
@@ -110,12 +110,12 @@ export class Budgets<Sender> {
 
   /** True if the sender that is being served has nothing left, so that the rest of what it sent isn't worth a look. */
   get isOverdrawn(): boolean {
-    return this.#payer !== undefined && this.#payer.left <= 0;
+    return this.#payer !== undefined && this.#payer.bucket.tokens <= 0;
   }
 
   /** Charges the sender that is being served, if any. */
   charge(price: number): void {
-    if (this.#payer !== undefined) this.#payer.left = Math.max(-this.#perSecond, this.#payer.left - price);
+    this.#payer?.bucket.spend(price);
   }
 
   /**
@@ -125,8 +125,8 @@ export class Budgets<Sender> {
   blame(): boolean {
     this.charge(prices.wrong);
     const purse = this.#payer;
-    if (purse === undefined || purse.filledMs - purse.blamedMs < 1000) return false;
-    purse.blamedMs = purse.filledMs;
+    if (purse === undefined || purse.bucket.refilledMs - purse.blamedMs < 1000) return false;
+    purse.blamedMs = purse.bucket.refilledMs;
     return true;
   }
 
@@ -135,8 +135,8 @@ export class Budgets<Sender> {
    * reserve: a liar can make an honest member ask for large answers, and that member's other frames must get through.
    */
   afford(price: number): boolean {
-    const reserve = Math.min(4 * price, this.#perSecond / 2);
-    if (this.#payer !== undefined && this.#payer.left < price + reserve) return false;
+    const reserve = Math.min(4 * price, this.#limits.perSecond / 2);
+    if (this.#payer !== undefined && this.#payer.bucket.tokens < price + reserve) return false;
     this.charge(price);
     return true;
   }
@@ -151,7 +151,7 @@ export class Budgets<Sender> {
 
   /** Senders may be ever new, such as tokens that live for minutes. */
   #sweep(nowMs: number): void {
-    for (const [sender, { filledMs }] of this.#purses) if (nowMs - filledMs >= refillMs) this.#purses.delete(sender);
+    for (const [sender, { bucket }] of this.#purses) if (nowMs - bucket.refilledMs >= refillMs) this.#purses.delete(sender);
     this.#sweepAt = Math.max(minPurses, 2 * this.#purses.size);
   }
 
@@ -160,12 +160,11 @@ export class Budgets<Sender> {
     const purse = this.#purses.get(sender);
     if (purse === undefined) {
       if (this.#purses.size >= this.#sweepAt) this.#sweep(nowMs);
-      const full = { left: this.#perSecond, filledMs: nowMs, blamedMs: -Infinity };
+      const full = { bucket: new TokenBucket(this.#limits, nowMs), blamedMs: -Infinity };
       this.#purses.set(sender, full);
       return full;
     }
-    purse.left = Math.min(this.#perSecond, purse.left + ((nowMs - purse.filledMs) * this.#perSecond) / 1000);
-    purse.filledMs = nowMs;
+    purse.bucket.refill(nowMs);
     return purse;
   }
 }

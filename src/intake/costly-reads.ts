@@ -1,4 +1,5 @@
 import type { Timers } from '../core/clock.ts';
+import { TurnMeter } from './turn-meter.ts';
 
 /** Time that all connections together may take for what they read in one turn of the event loop. */
 const turnMs = 50;
@@ -19,18 +20,16 @@ export interface Pausable {
  * pongs or 90,000 records of TLS, which no limit on messages counts.
  */
 export class CostlyReads {
-  readonly #timers: Pick<Timers, 'defer'>;
+  readonly #turn: TurnMeter;
   readonly #all: () => Iterable<Pausable>;
   readonly #paused = new Set<Pausable>();
   /** Those that are paused only for the rest of this turn. */
   readonly #resting: Pausable[] = [];
   /** The time that each connection has taken in this turn. */
   readonly #ownMs = new Map<Pausable, number>();
-  /** Undefined before the first read of a turn. */
-  #usedMs: number | undefined;
 
   constructor(timers: Pick<Timers, 'defer'>, all: () => Iterable<Pausable>) {
-    this.#timers = timers;
+    this.#turn = new TurnMeter(timers, () => this.#next());
     this.#all = all;
   }
 
@@ -38,8 +37,9 @@ export class CostlyReads {
   charge(connection: Pausable, ms: number): void {
     const ownMs = (this.#ownMs.get(connection) ?? 0) + ms;
     this.#ownMs.set(connection, ownMs);
-    const beforeMs = this.#usedMs ?? 0;
-    const usedMs = this.#use(ms);
+    const beforeMs = this.#turn.used;
+    this.#turn.charge(ms);
+    const usedMs = this.#turn.used;
     if (beforeMs < lastMs && usedMs >= lastMs) this.#endTurn();
     if (usedMs < turnMs || ownMs < quickMs) return;
     connection.pause();
@@ -55,13 +55,7 @@ export class CostlyReads {
     }
   }
 
-  #use(ms: number): number {
-    if (this.#usedMs === undefined) this.#timers.defer(() => this.#next());
-    return (this.#usedMs = (this.#usedMs ?? 0) + ms);
-  }
-
   #next(): void {
-    this.#usedMs = undefined;
     this.#ownMs.clear();
     for (const connection of this.#resting.splice(0)) connection.resume();
     let count = 0;
@@ -70,6 +64,6 @@ export class CostlyReads {
       this.#paused.delete(connection);
       connection.resume();
     }
-    if (this.#paused.size > 0) this.#use(0);
+    if (this.#paused.size > 0) this.#turn.charge(0);
   }
 }

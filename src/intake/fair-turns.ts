@@ -1,4 +1,5 @@
 import type { Timers } from '../core/clock.ts';
+import { TurnMeter } from './turn-meter.ts';
 
 /** The turns of one client. */
 export interface ClientTurns {
@@ -14,16 +15,15 @@ export interface ClientTurns {
  * time.
  */
 export class FairTurns {
-  readonly #timers: Pick<Timers, 'defer'>;
+  readonly #turn: TurnMeter;
   readonly #max: number;
   /** The streams that wait, by client. The first client is next. */
   readonly #waiting = new Map<string, (() => void)[]>();
-  #used = 0;
   /** Less than `#max` while a stream runs that has waited: it gets only its part of the turn. */
   #limit: number;
 
   constructor(timers: Pick<Timers, 'defer'>, max: number) {
-    this.#timers = timers;
+    this.#turn = new TurnMeter(timers, () => this.#next());
     this.#max = max;
     this.#limit = max;
   }
@@ -34,7 +34,7 @@ export class FairTurns {
   }
 
   #take(client: string, retry: () => void): boolean {
-    if (this.#used < this.#limit) {
+    if (this.#turn.used < this.#limit) {
       this.#charge(1);
       return true;
     }
@@ -43,20 +43,18 @@ export class FairTurns {
   }
 
   #charge(price: number): void {
-    if (this.#used === 0 && price > 0) this.#timers.defer(() => this.#next());
-    this.#used += price;
+    if (price > 0) this.#turn.charge(price);
   }
 
   #next(): void {
-    this.#used = 0;
     // A client that goes on waiting comes again at the end.
     for (const [client, retries] of this.#waiting) {
-      if (this.#used >= this.#max) break;
+      if (this.#turn.used >= this.#max) break;
       const part = Math.ceil(this.#max / this.#waiting.size / retries.length);
       const retry = retries.shift();
       this.#waiting.delete(client);
       if (retries.length > 0) this.#waiting.set(client, retries);
-      this.#limit = Math.min(this.#max, this.#used + part);
+      this.#limit = Math.min(this.#max, this.#turn.used + part);
       retry?.();
     }
     this.#limit = this.#max;

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { type Failure, failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import { isTemporary } from '../core/retry.ts';
 import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
@@ -224,9 +225,9 @@ export async function waitIn({ identity }: McpDoor, taskId: string) {
 
 type McpWait = NonNullable<Awaited<ReturnType<typeof waitIn>>>;
 
-/** Only a poll takes work, so a task ends when its client stops polling. This process also remembers the newest. */
-const cancelled = new Set<string>();
 const maxCancelled = 1000;
+/** Only a poll takes work, so a task ends when its client stops polling. This process also remembers the newest. */
+const cancelled = new BoundedMap<string, true>(maxCancelled);
 
 /** `tasks/cancel`. */
 export async function cancelWait({ cluster, identity }: McpDoor, { signal }: McpCaller, { taskId, me }: McpWait): Promise<McpResult> {
@@ -234,8 +235,7 @@ export async function cancelWait({ cluster, identity }: McpDoor, { signal }: Mcp
   // The id gives no right: only a token that may speak for the agent ends its wait.
   if (agent !== undefined)
     await holdingsOf(new Asker(cluster, signal), agent.name, { consistency: 'local' }).catch(unless('unknown_agent'));
-  const [oldest = ''] = cancelled.add(taskId);
-  if (cancelled.size > maxCancelled) cancelled.delete(oldest);
+  cancelled.set(taskId, true);
   return {};
 }
 

@@ -1,3 +1,4 @@
+import { TokenBucket } from '../core/token-bucket.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Matrix } from './matrix.ts';
 import type { ReachGraph } from './reach-graph.ts';
@@ -6,8 +7,7 @@ import type { ReachGraph } from './reach-graph.ts';
  * Bytes a second, and in one burst, that a node relays for others. That is enough for control frames; bulk data waits
  * for the direct link.
  */
-const bytesPerSecond = 1024 * 1024;
-const burstBytes = 256 * 1024;
+const relayedBytes = { perSecond: 1024 * 1024, burst: 256 * 1024 };
 
 /**
  * The node that relays frames from `from` to `to` when the two don't hear each other (one hop, as in NIFTY, Alfatafta
@@ -25,23 +25,5 @@ export function relayFor(from: NodeId, to: NodeId, graph: ReachGraph, matrix: Ma
     .at(0);
 }
 
-/**
- * Limits how much a node relays for others (a token bucket). Frames above the limit are dropped, because the protocols
- * retry.
- */
-export class RelayBudget {
-  #bytes = burstBytes;
-  #filledMs: number;
-
-  constructor(nowMs: number) {
-    this.#filledMs = nowMs;
-  }
-
-  take(bytes: number, nowMs: number): boolean {
-    this.#bytes = Math.min(burstBytes, this.#bytes + (Math.max(0, nowMs - this.#filledMs) * bytesPerSecond) / 1000);
-    this.#filledMs = nowMs;
-    if (bytes > this.#bytes) return false;
-    this.#bytes -= bytes;
-    return true;
-  }
-}
+/** Limits the bytes that a node relays for another. Frames above it are dropped, because the protocols retry. */
+export const relayBudget = (nowMs: number): TokenBucket => new TokenBucket(relayedBytes, nowMs);

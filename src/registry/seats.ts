@@ -1,4 +1,4 @@
-import { AgingMap } from '../core/aging-map.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { AgentId } from '../core/ids.ts';
 
 /** The state that a holder has saved elsewhere. An heir with less must load `ref` first. */
@@ -38,7 +38,7 @@ const maxVacant = 10_000;
 /** The seats by group. Only `apply` changes them. */
 export class Seats {
   readonly #held = new Map<string, Seat>();
-  readonly #vacant = new AgingMap<string, Seat>();
+  readonly #vacant = new BoundedMap<string, Seat>(maxVacant);
 
   get size(): number {
     return this.#held.size + this.#vacant.size;
@@ -57,6 +57,5 @@ export class Seats {
     const [from, to] = seat.holder === undefined ? [this.#held, this.#vacant] : [this.#vacant, this.#held];
     from.delete(seat.group);
     to.set(seat.group, seat);
-    if (this.#vacant.size > maxVacant) this.#vacant.delete(this.#vacant.oldest ?? '');
   }
 }

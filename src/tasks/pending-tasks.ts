@@ -1,4 +1,4 @@
-import { AgingMap } from '../core/aging-map.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { assert, defined } from '../core/assert.ts';
 import { addToCount } from '../core/counts.ts';
 import { SortedList } from '../registry/sorted-list.ts';
@@ -60,7 +60,7 @@ export class PendingTasks {
   #stoppedAt: Group | undefined;
   readonly #delayed = new SortedList<StoredTask>(byTurn);
   /** Signatures of the tasks that were assigned last. */
-  readonly #served = new AgingMap<string, true>();
+  readonly #served = new BoundedMap<string, true>(maxServed);
   readonly #questions = new Set<StoredTask>();
   /** How many tasks were passed to each agent by its name. */
   readonly #passed = new Map<string, number>();
@@ -92,8 +92,7 @@ export class PendingTasks {
   }
 
   onAssigned({ signature }: StoredTask): void {
-    this.#served.delete(signature);
-    if (this.#served.set(signature, true).size > maxServed) this.#served.delete(defined(this.#served.oldest, 'it is not empty'));
+    this.#served.touch(signature, true);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { RE2JS } from 're2js';
-import { AgingMap } from '../core/aging-map.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { matches } from '../core/glob.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { type Routed, type Rule, valueFor } from './rule.ts';
@@ -32,7 +32,7 @@ export class RuleTable {
   #names: readonly string[] = [];
   /** For each name, the steps that a character of its value may take. */
   #steps: readonly number[] = [];
-  readonly #cache = new AgingMap<string, Rule | null>();
+  readonly #cache = new BoundedMap<string, Rule | null>(maxCached);
   /** Lookups of this process. They are no part of the state. */
   readonly lookups = { hits: 0, misses: 0 };
 
@@ -55,7 +55,6 @@ export class RuleTable {
     const holds = ([at, test]: Compiled['tests'][number]): boolean => values[at] !== undefined && test(values[at]);
     const rule = this.#compiled.find(({ tests }) => tests.every(holds))?.rule;
     if (key.length <= maxCachedLength) this.#cache.set(key, rule ?? null);
-    if (this.#cache.size > maxCached) this.#cache.delete(this.#cache.oldest ?? '');
     return rule;
   }
 

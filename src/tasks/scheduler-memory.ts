@@ -1,4 +1,4 @@
-import { AgingMap } from '../core/aging-map.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import { Aging } from './aging.ts';
@@ -17,7 +17,7 @@ export interface QueueTurns {
   readonly guard: LearningGuard;
   readonly aging: Aging;
   /** During an outage: the number of the last choice of each type. */
-  readonly trials: AgingMap<string, number>;
+  readonly trials: BoundedMap<string, number>;
 }
 
 /** The same for an agent. */
@@ -60,7 +60,7 @@ export class SchedulerMemory {
   }
 
   ofQueue(name: string): QueueTurns {
-    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), aging: new Aging(), trials: new AgingMap() };
+    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), aging: new Aging(), trials: new BoundedMap(maxTrials) };
     this.#queues.set(name, turns);
     return turns;
   }
@@ -96,8 +96,7 @@ export class SchedulerMemory {
 
   /** Notes that the last choice was a trial of this type. */
   onTrial({ trials }: QueueTurns, type: string): void {
-    trials.delete(type);
-    if (trials.set(type, this.choices).size > maxTrials) trials.delete(trials.oldest ?? type);
+    trials.touch(type, this.choices);
   }
 
   /** Notes a choice of a strategy that learns. */

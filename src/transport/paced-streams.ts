@@ -1,11 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
+import { TokenBucket } from '../core/token-bucket.ts';
 import { Backlog } from './backlog.ts';
 import type { Stream } from './libp2p-settings.ts';
 
 /** A peer gets an eighth of the time, and 10 ms of it at once. */
-const [share, burstMs] = [8, 80];
+const peerMs = { perSecond: 125, burst: 10 };
 /** A slice may seem slow because the process was paused. */
-const maxPriceMs = 2000;
+const maxPriceMs = 250;
 /** Each byte can be an empty transmission. */
 const sliceBytes = 4096;
 
@@ -14,8 +15,8 @@ export type PacedStream = AsyncIterable<Uint8Array> & Pick<Stream, 'close' | 'ab
 
 /** Limits the time that gossipsub spends on each peer. It would handle all that arrives at once, before any budget. */
 export class PacedStreams {
-  /** One number for each member that ever had a stream. */
-  readonly #paidUntilMs = new Map<string, number>();
+  /** One for each member that ever had a stream. */
+  readonly #budgets = new Map<string, TokenBucket>();
 
   of(peer: string, stream: Stream): PacedStream {
     return {
@@ -26,17 +27,19 @@ export class PacedStreams {
   }
 
   async *#read(peer: string, stream: Stream): AsyncGenerator<Uint8Array> {
+    const budget = this.#budgets.get(peer) ?? new TokenBucket(peerMs, performance.now());
+    this.#budgets.set(peer, budget);
     const reader = { wake: (): void => {} };
     const backlog = new Backlog(stream, () => reader.wake());
     for (const event of ['close', 'remoteCloseWrite'] as const) stream.addEventListener(event, () => reader.wake());
     try {
       while (stream.status === 'open' && stream.remoteWriteStatus !== 'closed') {
         const beganMs = performance.now();
-        const restMs = (this.#paidUntilMs.get(peer) ?? 0) - burstMs - beganMs;
+        const restMs = budget.waitMs(beganMs);
         const slice = restMs > 0 ? undefined : backlog.take(sliceBytes);
         if (slice !== undefined) {
           yield slice;
-          await this.#charge(peer, beganMs);
+          await this.#charge(budget, beganMs);
         } else if (restMs > 0) {
           backlog.pause();
           await setTimeout(restMs, undefined, { ref: false });
@@ -49,10 +52,9 @@ export class PacedStreams {
     }
   }
 
-  async #charge(peer: string, beganMs: number): Promise<void> {
+  async #charge(budget: TokenBucket, beganMs: number): Promise<void> {
     // gossipsub works in microtasks, which all run before this.
     await new Promise((resolve) => process.nextTick(resolve));
-    const priceMs = Math.min(maxPriceMs, share * (performance.now() - beganMs));
-    this.#paidUntilMs.set(peer, Math.max(this.#paidUntilMs.get(peer) ?? 0, beganMs) + priceMs);
+    budget.spend(Math.min(maxPriceMs, performance.now() - beganMs));
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../core/bounded-map.ts';
 import { type Certificate, decodeCertificate } from '../byzantine/certificates/certificate.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
@@ -37,7 +38,7 @@ export class Certificates {
   #latest: Certificate | undefined;
   readonly successions = new Successions();
   /** Votes that a client asked for and that are unknown here, oldest first. */
-  readonly #sought = new Set<ProposalId>();
+  readonly #sought = new BoundedMap<ProposalId, true>(maxSought);
   readonly #onAdded: (certificate: Certificate) => void;
   readonly #watchers = new Map<string, Set<() => void>>();
 
@@ -110,9 +111,7 @@ export class Certificates {
   }
 
   seek(id: ProposalId): void {
-    const [oldest] = this.#sought;
-    if (this.#sought.size >= maxSought && oldest !== undefined) this.#sought.delete(oldest);
-    this.#sought.add(id);
+    this.#sought.set(id, true);
   }
 
   isSought(id: ProposalId): boolean {

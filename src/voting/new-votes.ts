@@ -1,3 +1,4 @@
+import { BoundedMap } from '../core/bounded-map.ts';
 import { isSuccession } from '../byzantine/certificates/epoch-chain.ts';
 import { invalidField } from '../byzantine/certificates/proposal-validity.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
@@ -160,12 +161,12 @@ export class Repeats {
   readonly #hashes: Hashes;
   readonly #flush: Flush;
   /** Keyed by the digest of the client's key; oldest first. */
-  readonly #opened: Map<Digest, Repeat>;
+  readonly #opened = new BoundedMap<Digest, Repeat>(maxKeys);
 
   constructor(hashes: Hashes, stored: readonly Repeat[], flush: Flush) {
     this.#hashes = hashes;
     this.#flush = flush;
-    this.#opened = new Map(stored.map((each) => [each.key, each]));
+    for (const repeat of stored) this.#opened.set(repeat.key, repeat);
   }
 
   /** Returns the vote that was opened with this key. */
@@ -179,13 +180,9 @@ export class Repeats {
   keep(text: string, request: VoteRequest, id: ProposalId, firstMs: number): void {
     const key = this.#digestOf(text);
     if (this.#opened.has(key)) return;
-    const [oldest] = this.#opened.values();
-    if (this.#opened.size >= maxKeys && oldest !== undefined) {
-      this.#opened.delete(oldest.key);
-      this.#flush.save(forgetRepeat(oldest));
-    }
     const repeat = { key, firstMs, request: this.#requestDigest(request), id };
-    this.#opened.set(key, repeat);
+    const dropped = this.#opened.push(key, repeat);
+    if (dropped !== undefined) this.#flush.save(forgetRepeat(dropped));
     this.#flush.save(repeatChange(repeat));
   }
 

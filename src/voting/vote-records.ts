@@ -1,3 +1,4 @@
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { Statement } from '../byzantine/agreement/statement.ts';
 import type { SignedExpiry } from '../byzantine/ballots/ballot.ts';
 import { decodeAccusation, encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
@@ -331,19 +332,15 @@ const maxRenewals = 10_000;
 /** Votes whose epoch ended before they were decided, and the votes that continue them. */
 export class Renewals {
   /** Oldest epochs first. */
-  readonly #renewals: Map<ProposalId, Renewal>;
+  readonly #renewals = new BoundedMap<ProposalId, Renewal>(maxRenewals);
 
   constructor(stored: readonly Renewal[]) {
-    this.#renewals = new Map(stored.toSorted((a, b) => a.epoch - b.epoch).map((each) => [each.id, each]));
+    for (const renewal of stored.toSorted((a, b) => a.epoch - b.epoch)) this.add(renewal);
   }
 
   /** Adds a vote. Returns the vote that was deleted to make room, if any. */
   add(renewal: Renewal): ProposalId | undefined {
-    const [oldest] = this.#renewals.keys();
-    const isFull = this.#renewals.size >= maxRenewals;
-    if (isFull && oldest !== undefined) this.#renewals.delete(oldest);
-    this.#renewals.set(renewal.id, renewal);
-    return isFull ? oldest : undefined;
+    return this.#renewals.push(renewal.id, renewal)?.id;
   }
 
   /**

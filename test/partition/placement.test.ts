@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { campaignDelay, isMisplaced, mayLead, preferredLeaders } from '../../src/partition/placement.ts';
-import { RelayBudget, relayFor } from '../../src/partition/relay.ts';
+import { relayBudget, relayFor } from '../../src/partition/relay.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { ReachGraph } from '../../src/partition/reach-graph.ts';
 import { groups, nodes, row } from './support.ts';
@@ -77,7 +77,7 @@ describe('partition: relays', () => {
   });
 
   it('are capped: a burst, then so many bytes a second', () => {
-    const budget = new RelayBudget(0);
+    const budget = relayBudget(0);
     expect(budget.take(256 * 1024, 0)).to.equal(true);
     expect(budget.take(1, 0)).to.equal(false);
     expect(budget.take(1024, 1)).to.equal(true);

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { AgingMap } from '../../../src/core/aging-map.ts';
+import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
 import type { Environment } from '../../cli/settings.ts';
@@ -39,7 +39,7 @@ export class Judge {
   readonly #options: JudgeOptions;
   readonly #judging = new Map<string, Subprocess | undefined>();
   /** Heartbeats ask about these votes until they end, and each run of the command may cost money. */
-  readonly #refused = new AgingMap<string, true>();
+  readonly #refused = new BoundedMap<string, true>(maxRefused);
 
   constructor(options: JudgeOptions) {
     this.#options = options;
@@ -80,7 +80,6 @@ export class Judge {
       log(`voted ${stdout} on ${subject}`);
     } catch (error) {
       if (isFinalRefusal(kind, error)) this.#refused.set(id, true);
-      if (this.#refused.size > maxRefused) this.#refused.delete(this.#refused.oldest ?? '');
       log(`no ballot on ${subject}: ${messageOf(error)}`);
     } finally {
       this.#judging.delete(id);

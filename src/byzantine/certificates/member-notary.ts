@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../core/bounded-map.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import { digestOf } from '../digest.ts';
 import { verifyBatched } from './attestation.ts';
@@ -30,7 +31,9 @@ const maxRememberedBytes = 128;
  */
 export function rememberSignatures(verify: VerifySignature, capacity: number): VerifySignature {
   // Keyed by the first half of the signature, which no two validly signed messages share.
-  const right = new Map<string, { readonly publicKey: Uint8Array; readonly message: Uint8Array; readonly signature: Uint8Array }>();
+  const right = new BoundedMap<string, { readonly publicKey: Uint8Array; readonly message: Uint8Array; readonly signature: Uint8Array }>(
+    capacity,
+  );
   return (publicKey, message, signature) => {
     if (message.length > maxRememberedBytes) return verify(publicKey, message, signature);
     if (signature.length < signatureBytes) return false;
@@ -44,8 +47,6 @@ export function rememberSignatures(verify: VerifySignature, capacity: number): V
     )
       return true;
     if (!verify(publicKey, message, signature)) return false;
-    const [oldest] = right.keys();
-    if (right.size >= capacity && oldest !== undefined) right.delete(oldest);
     right.set(name, { publicKey, message, signature });
     return true;
   };

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../core/ids.ts';
-import { RelayBudget } from '../../partition/relay.ts';
+import type { TokenBucket } from '../../core/token-bucket.ts';
+import { relayBudget } from '../../partition/relay.ts';
 import { maxRelayedBytes, type Relayed, signedRelayed } from '../../wire/partition.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import type { Rows } from './rows.ts';
@@ -25,7 +26,7 @@ export class Relays {
   readonly #keys: Pick<NodeKeys, 'sign' | 'verify'>;
   readonly #rows: Rows | undefined;
   /** For frames that this node relays, by sender. */
-  readonly #passing = new Map<NodeId, RelayBudget>();
+  readonly #passing = new Map<NodeId, TokenBucket>();
   /**
    * The last number received from each node. A later frame with a lower number is dropped, because the protocols retry.
    */
@@ -51,7 +52,7 @@ export class Relays {
 
   /** True if this node should relay the frame. `via` is the node that it came from. */
   mayPass(via: NodeId, { from, frame }: Relayed, nowMs: number): boolean {
-    const budget = this.#passing.get(from) ?? new RelayBudget(nowMs);
+    const budget = this.#passing.get(from) ?? relayBudget(nowMs);
     this.#passing.set(from, budget);
     return via === from && budget.take(frameBytes + frame.length, nowMs);
   }

@@ -1,4 +1,4 @@
-import { AgingMap } from '../../core/aging-map.ts';
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
@@ -98,7 +98,7 @@ export class Broadcasts {
   readonly #open = new Map<number, Open>();
   readonly #openRoom = new Room<string | undefined>(maxOpen, Infinity);
   /** The results of broadcasts at this node, by their keys. */
-  readonly #first = new AgingMap<string, Delivery>();
+  readonly #first = new BoundedMap<string, Delivery>(maxKeys);
   /** Apart from the budgets for frames: the clients of an honest node must not cost it its link. */
   readonly #taken: Budgets<NodeId>;
   readonly #sent: Budgets<'all'>;
@@ -227,7 +227,6 @@ export class Broadcasts {
     const [agents, cost] = [[...this.#ports.agentsOf(swarm)], costOf(text)];
     const delivery = (key === undefined ? undefined : this.#first.get(key)) ?? this.#deliver(agents, { swarm, text, cost });
     if (key !== undefined) this.#first.set(key, delivery);
-    if (this.#first.size > maxKeys) this.#first.delete(this.#first.oldest ?? '');
     return { delivery, price: prices.item + prices.recipient * agents.length + (prices.parsedKibibyte * cost) / 1024 };
   }
 

@@ -1,4 +1,4 @@
-import { AgingMap } from '../../core/aging-map.ts';
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import { Figures } from '../../tasks/figures.ts';
 import { defaultQueue, isTerminal } from '../../tasks/task.ts';
@@ -41,7 +41,7 @@ const minuteOf = (ts: number): number => ts - (ts % minuteMs);
 export class QueueStats {
   readonly #state: () => StatsState;
   readonly #startTs: number;
-  readonly #minutes = new AgingMap<string, Minute[]>();
+  readonly #minutes = new BoundedMap<string, Minute[]>(maxQueues);
   readonly #totals = new Map([[defaultQueue, new Figures()]]);
   /** This node has seen all events after this time. */
   #completeTs: number;
@@ -118,9 +118,7 @@ export class QueueStats {
     const minute = { ts, figures: new Figures() };
     if (minutes.push(minute) > keptMinutes) minutes.shift();
     // A queue counts as used once a minute, so that a task costs no change of the map.
-    this.#minutes.delete(queue);
-    this.#minutes.set(queue, minutes);
-    if (this.#minutes.size > maxQueues) this.#minutes.delete(this.#minutes.oldest ?? queue);
+    this.#minutes.touch(queue, minutes);
     return minute;
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../core/bounded-map.ts';
 import { ByteWriter, label } from '../../byzantine/encoding/bytes.ts';
 import type { Hashes, Sign } from '../../byzantine/crypto.ts';
 import { publicKeyOf } from '../../byzantine/encoding/peer-id.ts';
@@ -82,7 +83,7 @@ interface Heads {
  * verified the signatures.
  */
 export class HeadWitness {
-  readonly #heads = new Map<NodeId, Heads>();
+  readonly #heads = new BoundedMap<NodeId, Heads>(maxNodes);
   readonly #found = new Map<NodeId, HeadEquivocation>();
 
   /** The first equivocation of each node. */
@@ -120,8 +121,6 @@ export class HeadWitness {
   #headsOf(node: NodeId): Heads {
     const known = this.#heads.get(node);
     if (known !== undefined) return known;
-    const [oldest] = this.#heads.keys();
-    if (this.#heads.size >= maxNodes && oldest !== undefined) this.#heads.delete(oldest);
     const heads: Heads = { highest: [], recent: [] };
     this.#heads.set(node, heads);
     return heads;

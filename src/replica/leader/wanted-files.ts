@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { AgentId } from '../../core/ids.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import type { Reservations } from '../../state/reservations.ts';
@@ -7,15 +8,12 @@ const maxWanted = 10_000;
 
 /** The reservations that have kept another agent from its files. A refusal changes no state, so only a leader knows. */
 export class WantedFiles {
-  readonly #fences = new Set<number>();
+  readonly #fences = new BoundedMap<number, true>(maxWanted);
 
   onAsked({ agent, paths, isShared }: CommandOf<'ReservePaths'>, reservations: Pick<Reservations, 'conflictOf'>): void {
     for (const path of paths) {
       const fence = reservations.conflictOf({ agent, path, isShared })?.fence;
-      if (fence === undefined) continue;
-      this.#fences.delete(fence);
-      const [oldest = fence] = this.#fences.add(fence);
-      if (this.#fences.size > maxWanted) this.#fences.delete(oldest);
+      if (fence !== undefined) this.#fences.touch(fence, true);
     }
   }
 

@@ -1,4 +1,4 @@
-import { AgingMap } from '../../core/aging-map.ts';
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { AgentId } from '../../core/ids.ts';
 
 /** The record of one agent's attempts at one type of task. All figures are relative to the type's mean. */
@@ -36,9 +36,9 @@ const learningRate = 0.1;
  * leader has it already. After a restart it begins again.
  */
 export class Learning {
-  readonly #pairs = new AgingMap<string, Faded & { q: number }>();
+  readonly #pairs = new BoundedMap<string, Faded & { q: number }>(maxPairs);
   /** Running times by type. */
-  readonly #types = new AgingMap<string, Faded>();
+  readonly #types = new BoundedMap<string, Faded>(maxTypes);
 
   of(agent: AgentId, type: string): Learned {
     const { sum = 0, count = 0, q = 1 } = this.#pairs.get(`${agent} ${type}`) ?? {};
@@ -54,9 +54,9 @@ export class Learning {
   /** Learns from an attempt, and returns its cost: its running time / the type's mean, plus 3 for a failure. */
   add(agent: AgentId, type: string, ranMs: number, hasFailed: boolean): number {
     // The log counts whole milliseconds.
-    const mean = add(used(this.#types, type, maxTypes, { sum: 0, count: 0 }), ranMs + 1, typeFading);
+    const mean = add(used(this.#types, type, { sum: 0, count: 0 }), ranMs + 1, typeFading);
     const cost = (ranMs + 1) / mean + (hasFailed ? failureCost : 0);
-    const pair = used(this.#pairs, `${agent} ${type}`, maxPairs, { sum: 0, count: 0, q: 1 });
+    const pair = used(this.#pairs, `${agent} ${type}`, { sum: 0, count: 0, q: 1 });
     add(pair, cost, pairFading);
     pair.q += learningRate * (cost - pair.q);
     return cost;
@@ -73,9 +73,8 @@ function add(faded: Faded, value: number, fading: number): number {
 }
 
 /** The key's value, which becomes the newest. */
-function used<V>(map: AgingMap<string, V>, key: string, max: number, empty: V): V {
+function used<V>(map: BoundedMap<string, V>, key: string, empty: V): V {
   const value = map.get(key) ?? empty;
-  map.delete(key);
-  if (map.set(key, value).size > max) map.delete(map.oldest ?? '');
+  map.touch(key, value);
   return value;
 }
