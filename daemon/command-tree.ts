@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { Command, Option } from 'commander';
+import { Command, Help, Option } from 'commander';
 import { wholeNumber } from './cli/arguments.ts';
 import { readAsTyped } from './cli/flag-reading.ts';
 import { failIfMissing } from './cli/missing-cells.ts';
@@ -58,6 +58,8 @@ export async function programOf(groups: Groups, context: Context, args: readonly
     program.commandsGroup(heading);
     (await load())(program, context);
   }
+  // Commands inherit the settings that their parent has when they are added, so this comes after them.
+  program.configureHelp({ formatHelp: withOptionsLast });
   program.addHelpText('after', firstSteps);
   readAsTyped(program, (text) => noteTo(context, text));
   return program;
@@ -69,6 +71,13 @@ function commandIn(args: readonly string[], options: readonly Option[]): string 
   const name = args.find((arg, at) => !arg.startsWith('-') && !takesValue(args[at - 1])) ?? '';
   if (name === '' && args.includes('--version')) return 'version';
   return name === 'completion' ? '' : name;
+}
+
+/** The usual help, but with the commands on the first screen. */
+function withOptionsLast(command: Command, help: Help): string {
+  const sections = new Help().formatHelp(command, help).trimEnd().split('\n\n');
+  const rank = (section: string): number => Number(section.startsWith('Options:'));
+  return `${sections.toSorted((a, b) => rank(a) - rank(b)).join('\n\n')}\n`;
 }
 
 const firstSteps = `

@@ -4,14 +4,23 @@ import { type Groups, programOf } from './command-tree.ts';
 
 /** Headings of `quorate --help`, and below them the commands, in order. A file is loaded only for its own commands. */
 const groups: Groups = {
-  'Work:': {
+  'Every day:': {
+    dev: async () => (await import('./commands/dev.ts')).addDevCommands,
     task: async () => (await import('./commands/task/task.ts')).addTaskCommands,
+    agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
+    status: async () => (await import('./commands/status.ts')).addStatusCommands,
+    ui: async () => (await import('./commands/ui.ts')).addUiCommand,
+    waiting: async () => (await import('./commands/people/waiting.ts')).addWaitingCommand,
+    approve: async () => (await import('./commands/people/approve.ts')).addApproveCommand,
+    answer: async () => (await import('./commands/people/answer.ts')).addAnswerCommand,
+    explain: async () => (await import('./commands/explain/explain.ts')).addExplainCommands,
+  },
+  'Organize work:': {
     flow: async () => (await import('./commands/task/flow.ts')).addFlowCommands,
     queue: async () => (await import('./commands/queue/queue.ts')).addQueueCommands,
     route: async () => (await import('./commands/route.ts')).addRouteCommands,
     schedule: async () => (await import('./commands/schedule.ts')).addScheduleCommands,
     dlq: async () => (await import('./commands/task/dlq.ts')).addDlqCommands,
-    agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
     mcp: async () => (await import('./commands/mcp/mcp.ts')).addMcpCommands,
     swarm: async () => (await import('./commands/swarm.ts')).addSwarmCommands,
     group: async () => (await import('./commands/group.ts')).addGroupCommands,
@@ -19,27 +28,20 @@ const groups: Groups = {
     kv: async () => (await import('./commands/kv.ts')).addKvCommands,
     session: async () => (await import('./commands/session.ts')).addSessionCommands,
   },
-  'Decisions:': {
-    waiting: async () => (await import('./commands/people/waiting.ts')).addWaitingCommand,
-    approve: async () => (await import('./commands/people/approve.ts')).addApproveCommand,
-    answer: async () => (await import('./commands/people/answer.ts')).addAnswerCommand,
+  'Decide by vote:': {
     vote: async () => (await import('./commands/vote/vote.ts')).addVoteCommands,
     secret: async () => (await import('./commands/secret.ts')).addSecretCommands,
   },
   'See what happens:': {
-    status: async () => (await import('./commands/status.ts')).addStatusCommands,
-    ui: async () => (await import('./commands/ui.ts')).addUiCommand,
     doctor: async () => (await import('./commands/doctor/doctor.ts')).addDoctorCommand,
     events: async () => (await import('./commands/events.ts')).addEventsCommand,
     audit: async () => (await import('./commands/audit.ts')).addAuditCommands,
-    explain: async () => (await import('./commands/explain/explain.ts')).addExplainCommands,
     partition: async () => (await import('./commands/partition/partition.ts')).addPartitionCommands,
     probe: async () => (await import('./commands/probe/command.ts')).addProbeCommand,
     plan: async () => (await import('./commands/plan/command.ts')).addPlanCommand,
     debug: async () => (await import('./commands/debug.ts')).addDebugCommands,
   },
   'Run a cluster:': {
-    dev: async () => (await import('./commands/dev.ts')).addDevCommands,
     cluster: async () => (await import('./commands/cluster.ts')).addClusterCommands,
     start: async () => (await import('./commands/start.ts')).addStartCommand,
     config: async () => (await import('./commands/config.ts')).addConfigCommands,

@@ -72,6 +72,14 @@ describe('daemon: usage errors', () => {
     expect(err).to.contain('xml is not one of table, json, ndjson');
   });
 
+  it('begins its help with the daily commands, and ends it with the options and an example', async () => {
+    const { out } = await run('--help');
+    const headings = out.match(/^\S.*:$/gm) ?? [];
+
+    expect([headings[0], ...headings.slice(-2)]).to.deep.equal(['Every day:', 'Options:', 'Example:']);
+    expect(out.match(/(?<=^ {2})\w+/gm)?.slice(0, 4)).to.deep.equal(['dev', 'task', 'agent', 'status']);
+  });
+
   it('ends a group without a command with 2 and its help', async () => {
     const { code, err } = await run('kv');
 
