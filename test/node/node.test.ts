@@ -50,8 +50,10 @@ describe('node: a member without a valid address', () => {
 
     const node = await startNode({ ...config, roster });
 
+    const written = await node.service.submit({ op: 'PutKey', key: 'k', value: '', ifVersion: undefined }, {});
     await node.stop();
     rmSync(config.dataDir, { recursive: true, force: true });
+    expect(written.index).to.be.above(roster.index);
   });
 });
 

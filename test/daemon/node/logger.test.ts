@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, constants, existsSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
+import { closeSync, constants, existsSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -30,8 +30,10 @@ describe('daemon: log lines', () => {
   it('are dropped while their disk is full', function () {
     if (!existsSync('/dev/full')) this.skip();
     const fd = openSync('/dev/full', 'w');
+    const file = new LogFile(fd);
 
-    for (let i = 0; i < 3; i++) new LogFile(fd).write('no room\n');
+    expect(() => writeSync(fd, 'no room')).to.throw('ENOSPC');
+    for (let i = 0; i < 3; i++) expect(() => file.write('no room\n')).not.to.throw();
 
     closeSync(fd);
   });
