@@ -31,8 +31,3 @@ esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify 
 node dist/tools/bundle-sim.js
 # The licences of the packages that these three folders have copies of.
 node dist/tools/bundle-notices.js
-# tsc leaves the output of a deleted test behind, and mocha would run it.
-find dist -path 'dist/test/*.test.js' | while read -r built; do
-  source="${built#dist/}"
-  [ -e "${source%.js}.ts" ] || rm "$built"
-done

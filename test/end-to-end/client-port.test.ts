@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { SeededRandom } from '../../src/core/random.ts';
 import { encodeStreamMessage } from '../../src/wire/stream.ts';
+import { firstSeed } from '../seeds.ts';
 import { DevCluster, executable, freePorts, inProcess, json, until } from './dev-cluster.ts';
 
 const requests = 100_000;
@@ -172,8 +173,6 @@ describe('end to end: the client port', function () {
   after(() => cluster.down());
 
   it(`survives ${requests} requests that go wrong`, async () => {
-    const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 32));
-    process.stdout.write(`      SEED=${seed}\n`);
     const [base = ''] = cluster.endpoints;
     const pid = cluster.pid(1);
     const { paths } = (await json(`${base}/openapi.json`)) as { paths: Record<string, object> };
@@ -181,7 +180,7 @@ describe('end to end: the client port', function () {
       .flatMap(([path, methods]) => Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`))
       // These are as expensive as a thousand others, or don't end.
       .filter((operation) => !/snapshot|metrics|openapi|events/.test(operation));
-    const garbage = new Garbage(seed, operations);
+    const garbage = new Garbage(firstSeed, operations);
 
     const port = Number(new URL(base).port);
     const statuses = new Map<string, number>();

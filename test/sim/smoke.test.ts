@@ -5,35 +5,18 @@ import { drawVotePlan } from '../../sim/votes/vote-plan.ts';
 import { drawAttackedPlan } from '../../sim/plan/draw-plan.ts';
 import { drawRandomPlan } from '../../sim/plan/draw-random.ts';
 import { isFailure, run } from '../../sim/run.ts';
-import { firstSeed } from './seeds.ts';
+import { firstSeed } from '../seeds.ts';
 
-/** Wall-clock time for each half: a slow machine simulates less instead of failing. */
-const realMs = 4000;
+const votes = 40;
 
-describe('simulator: a short look at new seeds', () => {
-  let seed: number;
-  before(() => {
-    seed = firstSeed();
+describe('simulator: a short look', () => {
+  it('finds nothing unsafe and nothing stuck in a random world', () => {
+    const { verdict, violation } = run({ seed: firstSeed, scenario: 'random', plan: drawRandomPlan(firstSeed) });
+
+    expect(isFailure(verdict), `${verdict}: ${violation ?? ''}; again: quorate sim replay ${firstSeed}`).to.equal(false);
   });
 
-  /** Tries seeds until the time is up, and prints how many. */
-  function tryFor(things: string, one: (seed: number) => void): void {
-    const endMs = performance.now() + realMs;
-    let tried = 0;
-    do one(seed + tried++);
-    while (performance.now() < endMs);
-    process.stdout.write(`\n  ${tried} ${things}\n`);
-  }
-
-  it('finds nothing unsafe and nothing stuck in random worlds', () => {
-    tryFor('random worlds', (one) => {
-      const { verdict, violation } = run({ seed: one, scenario: 'random', plan: drawRandomPlan(one) });
-
-      expect(isFailure(verdict), `${verdict}: ${violation ?? ''}; again: quorate sim replay ${one}`).to.equal(false);
-    });
-  });
-
-  it('decides votes beside attackers, and applies their decisions', () => {
+  it('decides votes beside attackers, and applies their decisions @slow', () => {
     const results = [1, 2].map((one) => run({ seed: one, scenario: 'attackers', plan: drawAttackedPlan(one, 4, 4000) }));
 
     expect(results.map(({ verdict, violation }) => violation ?? verdict)).to.deep.equal(['ok', 'ok']);
@@ -42,11 +25,11 @@ describe('simulator: a short look at new seeds', () => {
   });
 
   it('decides Byzantine votes, each once', () => {
-    tryFor('votes', (one) => {
+    for (let one = firstSeed; one < firstSeed + votes; one++) {
       const n = [4, 5, 6, 7][one % 4] ?? 4;
       const { verdict, violation } = runVotePlan(one, drawVotePlan(new SeededRandom(one), { n, faulty: undefined }), 'engine', undefined);
 
       expect(verdict, `${violation ?? ''}; again: quorate sim byzantine --seeds 1 --seed ${one} --nodes ${n} --trace`).to.equal('ok');
-    });
+    }
   });
 });

@@ -2,9 +2,8 @@ import { expect } from 'chai';
 import { BareLeader } from '../../../sim/balance/bare-leader.ts';
 import { besideLeastUsed, type FleetName } from '../../../sim/balance/fleets.ts';
 import type { StrategyName } from '../../../src/tasks/strategies/all.ts';
-import { shareTime } from './time-share.ts';
 
-describe('balance: strategies that learn, at synthetic agents', function () {
+describe('balance: strategies that learn, at synthetic agents', () => {
   const limits: readonly (readonly [FleetName, StrategyName, tasks: number, most: number])[] = [
     ['alike', 'learned', 5000, 1.05],
     ['alike, slower when loaded', 'learned', 10_000, 1.05],
@@ -22,8 +21,6 @@ describe('balance: strategies that learn, at synthetic agents', function () {
     it(`${strategy} takes at most ${most} of the time of least-used: ${fleet}`, () => {
       expect(besideLeastUsed(fleet, strategy, tasks, 1)).to.be.at.most(most);
     });
-
-  shareTime(this, 8);
 });
 
 describe('balance: keys', () => {

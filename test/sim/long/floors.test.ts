@@ -1,11 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect } from 'chai';
 import { isFailure, type RunCounts, type RunResult } from '../../../sim/run.ts';
-import { firstSeed } from '../seeds.ts';
-import { belowFloor, quorate, simulateFor } from './seeds-in-processes.ts';
+import { belowFloor, quorate, simulateSeeds, timeoutMs, worlds } from './seeds-in-processes.ts';
 
-/** Real time; more for a long run: `SIMULATE_SECONDS=3600 npm run test:sim`. */
-const realSeconds = Number(process.env['SIMULATE_SECONDS'] ?? '16');
 const simulatedMs = 60_000;
 
 /**
@@ -50,15 +47,15 @@ const maxGaveUp = 0;
 const maxWithoutQuorum = 0.02;
 
 describe('simulator: random faults', () => {
-  it(`finds nothing unsafe and nothing stuck in ${realSeconds} s, and much happens meanwhile`, async function () {
-    this.timeout((realSeconds + 120) * 1000);
+  it(`finds nothing unsafe and nothing stuck in ${worlds} worlds, and much happens meanwhile`, async function () {
+    this.timeout(timeoutMs);
     const totals = new Map<string, number>();
     const transitions = new Set<string>();
     const failures: string[] = [];
     let seeds = 0;
     let withoutQuorum = 0;
 
-    await simulateFor(realSeconds, ['run', 'random', '--seed', `${firstSeed()}`, '--steps', `${simulatedMs}`], (line) => {
+    await simulateSeeds(worlds, ['run', 'random', '--steps', `${simulatedMs}`], (line) => {
       const { seed, verdict, violation, counts, transitions: seen } = JSON.parse(line) as RunResult;
       seeds++;
       if (isFailure(verdict))
@@ -69,7 +66,7 @@ describe('simulator: random faults', () => {
     });
 
     expect(failures).to.deep.equal([]);
-    expect(seeds).to.be.greaterThan(0);
+    expect(seeds).to.equal(worlds);
     expect(belowFloor(totals, { ...floors }, { seeds, of: 1000 })).to.deep.equal([]);
     expect(withoutQuorum).to.be.at.most(Math.max(3, seeds * maxWithoutQuorum));
     if (seeds >= 1000) expect(transitions.size, [...transitions].join('\n')).to.be.at.least(transitionFloor);
@@ -77,10 +74,10 @@ describe('simulator: random faults', () => {
   });
 
   it('decides votes beside attackers, and finds nothing unsafe and nothing stuck', async function () {
-    this.timeout((realSeconds + 120) * 1000);
+    this.timeout(timeoutMs);
     const results: RunResult[] = [];
 
-    await simulateFor(realSeconds / 4, ['run', 'attackers', '--seed', `${firstSeed()}`], (line) => {
+    await simulateSeeds(Math.ceil(worlds / 4), ['run', 'attackers'], (line) => {
       results.push(JSON.parse(line) as RunResult);
     });
 

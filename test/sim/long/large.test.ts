@@ -3,7 +3,6 @@ import type { NodeId } from '../../../src/core/ids.ts';
 import { LargeWorld, type LinkNews } from '../../../sim/gossip/large-world.ts';
 import { runLarge } from '../../../sim/gossip/run-large.ts';
 import { rarelyEvaluated } from './evaluation-floors.ts';
-import { shareTime } from './time-share.ts';
 
 const down = (world: LargeWorld): readonly LinkNews[] => world.news.filter(({ state }) => state === 'down');
 const lost = (world: LargeWorld): NodeId[] => [...new Set(down(world).map(({ peer }) => peer))];
@@ -24,7 +23,7 @@ function raise(): never {
  */
 const boundMs = (nodes: number): number => 1000 * (12 + 1 + 4 * Math.log10(nodes));
 
-describe('sim: more nodes than can all tell each other directly', function () {
+describe('sim: more nodes than can all tell each other directly', () => {
   it('all learn of a failure by SWIM within its time limit, and who reported it, and later of the return', () => {
     const world = new LargeWorld({ seed: 1, nodes: 70 });
     world.run(7000);
@@ -124,6 +123,4 @@ describe('sim: more nodes than can all tell each other directly', function () {
     expect(result.counts.lies).to.be.above(500);
     expect(rarelyEvaluated([result], { 'fair-suspicion': 20, 'liars-kill-nobody': 2, 'no-false-loss': 100 })).to.deep.equal([]);
   });
-
-  shareTime(this, 15);
 });

@@ -3,7 +3,7 @@ import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
 import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { firstSeed } from '../seeds.ts';
+import { firstSeed } from '../../seeds.ts';
 import { unreached } from './coverage-floors.ts';
 import { broadScenarios, rarelyEvaluated } from './evaluation-floors.ts';
 
@@ -67,18 +67,18 @@ function happenings(scenario: string, { steps }: Plan, { counts, work, verdict }
 }
 
 /** Adds the test of a scenario. Its runs go into `results`. */
-function testScenario(scenario: string, first: () => number, results: RunResult[] = []): void {
-  it(`${scenario} keeps every invariant on new seeds, and all its faults happen`, () => {
+function testScenario(scenario: string, results: RunResult[]): void {
+  it(`${scenario} keeps every invariant, and all its faults happen`, () => {
     let missing: readonly string[] | undefined;
 
-    for (let seed = first(); seed < first() + maxSeeds && missing?.length !== 0; seed++) {
+    for (let seed = firstSeed; seed < firstSeed + maxSeeds && missing?.length !== 0; seed++) {
       const { plan, result } = runWell(scenario, seed);
       results.push(result);
       const lacking = happenings(scenario, plan, result).flatMap(([what, happened]) => (happened ? [] : [what]));
       missing = lacking.filter((what) => missing?.includes(what) ?? true);
     }
 
-    expect(missing, `missing in ${maxSeeds} seeds from ${first()} on`).to.deep.equal([]);
+    expect(missing, `missing in ${maxSeeds} seeds from ${firstSeed} on`).to.deep.equal([]);
   });
 }
 
@@ -91,31 +91,29 @@ function runWell(scenario: string, seed: number): { readonly plan: Plan; readonl
 }
 
 describe('simulated scenarios', () => {
-  let first: number;
-  before(() => {
-    first = firstSeed();
+  const broad: RunResult[] = [];
+  const narrow: RunResult[] = [];
+
+  describe('that are broad', () => {
+    for (const scenario of broadScenarios) testScenario(scenario, broad);
   });
 
-  describe('that always run', () => {
-    const results: RunResult[] = [];
+  describe('that are narrow', () => {
+    for (const scenario of otherScenarios) testScenario(scenario, narrow);
+  });
 
-    for (const scenario of broadScenarios) testScenario(scenario, () => first, results);
-
+  describe('together', () => {
     for (const [title, lacking] of [
       ['evaluate every invariant, and often', rarelyEvaluated],
       ['reach every command, state of a task and log message that is not excused', unreached],
     ] as const)
-      it(title, function () {
-        if (new Set(results.map(({ scenario }) => scenario)).size < broadScenarios.length) this.skip();
+      it(title, () => {
+        const results = [...broad];
 
-        // With some seeds they fall a little short. The other scenarios make up for that.
-        for (const scenario of otherScenarios) if (lacking(results).length > 0) results.push(runWell(scenario, first).result);
+        // With some seeds the broad scenarios fall a little short. The narrow ones make up for that.
+        for (const result of narrow) if (lacking(results).length > 0) results.push(result);
 
-        expect(lacking(results)).to.deep.equal([]);
+        expect(lacking(results), 'judged by the runs of the tests above').to.deep.equal([]);
       });
-  });
-
-  describe('that are narrow', () => {
-    for (const scenario of otherScenarios) testScenario(scenario, () => first);
   });
 });

@@ -3,28 +3,25 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { firstSeed } from '../../seeds.ts';
 
 export const quorate = fileURLToPath(new URL('../../../../bin/quorate.js', import.meta.url));
 
-/**
- * Runs `quorate sim …` for this many seconds, and passes on each line of JSON that it prints. The limit
- * is a time and not a number of seeds, so a slow machine simulates less instead of failing. It never ends
- * before the first line.
- */
-export async function simulateFor(seconds: number, args: readonly string[], onLine: (line: string) => void): Promise<void> {
-  const endMs = performance.now() + seconds * 1000;
+/** The number of random worlds, and the measure for the other kinds of runs. `npm run test:seeds` takes 1,000. */
+export const worlds = Number(process.env['SEEDS'] ?? 3);
+/** Only a run that hangs takes so long. */
+export const timeoutMs = worlds * 200_000;
+
+/** Runs `quorate sim …` with this many seeds, and passes on each line of JSON that it prints. */
+export async function simulateSeeds(seeds: number, args: readonly string[], onLine: (line: string) => void): Promise<void> {
   // A short run shares the cores with other tests, and each process would spend it on warming up.
-  const jobs = ['--seeds', '1000000', '--jobs', `${seconds < 60 ? 1 : availableParallelism()}`, '--output', 'json'];
-  const child = spawn(process.execPath, [quorate, 'sim', ...args, ...jobs], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const jobs = worlds < 10 ? 1 : availableParallelism();
+  const flags = ['--seed', `${firstSeed}`, '--seeds', `${seeds}`, '--jobs', `${jobs}`, '--output', 'json'];
+  const child = spawn(process.execPath, [quorate, 'sim', ...args, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
-  let timer: NodeJS.Timeout | undefined;
   try {
-    for await (const line of createInterface(child.stdout)) {
-      timer ??= setTimeout(() => child.kill('SIGINT'), Math.max(0, endMs - performance.now()));
-      onLine(line);
-    }
+    for await (const line of createInterface(child.stdout)) onLine(line);
   } finally {
-    clearTimeout(timer);
     child.kill('SIGINT');
     await ended;
   }

@@ -1,10 +1,8 @@
 import { expect } from 'chai';
 import type { VoteResult } from '../../../sim/votes/run-vote.ts';
-import { firstSeed } from '../seeds.ts';
-import { belowFloor, simulateFor } from './seeds-in-processes.ts';
+import { belowFloor, simulateSeeds, timeoutMs, worlds } from './seeds-in-processes.ts';
 
-/** Real time; more for a long run: `SIMULATE_SECONDS=3600 npm run test:sim`. */
-const realSeconds = Number(process.env['SIMULATE_SECONDS'] ?? '6');
+const votes = 100 * worlds;
 
 /**
  * Minimum counts in 20,000 votes, about half of the usual ones. Below them a change has made the liars too tame, and
@@ -33,14 +31,14 @@ const floors = {
 };
 
 describe('simulator: Byzantine votes with as many liars as may be', () => {
-  it(`never two decisions, and always one once the network is calm, in ${realSeconds} s, and much happens meanwhile`, async function () {
-    this.timeout((realSeconds + 120) * 1000);
+  it(`never two decisions, and always one once the network is calm, in ${votes} votes, and much happens meanwhile`, async function () {
+    this.timeout(timeoutMs);
     const totals = new Map<string, number>();
     const add = (name: string, by = 1): unknown => totals.set(name, (totals.get(name) ?? 0) + by);
     const failures: string[] = [];
     let seeds = 0;
 
-    await simulateFor(realSeconds, ['byzantine', '--seed', `${firstSeed()}`], (line) => {
+    await simulateSeeds(votes, ['byzantine'], (line) => {
       const { seed, n, depth, verdict, violation, outcome, highestView, evidence, counts } = JSON.parse(line) as VoteResult;
       seeds++;
       if (verdict !== 'ok') failures.push(`${violation ?? ''}; again: quorate sim byzantine --seeds 1 --seed ${seed} --trace`);
@@ -53,7 +51,7 @@ describe('simulator: Byzantine votes with as many liars as may be', () => {
     });
 
     expect(failures).to.deep.equal([]);
-    expect(seeds).to.be.greaterThan(0);
+    expect(seeds).to.equal(votes);
     expect(belowFloor(totals, floors, { seeds, of: 20_000 })).to.deep.equal([]);
   });
 });

@@ -5,7 +5,6 @@ import { runVote, runVotePlan } from '../../../sim/votes/run-vote.ts';
 import { twinRounds } from '../../../sim/votes/twin-rounds.ts';
 import type { VoteSettings } from '../../../sim/votes/vote-plan.ts';
 import { rarelyEvaluated } from './evaluation-floors.ts';
-import { shareTime } from './time-share.ts';
 
 const runs = (count: number, settings: VoteSettings): VoteResult[] => Array.from({ length: count }, (_, i) => runVote(i + 1, settings));
 
@@ -41,7 +40,7 @@ const frameFloors = {
   'sound-certificate': 45,
 };
 
-describe('simulator: Byzantine votes', function () {
+describe('simulator: Byzantine votes', () => {
   it('evaluates every invariant of the engine, and often', () => {
     const evaluations = sumEvaluations(runs(20, { n: 4 }));
 
@@ -89,6 +88,4 @@ describe('simulator: Byzantine votes', function () {
       expect(other.traceHash).not.to.equal(once.traceHash);
     });
   }
-
-  shareTime(this, 10);
 });
