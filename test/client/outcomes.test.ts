@@ -32,7 +32,7 @@ describe('client: the end of a handler', () => {
     }
   }
 
-  it('at a usage limit costs no task an attempt, and no handler begins until the reset', async () => {
+  it('at a usage limit costs no task an attempt, and no handler begins until the reset @slow', async () => {
     let calls = 0;
     await run(50, { maxAttempts: 1 }, async () => {
       if (++calls === 10) throw new WorkerUnavailableError('usage limit', { retryAfterMs: 20_000 });

@@ -48,7 +48,7 @@ async function working(link: SlowLink, client: QuorateClient, concurrencies: rea
   };
 }
 
-describe('client: a slow link', () => {
+describe('client: a slow link @slow', () => {
   for (const ttlMs of [10_000, 300_000])
     it(`brings tasks that take it 11 s each, once, to a worker with a time to live of ${ttlMs} ms`, async () => {
       const link = new SlowDownlink();

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { AgingMap } from '../../src/core/aging-map.ts';
 
 describe('registry: map that knows its oldest entry', () => {
-  it('names the first of its keys, whatever was added, deleted and added again', () => {
+  it('names the first of its keys, whatever was added, deleted and added again @slow', () => {
     const step = fc.record({ key: fc.nat(5), does: fc.constantFrom('set', 'set', 'delete', 'ask') });
 
     fc.assert(

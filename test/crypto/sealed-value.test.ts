@@ -65,7 +65,7 @@ describe('crypto: sealed values', () => {
     [7, 2],
     [10, 3],
   ] as const)
-    it(`any ${liars + 1} of ${count} members open a value; ${liars} don't`, async () => {
+    it(`any ${liars + 1} of ${count} members open a value; ${liars} don't @slow`, async () => {
       const all = await members(count);
       const value = await dealTo(all, liars + 1, 'hüsh');
       const reader = await createSealKey();
@@ -157,7 +157,7 @@ describe('crypto: sealed values', () => {
   });
 });
 
-describe('crypto: shares that follow the members', () => {
+describe('crypto: shares that follow the members @slow', () => {
   /** The value with the shares that these members make from the splits. */
   async function follow(value: SealedValue, all: readonly Member[], splits: readonly SplitShare[]): Promise<SealedValue> {
     const taken = await Promise.all(all.map(({ holder, key }) => takeShare(value, place, holder.node, key, splits)));

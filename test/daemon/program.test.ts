@@ -302,7 +302,7 @@ COMP_WORDS=(quorate kv ge); COMP_CWORD=2; _quorate; echo "\${COMPREPLY[*]}"`;
   });
 });
 
-describe('daemon: the executable', () => {
+describe('daemon: the executable @slow', () => {
   const bash = (script: string): number | null => spawnSync('bash', ['-o', 'pipefail', '-c', script]).status;
   const quorate = `${process.execPath} ${executable}`;
 
@@ -346,7 +346,7 @@ describe('daemon: the executable', () => {
   });
 });
 
-describe('daemon: pictures of simulated runs', () => {
+describe('daemon: pictures of simulated runs @slow', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'quorate-picture-'));

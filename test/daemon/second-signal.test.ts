@@ -20,7 +20,7 @@ const programOf = (job: string): string => `
     },
   }));`;
 
-describe('a second signal', function () {
+describe('a second signal @slow', function () {
   this.timeout(30_000);
 
   for (const [title, job, signal] of [

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect } from 'chai';
 
-describe('a command that waits for something that can no longer happen', function () {
+describe('a command that waits for something that can no longer happen @slow', function () {
   this.timeout(30_000);
 
   it('fails, though Node.js ends a process without work with 0', () => {

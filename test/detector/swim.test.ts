@@ -156,7 +156,7 @@ describe('SWIM with Lifeguard', () => {
     );
   });
 
-  it('tells all of 100 nodes of a failure and who reported it, and reports no other', () => {
+  it('tells all of 100 nodes of a failure and who reported it, and reports no other @slow', () => {
     const network = new SwimNetwork(100);
     const [dead = self] = names(1);
     network.run(10_000);
@@ -175,7 +175,7 @@ describe('SWIM with Lifeguard', () => {
     }
   }).timeout(30_000);
 
-  it('considers a node alive that paused and resumed, and that node suspects no other', () => {
+  it('considers a node alive that paused and resumed, and that node suspects no other @slow', () => {
     const network = new SwimNetwork(80);
     const [slow = self] = names(1);
     network.run(10_000);
@@ -188,7 +188,7 @@ describe('SWIM with Lifeguard', () => {
     expect([...network.nodes.values()].flatMap((one) => names(80).filter((node) => one.state(node) === 'down'))).to.deep.equal([]);
   }).timeout(30_000);
 
-  it('takes back a node that was dead for all, once it hears of it and refutes', () => {
+  it('takes back a node that was dead for all, once it hears of it and refutes @slow', () => {
     const network = new SwimNetwork(70);
     const [gone = self] = names(1);
     network.run(5000);

@@ -8,7 +8,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-describe('gossip: the hashes of buckets', () => {
+describe('gossip: the hashes of buckets @slow', () => {
   it('keep nothing of made-up writers whose values are replaced', () => {
     const circle = new Circle([n1, n2]);
     const madeUp = (i: number) => dot(nodeId(String(i).padStart(128, '0')), 1);

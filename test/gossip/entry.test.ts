@@ -52,7 +52,7 @@ function live(history: readonly Step[]) {
 const counters = (entry: GossipEntry | undefined): string[] => (entry?.siblings ?? []).map((s) => String(s.dot.counter)).toSorted();
 
 describe('gossip: dotted version vectors', () => {
-  it('merge is commutative, associative and idempotent', () => {
+  it('merge is commutative, associative and idempotent @slow', () => {
     fc.assert(
       fc.property(steps, fc.nat(), fc.nat(), fc.nat(), (history, i, j, k) => {
         const { all } = live([{ kind: 'write', to: 0, from: 0 }, ...history]);

@@ -431,7 +431,7 @@ describe('gossip: which node may write what', () => {
       .map((verdict) => ('why' in verdict ? verdict.why : verdict.type));
   };
 
-  it('takes 8,000 updates a second of one origin', () => {
+  it('takes 8,000 updates a second of one origin @slow', () => {
     const circle = new Circle([n1, n2]);
 
     for (let second = 0; second < 3; second++) {
@@ -440,7 +440,7 @@ describe('gossip: which node may write what', () => {
     }
   });
 
-  it('refuses what is beyond the budget of its origin, whichever peer passes it on', () => {
+  it('refuses what is beyond the budget of its origin, whichever peer passes it on @slow', () => {
     const circle = new Circle([n1, n2, n3]);
     expect(flood(circle, 60_000).at(-1)).to.equal('flood');
     circle.write(n1, 'more', 'v');

@@ -22,7 +22,7 @@ async function heldBytes(): Promise<number> {
   return process.memoryUsage().arrayBuffers;
 }
 
-describe('node: the log that a start has read', () => {
+describe('node: the log that a start has read @slow', () => {
   it('leaves the memory when newer entries follow', async function () {
     this.timeout(60_000);
     const config = await soleNode(await freePorts(1), () => {});

@@ -154,7 +154,7 @@ describe('node: the founder of a cluster that has grown, on a new disk', () => {
   });
 });
 
-describe('node: an older copy of its data directory', () => {
+describe('node: an older copy of its data directory @slow', () => {
   it('sends nothing more once another node has shown it, because it may contradict what it has forgotten', async () => {
     const port = await freePorts(2);
     const fatal: Error[] = [];

@@ -96,7 +96,7 @@ function measured<State>(make: () => State): { readonly state: State; readonly b
   return { state, bytes: process.memoryUsage().heapUsed - before };
 }
 
-describe('node: the memory that it counts for its state', () => {
+describe('node: the memory that it counts for its state @slow', () => {
   it('is about what the ids of tasks take that were read from a snapshot and then purged', () => {
     const log = new Log();
     const ids = Array.from({ length: 5000 }, (_, item) => idOf(item));
@@ -128,7 +128,7 @@ describe('node: the memory that it counts for its state', () => {
     });
 });
 
-describe('node: the memory that it counts for parsed JSON', () => {
+describe('node: the memory that it counts for parsed JSON @slow', () => {
   const nested = (name: (level: number) => string): string =>
     `${Array.from({ length: 100 }, (_, level) => `{"${name(level)}":`).join('')}0${'}'.repeat(100)}`;
   const items: Readonly<Record<string, (item: number) => string>> = {

@@ -5,7 +5,7 @@ import { schedule } from '../../sim/world/steps.ts';
 import { World } from '../../sim/world/world.ts';
 import { defined } from '../../src/core/assert.ts';
 
-describe('node: requests that wait for a change', () => {
+describe('node: requests that wait for a change @slow', () => {
   it('end when the node loses its quorum, if they need one, also while it already reports a minority for held links', async () => {
     const flaps = [1, 2.5, 4].map((at) => `at ${at}s for 0.7s cut n3 > others`);
     const plan = parsePlan(['nodes 3', 'at 0.5s for 5s cut others > n3', ...flaps, 'at 8s for 9s cut n3 > others'].join('\n'));

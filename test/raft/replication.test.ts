@@ -434,7 +434,7 @@ describe('raft: membership (§6, thesis §4)', () => {
   });
 });
 
-describe('raft: safety under random faults', () => {
+describe('raft: safety under random faults @slow', () => {
   it('elects one leader a term and applies one history', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 1_000_000 }), (seed) => {

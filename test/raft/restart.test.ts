@@ -215,7 +215,7 @@ class Storm {
   }
 }
 
-describe('raft: safety in a storm (figure 3)', () => {
+describe('raft: safety in a storm (figure 3) @slow', () => {
   it('elects one leader a term and applies one history through losses, repeats, reordering and crashes, and heals', () => {
     let committed = 0;
     let restarts = 0;

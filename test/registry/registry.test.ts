@@ -93,7 +93,7 @@ describe('registry: agents by capability and swarm', () => {
     expect([both, one]).to.deep.equal([['a', 'b'], ['a']]);
   });
 
-  it('finds the oldest agent that is down, and one that could take a task, without examining all that are down', () => {
+  it('finds the oldest agent that is down, and one that could take a task, without examining all that are down @slow', () => {
     const registry = new Registry();
     for (let i = 1; i <= 20_000; i++) {
       registry.register(registration({ agent: agentId(`a${i}`), capabilities: ['x'] }), i);

@@ -24,7 +24,7 @@ function untilCalled(wait: (signal: AbortSignal) => Promise<unknown>): () => voi
   return () => ended.abort();
 }
 
-describe('replica: the news of commits', () => {
+describe('replica: the news of commits @slow', () => {
   /** Writes one key after the other at a follower, for a second. Returns their number, and the frames to the other. */
   function writeAtFollower(): { writes: number; frames: number } {
     const { world, leader } = started();

@@ -5,7 +5,7 @@ import { World } from '../../sim/world/world.ts';
 const second = 1_000_000;
 
 describe('replica: a disk that hangs', () => {
-  it('leaves no client of its node without an answer, and no old state served as the leader’s', () => {
+  it('leaves no client of its node without an answer, and no old state served as the leader’s @slow', () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
     const answers: string[] = [];
     const write = (node: number, key: string): void =>

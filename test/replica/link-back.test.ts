@@ -4,7 +4,7 @@ import { World } from '../../sim/world/world.ts';
 
 const second = 1_000_000;
 
-describe('replica: a link that comes back', () => {
+describe('replica: a link that comes back @slow', () => {
   it('gives the leader again at once what the link has lost, so that later writes need not wait for it', () => {
     const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3 } });
     const { network } = world;

@@ -61,7 +61,7 @@ function falsifiedEntry(entry: Entry): Entry {
   return { ...entry, data };
 }
 
-describe('node: a leader that tells one follower another entry', () => {
+describe('node: a leader that tells one follower another entry @slow', () => {
   it('is found out: the follower sees that it stands alone, also after a restart, and the others that it does', () => {
     const cluster = new Cluster();
     const { world, leader, deceived } = cluster;

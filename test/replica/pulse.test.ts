@@ -68,7 +68,7 @@ class Cluster {
   }
 }
 
-describe('replica: heartbeats', () => {
+describe('replica: heartbeats @slow', () => {
   it('ask the leader only if they report something new, and keep the agent alive at all nodes', () => {
     const cluster = new Cluster();
 

@@ -6,7 +6,7 @@ import type { Command } from '../../src/state/commands.ts';
 
 describe('replica: a revoked token', () => {
   for (const revocation of [{ op: 'RevokeToken', token: 'leaked' }, { op: 'RevokeAllTokens' }] as const)
-    it(`stays revoked at a node that starts again without a majority: ${revocation.op}`, () => {
+    it(`stays revoked at a node that starts again without a majority: ${revocation.op} @slow`, () => {
       const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3 } });
       const pass = (seconds: number): void => world.runUntil(world.queue.nowUs + seconds * 1_000_000);
       const write = (command: Command): void => {

@@ -17,7 +17,7 @@ function clusterWithSpare() {
 
 const put = (key: string, value = '{}'): Command => ({ op: 'PutKey', key, value, ifVersion: undefined });
 
-describe('replica: what a leader takes from a learner', () => {
+describe('replica: what a leader takes from a learner @slow', () => {
   it('no report of a drill, and no key of an upgrade', () => {
     const { leader, learner } = clusterWithSpare();
     const view = { raft: leader.raft, applier: { state: leader.state } };

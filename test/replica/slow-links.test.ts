@@ -33,7 +33,7 @@ function shareUplink({ network, queue }: World): void {
   };
 }
 
-describe('replica: links of 30 Mbit/s', () => {
+describe('replica: links of 30 Mbit/s @slow', () => {
   it('a burst of large writes leaves the leader its place, and lets small writes through in time', function () {
     this.timeout(60_000);
     const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, snapshotBytes: 1e9 } });

@@ -47,7 +47,7 @@ class Cluster {
   }
 }
 
-describe('replica: progress of tasks', () => {
+describe('replica: progress of tasks @slow', () => {
   it('a node keeps a report that overtakes the start of the task', () => {
     const cluster = new Cluster();
     cluster.submit(registration());

@@ -5,7 +5,7 @@ import { World } from '../../sim/world/world.ts';
 
 const clients = { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 };
 
-describe('node: a node that claims to lead although no one elected it', () => {
+describe('node: a node that claims to lead although no one elected it @slow', () => {
   for (const [name, node] of Object.entries({ 'a voter': 2, 'a node without a vote': 3 })) {
     it(`is not followed if it is ${name}, whatever it sends`, () => {
       const world = new World({ seed: 5, plan: { ...calmPlan, nodes: 4, founders: 3, clients } });
@@ -24,7 +24,7 @@ describe('node: a node that claims to lead although no one elected it', () => {
   }
 });
 
-describe('node: a voter that asks for votes of a later term whenever it sees a candidate', () => {
+describe('node: a voter that asks for votes of a later term whenever it sees a candidate @slow', () => {
   it('prevents no leader', () => {
     const world = new World({ seed: 5, plan: { ...calmPlan, nodes: 4, founders: 4, clients } });
     world.beginAttack(3);
@@ -40,7 +40,7 @@ describe('node: a voter that asks for votes of a later term whenever it sees a c
   });
 });
 
-describe('node: a node that wants to end the terms of leaders', () => {
+describe('node: a node that wants to end the terms of leaders @slow', () => {
   for (const [name, node] of Object.entries({ 'a voter': 3, 'a node without a vote': 4 })) {
     it(`soon has no effect if it is ${name}, also while there is no leader`, () => {
       const world = new World({ seed: 5, plan: { ...calmPlan, nodes: 5, founders: 4, clients } });

@@ -17,7 +17,7 @@ function cluster() {
   return { world, pass, replica, leader, follower: (leader + 1) % 3 };
 }
 
-describe('replica: one wrong clock among three', () => {
+describe('replica: one wrong clock among three @slow', () => {
   it('of a leader that is behind costs no task its time when the next leader comes', () => {
     const { world, pass, replica, leader, follower } = cluster();
     world.machine(follower).jumpClock(-wrongMs);

@@ -7,7 +7,7 @@ import { pack, unpack } from '../../src/wire/pack.ts';
 import { collectGarbage } from '../garbage.ts';
 import { Log, registration } from './support.ts';
 
-describe('state: labels whose names are numbers', () => {
+describe('state: labels whose names are numbers @slow', () => {
   const labels = { 1023: 'a', 2500: 'b' };
   const log = new Log();
   const makers: Readonly<Record<string, (at: number) => unknown>> = {

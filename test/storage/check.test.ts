@@ -145,7 +145,7 @@ describe('storage: a check of a store in use', () => {
       expect(await readdir(join(directory, 'db'))).to.include(table);
     }));
 
-  it('finds nothing while the store is written, merged and cut, however slow the check is', () =>
+  it('finds nothing while the store is written, merged and cut, however slow the check is @slow', () =>
     withStore(async (store, directory) => {
       const tables = async (): Promise<string> => String((await readdir(join(directory, 'db'))).filter((each) => each.endsWith('.ldb')));
       const before = await tables();

@@ -83,7 +83,7 @@ interface Damage {
   readonly harm: (directory: string) => Promise<void>;
 }
 
-describe('storage: damage to the files', () => {
+describe('storage: damage to the files @slow', () => {
   let root: string;
   let sound: string;
 
@@ -251,7 +251,7 @@ describe('storage: damage to the files', () => {
   });
 });
 
-describe('storage: other programs', () => {
+describe('storage: other programs @slow', () => {
   it('may look into the database, even if LevelDB rewrites its files for them', async () => {
     const root = await mkdtemp(join(tmpdir(), 'quorate-'));
     const [used, copy] = [join(root, 'used'), join(root, 'copy')];
@@ -270,7 +270,7 @@ describe('storage: other programs', () => {
   });
 });
 
-describe('storage: a crash in the middle of a write', () => {
+describe('storage: a crash in the middle of a write @slow', () => {
   let root: string;
   before(async () => {
     root = await mkdtemp(join(tmpdir(), 'quorate-'));

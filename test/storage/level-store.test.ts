@@ -115,7 +115,7 @@ describe('storage: a data directory', () => {
       expect(again.state.entries).to.deep.equal(entries(1, 3));
     }));
 
-  it('stays small while snapshots and compactions follow each other', () =>
+  it('stays small while snapshots and compactions follow each other @slow', () =>
     withDirectory(async (directory) => {
       let { store } = await openLevelStore({ directory, identity });
       const data = noise(64 * 1024, 1);

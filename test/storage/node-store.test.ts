@@ -12,7 +12,7 @@ import { forsakeCopy } from '../../src/storage/start-files.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import { entry, identity, n1, noise, save, settled } from './support.ts';
 
-describe('storage: the store of a node', function () {
+describe('storage: the store of a node @slow', function () {
   this.timeout(30_000);
   let dataDir: string;
   let drawn: number;

@@ -42,7 +42,7 @@ function expectAll(state: StoredState, upTo: number): void {
   expect(state.hardState.commitIndex).to.equal(last - 1);
 }
 
-describe('storage: a process that dies', () => {
+describe('storage: a process that dies @slow', () => {
   it('has kept everything it had acknowledged when it is killed in the middle of its writes', () =>
     withDirectory(async (directory) => {
       const random = new SeededRandom(4);

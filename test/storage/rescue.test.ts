@@ -7,7 +7,7 @@ import { readSectors } from '../../src/storage/files.ts';
 import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
 import { entry, identity, meta, noise, save, saveSnapshot } from './support.ts';
 
-describe('storage: the rescue of a damaged store', function () {
+describe('storage: the rescue of a damaged store @slow', function () {
   this.timeout(30_000);
   let dataDir: string;
   let directory: string;

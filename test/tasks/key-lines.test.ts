@@ -12,7 +12,7 @@ import { work, WorkLog } from '../state/work-log.ts';
 const taskOf = (index: number, kinds: number, key = 'k'): StoredTask =>
   newTask({ index, ts: 0 }, work(`t${index}`, { key, type: `${1000 + (index % kinds)}` }), newQueue('default'));
 
-describe('the line of a key', () => {
+describe('the line of a key @slow', () => {
   it('offers the first ready task of the first 64 kinds, however tasks come and go', () => {
     const [offered, ready] = [new Set<StoredTask>(), new Set<StoredTask>()];
     const lines = new KeyLines({ add: (task) => void offered.add(task), remove: (task) => void offered.delete(task) });

@@ -66,7 +66,7 @@ describe('tasks: many lanes that none of many free agents may take', () => {
   });
 });
 
-describe('tasks: a round over many kinds of tasks and many agents', () => {
+describe('tasks: a round over many kinds of tasks and many agents @slow', () => {
   const numbered = (prefix: string, length: number): string[] => Array.from({ length }, (_, i) => `${prefix}${i}`);
 
   it('looks at a limited number of agents for tasks that avoid the only one that asks', () => {

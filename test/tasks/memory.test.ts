@@ -23,7 +23,7 @@ function keptBy(step: () => void): number {
   return (usedBytes() - before) / times;
 }
 
-describe('tasks: memory of the queue', () => {
+describe('tasks: memory of the queue @slow', () => {
   it('keeps nothing of tasks that come and go while no scheduler looks, as on a follower', () => {
     const [queue, task] = [new PendingTasks(), taskOf('build')];
 

@@ -47,7 +47,7 @@ describe('tasks: a broken agent', () => {
     expect(leader.state.tasks.get(task)).to.include({ agent: 'healthy', attempt: 3 });
   });
 
-  it('costs each of 200 tasks one attempt at most while the others rest for five hours', () => {
+  it('costs each of 200 tasks one attempt at most while the others rest for five hours @slow', () => {
     const leader = withAgents('broken', 'h1', 'h2');
     fill(leader, 200);
 
@@ -95,7 +95,7 @@ describe('tasks: a broken agent', () => {
 });
 
 describe('tasks: an outage', () => {
-  it('of five hours kills none of 60 tasks, and tries them all in turn', () => {
+  it('of five hours kills none of 60 tasks, and tries them all in turn @slow', () => {
     const leader = withAgents('w');
     fill(leader, 60);
 

@@ -489,7 +489,7 @@ function check(
 
 const throughJson = (records: Iterable<SnapshotRecord>): SnapshotRecord[] => JSON.parse(JSON.stringify([...records])) as SnapshotRecord[];
 
-describe('tasks: invariants T1 to T8 (protocols 5.3)', () => {
+describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
   it('hold after every entry of random logs', () => {
     const reached = new Set<string>();
     fc.assert(

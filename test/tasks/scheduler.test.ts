@@ -129,7 +129,7 @@ describe('tasks: scheduler', () => {
     expect(looked).to.deep.equal([a1]);
   });
 
-  it('looks at so many types of tasks at a time, and at all of them in turn', () => {
+  it('looks at so many types of tasks at a time, and at all of them in turn @slow', () => {
     const log = new Log();
     log.must(registration());
     for (let i = 0; i < 2 * maxGroups; i++) log.must(submission({ task: taskId(`t${i}`), type: `type ${i}` }));
@@ -174,7 +174,7 @@ describe('tasks: scheduler', () => {
     expect(chosen).to.include('t1→a1');
   });
 
-  it('looks at so many agents at a time for tasks that none of them can do, and at all tasks in turn', () => {
+  it('looks at so many agents at a time for tasks that none of them can do, and at all tasks in turn @slow', () => {
     const log = new Log();
     const skills = Array.from({ length: 12 }, (_, i) => `skill ${i}`);
     const agents = Array.from({ length: 400 }, (_, i) => agentId(`a${i}`));

@@ -180,7 +180,7 @@ describe('tasks: shares of queues', () => {
     expect(trials).to.deep.equal(good);
   });
 
-  it('chooses only what apply accepts, also while earlier assignments are in flight', () => {
+  it('chooses only what apply accepts, also while earlier assignments are in flight @slow', () => {
     const budget = { units: { usd: { limit: 3, reserve: 1 } } };
     const settings = { plain: {}, few: { maxRunning: 2 }, slow: { rate: { count: 1, perMs: 1000, burst: 2 } }, poor: { budget } };
     const options = fc.option(fc.record({ key: fc.constantFrom('k', 'l'), inOrder: fc.boolean() }), { nil: undefined, freq: 2 });

@@ -23,7 +23,7 @@ function fileOf(changes: Partial<typeof approved> = {}): string {
 
 const others = [{ kind: 'decision' }, { subject: 'deploy:api' }, { payload: 'version 2' }, { payload: '' }];
 
-describe('verify: what a tool that acts must know', () => {
+describe('verify: what a tool that acts must know @slow', () => {
   it('is that the members approved this kind, this subject and this payload, and that its time is not over', () => {
     const check = (changes: object): boolean => verifyApproval(fileOf(), electorate.genesis, { ...approved, ...changes }).valid;
 

@@ -27,7 +27,7 @@ const objections = (file: string, expected?: Expectation, genesis = electorate.g
 };
 const codes = (...args: Parameters<typeof objections>): string[] => objections(...args).map(({ code }) => code);
 
-describe('verify: a certificate file by the genesis alone', () => {
+describe('verify: a certificate file by the genesis alone @slow', () => {
   for (const n of [4, 5, 6, 7, 10]) {
     it(`is valid with a quorum of ${n} members, and one short with one less`, () => {
       const members = new Electorate(n);
@@ -200,7 +200,7 @@ describe('verify: a certificate file by the genesis alone', () => {
   });
 });
 
-describe('verify: as a part of other programs', () => {
+describe('verify: as a part of other programs @slow', () => {
   it('needs nothing but node:crypto', () => {
     const root = fileURLToPath(new URL('../../..', import.meta.url));
     const files = new Set([resolve(root, 'src/verify/index.ts')]);
@@ -232,7 +232,7 @@ describe('verify: as a part of other programs', () => {
   });
 });
 
-describe('verify: certificates of later epochs, by a chain', () => {
+describe('verify: certificates of later epochs, by a chain @slow', () => {
   const rules = { hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership: true };
   const seeds = fixedSeeds(6);
   const all = new Electorate(6, { seeds }).configuration.members.map(({ nodeId }) => nodeId);

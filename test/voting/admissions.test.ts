@@ -56,7 +56,7 @@ class Attacked extends VoteNetwork {
   }
 }
 
-describe("votes: a liar's votes on the members", () => {
+describe("votes: a liar's votes on the members @slow", () => {
   it('end once a member has approved them, even if the others have no room for the liar', () => {
     const network = new Attacked();
     network.fillRoom([1, 2]);

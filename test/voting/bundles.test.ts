@@ -16,7 +16,7 @@ function openAll(network: VoteNetwork, requests: readonly Partial<VoteRequest>[]
   return answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
 }
 
-describe('node: bundles of votes', () => {
+describe('node: bundles of votes @slow', () => {
   it('join requests of an approved kind in one vote, whose certificate says of each item what was decided', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
     const requests = Array.from({ length: 5 }, (_, i) => ({ subject: `web@${i}`, payload: text(`payload ${i}`) }));

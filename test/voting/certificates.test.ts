@@ -10,7 +10,7 @@ import { bootChange } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../byzantine/electorate.ts';
 import { VoteNetwork } from './vote-network.ts';
 
-describe('votes: the certificates that a node keeps', () => {
+describe('votes: the certificates that a node keeps @slow', () => {
   it("leave a liar's highest number to no member that has its index in a later epoch", () => {
     const electorate = new Electorate(4);
     const proposal = electorate.proposal({ proposer: 3, proposerSeq: Number.MAX_SAFE_INTEGER });
@@ -66,7 +66,7 @@ describe('votes: the certificates that a node keeps', () => {
   });
 });
 
-describe('votes: a certificate that a liar sends after a record of its vote', () => {
+describe('votes: a certificate that a liar sends after a record of its vote @slow', () => {
   /** Returns whether member 0 took it: first unasked, then for a client. */
   function offer(network: VoteNetwork): readonly boolean[] {
     const certificate = network.electorate.certificate();

@@ -5,7 +5,7 @@ import { OpenVotes } from '../../src/voting/open-votes.ts';
 import { Flush, Pace } from '../../src/voting/turn.ts';
 import { Electorate } from '../byzantine/electorate.ts';
 
-describe('node: open votes', () => {
+describe('node: open votes @slow', () => {
   it('have a share for each member, also if there are so many that the liars could fill all places', () => {
     const electorate = new Electorate(49);
     const { configuration } = electorate;

@@ -19,7 +19,7 @@ function fillRoom(network: VoteNetwork, proposer: number): void {
   network.settle();
 }
 
-describe('node: votes that their epoch left undecided', () => {
+describe('node: votes that their epoch left undecided @slow', () => {
   it('go on in the next under an id that everybody knows, with ballots of their own', () => {
     const network = new VoteNetwork(5);
     const id = network.begin(0);

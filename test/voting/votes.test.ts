@@ -283,7 +283,7 @@ describe('node: what a member asks of its node', () => {
     expect(network.cast(1, id, 'approve').failure?.code).to.equal('wrong_state');
   });
 
-  it('is overloaded by its own 257th open vote, while others may still open theirs', () => {
+  it('is overloaded by its own 257th open vote, while others may still open theirs @slow', () => {
     const network = new VoteNetwork(4);
     for (let i = 0; i < 256; i++) network.begin(0, { subject: `vote ${i}` });
 

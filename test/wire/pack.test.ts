@@ -14,7 +14,7 @@ describe('wire: plain msgpack', () => {
     expect(JSON.stringify(unpack(pack(value)))).to.equal(JSON.stringify(value));
   });
 
-  it('decodes all plain data, of every size', () => {
+  it('decodes all plain data, of every size @slow', () => {
     const sizes = [0, 1, 15, 16, 31, 32, 255, 256, 65_535, 65_536];
     const data = [
       [null, undefined, true, false, 0.5, Math.PI, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, -Infinity],
@@ -53,7 +53,7 @@ describe('wire: plain msgpack', () => {
     expect(typeof unpack(map)).to.equal('object');
   });
 
-  it('decodes the same without the native part of msgpackr, also a byte order mark', () => {
+  it('decodes the same without the native part of msgpackr, also a byte order mark @slow', () => {
     const text = fc.oneof(fc.string({ unit: 'binary', maxLength: 80 }), fc.constantFrom('\ufeff', `\ufeff${'a'.repeat(100)}`, '__proto__'));
     const plain = fc.letrec((tie) => ({
       value: fc.oneof(

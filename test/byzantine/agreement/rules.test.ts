@@ -60,7 +60,7 @@ const anyStatement = (view: number): fc.Arbitrary<Statement> => {
 };
 
 describe('byzantine: which values are safe', () => {
-  it('says the same as the design, word for word', () => {
+  it('says the same as the design, word for word @slow', () => {
     const settings = fc.constantFrom(4, 5, 6, 7).chain((n) =>
       fc.nat(6).chain((view) =>
         fc.record({

@@ -53,7 +53,7 @@ describe('byzantine: certificates', () => {
   });
 
   for (const withBallots of [false, true]) {
-    it(`is invalid if a bit of any one byte is flipped, ${withBallots ? 'with' : 'without'} ballots`, () => {
+    it(`is invalid if a bit of any one byte is flipped, ${withBallots ? 'with' : 'without'} ballots @slow`, () => {
       const electorate = new Electorate(4);
       const bytes = encodeCertificate(electorate.certificate({ withBallots }));
       expect(convinces(bytes, electorate)).to.equal(true);

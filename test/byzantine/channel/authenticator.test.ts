@@ -240,7 +240,7 @@ describe('byzantine: generations of keys', () => {
     expect(refusalOf(b, early, 0, 10)).to.equal('replayed');
   });
 
-  it('are believed under the identity of a member of the cluster only', () => {
+  it('are believed under the identity of a member of the cluster only @slow', () => {
     const b = member(1);
     const key = createAgreementKey();
     const { nodeId } = electorate.configuration.members[0] ?? { nodeId: undefined };

@@ -15,7 +15,7 @@ const get = encodeRecord({ type: 'get', digest: someDigest(1) });
 const unpackAll = (payloads: readonly Uint8Array[]) => payloads.map((payload) => unpackRecords(payload)?.length);
 
 describe('byzantine: records of a frame', () => {
-  it('are read back as they were written', () => {
+  it('are read back as they were written @slow', () => {
     fc.assert(
       fc.property(records, (record) => {
         expect(decodeRecord(encodeRecord(record))).to.deep.equal(record);

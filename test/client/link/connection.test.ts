@@ -126,7 +126,7 @@ describe('api: stream', () => {
     expect(later?.[1]).to.equal(0);
   });
 
-  it('lets many clients together push out no sessions that are in use', async () => {
+  it('lets many clients together push out no sessions that are in use @slow', async () => {
     const cluster = new MemoryCluster();
     const clients = Array.from({ length: 50 }, () => new RawClient(cluster));
     await cluster.run(10);
@@ -153,7 +153,7 @@ describe('api: stream', () => {
     expect(replies.map(([, , code]) => code)).to.deep.equal([...refusals, 'unknown_agent']);
   });
 
-  it('makes large replies only as the client takes them', async () => {
+  it('makes large replies only as the client takes them @slow', async () => {
     const cluster = new MemoryCluster();
     const client = new RawClient(cluster);
     cluster.apply({ op: 'PutKey', key: 'k', value: 'x'.repeat(2 ** 20), ifVersion: undefined });
@@ -166,7 +166,7 @@ describe('api: stream', () => {
     expect(client.replies.filter(([id]) => Number(id) > 0)).to.have.length(50);
   });
 
-  it('hands out large tasks to the agents of one client only as it takes them', async () => {
+  it('hands out large tasks to the agents of one client only as it takes them @slow', async () => {
     const cluster = new MemoryCluster();
     const submitter = cluster.client();
     const client = new RawClient(cluster);
@@ -260,7 +260,7 @@ describe('api: stream', () => {
     expect(looks).to.be.within(1, 50);
   });
 
-  it('leaves room for a worker beside clients that ask for much', async () => {
+  it('leaves room for a worker beside clients that ask for much @slow', async () => {
     const cluster = new MemoryCluster();
     const [node] = cluster.nodes;
     const greedy = Array.from({ length: 5 }, () => new RawClient(cluster));
@@ -278,7 +278,7 @@ describe('api: stream', () => {
     expect(answers.map(([, failed, code]) => (failed === 1 ? code : 'ok'))).to.deep.equal(['unknown_agent', 'ok']);
   });
 
-  it('answers all that it took in, also when requests fill the node', async () => {
+  it('answers all that it took in, also when requests fill the node @slow', async () => {
     const cluster = new MemoryCluster();
     const clients = Array.from({ length: 5 }, () => new RawClient(cluster));
     await cluster.run(10);
@@ -320,7 +320,7 @@ describe('api: stream', () => {
     expect(cluster.listeners).to.equal(0);
   });
 
-  it('answers a client while it tells the past to many others', async () => {
+  it('answers a client while it tells the past to many others @slow', async () => {
     const cluster = new MemoryCluster();
     const other = new RawClient(cluster);
     const readers = Array.from({ length: 20 }, () => new RawClient(cluster));
@@ -405,7 +405,7 @@ describe('api: stream', () => {
     ['sends more writes than a node handles in one turn', 60_000, (id: number) => [id, 'w', putIn(1, id)], [7, 'w', putIn(1, 1)], 10_000],
   ] as const;
   for (const [what, count, request, question, most] of floods)
-    it(`answers a client while another one ${what}`, async () => {
+    it(`answers a client while another one ${what} @slow`, async () => {
       const cluster = new MemoryCluster();
       const [busy, other] = [new RawClient(cluster), new RawClient(cluster)];
       await cluster.run(10);

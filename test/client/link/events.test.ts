@@ -131,7 +131,7 @@ describe('client: events', () => {
     await events.end;
   });
 
-  it('tells the past in parts, because all of it may be too much for one message', async () => {
+  it('tells the past in parts, because all of it may be too much for one message @slow', async () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();
     const written = Array.from({ length: 6000 }, (_, i) => put(cluster, `${'k'.repeat(1000)}${i}`));
@@ -168,7 +168,7 @@ describe('client: events', () => {
     await end;
   });
 
-  it('holds a bounded number for a slow reader, who misses none', async () => {
+  it('holds a bounded number for a slow reader, who misses none @slow', async () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();
     const iterator = client.events();

@@ -154,7 +154,7 @@ describe('client: HTTP', () => {
     expect(new Set(answers)).to.deep.equal(new Set(['ok']));
   });
 
-  it('has a bounded number of connections, however many requests there are', async () => {
+  it('has a bounded number of connections, however many requests there are @slow', async () => {
     const open = { now: 0, most: 0 };
     serve(async () => {
       open.most = Math.max(open.most, ++open.now);

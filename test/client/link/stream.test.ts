@@ -413,7 +413,7 @@ describe('client: signals and time limits', () => {
   });
 });
 
-describe('client: much at once', () => {
+describe('client: much at once @slow', () => {
   it('carries out each write once though 10 MB are in flight when the connection breaks', async () => {
     const cluster = new MemoryCluster(3);
     const client = cluster.client({ timeoutMs: 60_000 });
@@ -571,7 +571,7 @@ describe('client: arguments of programs without types', () => {
   }
 });
 
-describe('client: sessions', () => {
+describe('client: sessions @slow', () => {
   const hourMs = 3_600_000;
 
   it('writes after a night without a write', async () => {

@@ -4,7 +4,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { createWorker } from '../../../src/client/worker/worker.ts';
 import { MemoryCluster } from '../memory-cluster.ts';
 
-describe("client: a worker's heartbeats", () => {
+describe("client: a worker's heartbeats @slow", () => {
   let cluster: MemoryCluster;
   let client: QuorateClient;
 

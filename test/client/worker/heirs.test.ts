@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { simulate } from '../../../sim/testing/index.ts';
 import { createWorker } from '../../../src/client/index.ts';
 
-describe('client: the heir of a seat, in a simulated cluster', () => {
+describe('client: the heir of a seat, in a simulated cluster @slow', () => {
   it('holds it after the lost holder has given it up, and one trip after the commit', () =>
     simulate({ seeds: 2, faults: ['network delay 20..20ms'], pictures: false }, async ({ client, program, fault, until, run, now }) => {
       const told: { readonly what: string; readonly atMs: number }[] = [];

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createWorker } from '../../../src/client/worker/worker.ts';
 import { MemoryCluster } from '../memory-cluster.ts';
 
-describe('client: results for which the cluster has no room', () => {
+describe('client: results for which the cluster has no room @slow', () => {
   it('do not hold up another worker of the client, whose tasks would make room', async () => {
     const cluster = new MemoryCluster(3, { maxTaskText: 200_000, maxTerminalText: 200_000 });
     const client = cluster.client();

@@ -4,7 +4,7 @@ import { FatalTaskError, type TaskContext } from '../../../src/client/worker/han
 import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
 import { SlowLink } from '../slow-uplink.ts';
 
-describe('client: a worker whose handlers are quicker than its link', () => {
+describe('client: a worker whose handlers are quicker than its link @slow', () => {
   let link: SlowLink;
   let client: QuorateClient;
   /** Handlers that have begun. */

@@ -401,7 +401,7 @@ describe('client: worker', () => {
     if (Number(payload) > 0) await new Promise<void>((resolve) => cluster.after(Number(payload), resolve));
   };
 
-  it('writes nothing when its claim ends without a task', async () => {
+  it('writes nothing when its claim ends without a task @slow', async () => {
     const running = worker().onTask('t', work(10));
     await cluster.outcome(running.start());
     const { index } = cluster.state;
@@ -621,7 +621,7 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('reports a result after an outage of minutes, if the task still has its lease', async () => {
+  it('reports a result after an outage of minutes, if the task still has its lease @slow', async () => {
     const running = worker().onTask('t', work(1000));
     await cluster.outcome(running.start());
     await submit('a', { leaseMs: 3_600_000 });
@@ -636,7 +636,7 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('keeps a result for as long as the disks of the cluster have no space for it', async () => {
+  it('keeps a result for as long as the disks of the cluster have no space for it @slow', async () => {
     const apply = cluster.apply.bind(cluster);
     let isFull = true;
     cluster.apply = (command) => {

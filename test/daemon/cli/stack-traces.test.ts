@@ -26,7 +26,7 @@ describe('daemon: stack traces', () => {
     );
   });
 
-  it("name the same places in the daemon's script together as one by one", () => {
+  it("name the same places in the daemon's script together as one by one @slow", () => {
     const places = [300, 2, 900, 300, 301, 0, 99_999, 600].map((line) => `at ${new URL('daemon.js', bundle).href}:${line}:5000`);
 
     const told = inSources(places.join('\n')).split('\n');

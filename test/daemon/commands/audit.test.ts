@@ -13,7 +13,7 @@ import { localNode } from '../../api/local-node.ts';
 import { run } from '../run.ts';
 import { executable } from '../../end-to-end/dev-cluster.ts';
 
-describe('daemon: audit tail', () => {
+describe('daemon: audit tail @slow', () => {
   it('names the token that was created or revoked', async () => {
     const local = await localNode();
     await run('token', 'create', '--can', 'read', '--id', 'ci', '--endpoints', local.base);
@@ -82,7 +82,7 @@ describe('daemon: audit tail', () => {
   });
 });
 
-describe('daemon: audit export', () => {
+describe('daemon: audit export @slow', () => {
   it('fails and leaves no file if the log does not fit on the disk', async () => {
     const local = await localNode();
     const file = join(tmpdir(), `quorate-audit-${process.pid}.ndjson`);

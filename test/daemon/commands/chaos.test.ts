@@ -8,7 +8,7 @@ describe('daemon: chaos', function () {
   // The command waits 2 s beyond `--for` for a node's answer.
   this.timeout(30_000);
 
-  it('fails if a node never begins its fault, instead of printing what that has cost', async () => {
+  it('fails if a node never begins its fault, instead of printing what that has cost @slow', async () => {
     const server = createServer(({ url }, response) => {
       if (url !== '/v1/chaos') response.end(JSON.stringify(url?.startsWith('/v1/status') === true ? status : {}));
     });

@@ -42,7 +42,7 @@ async function against(answer: (asked: string, before: number, url: string, targ
   return ended;
 }
 
-describe('Ctrl-C while the members are checked', () => {
+describe('Ctrl-C while the members are checked @slow', () => {
   for (const command of ['status', 'doctor'])
     it(`ends ${command} with 130, and calls no member silent`, async () => {
       const ended = await against((_asked, before, url) => (before === 0 ? [200, statusAt(url)] : 'interrupt'), command);
@@ -58,7 +58,7 @@ describe('Ctrl-C while the members are checked', () => {
   });
 });
 
-describe('doctor with a removed node among its endpoints', () => {
+describe('doctor with a removed node among its endpoints @slow', () => {
   const answers: Record<string, (url: string) => Answer> = {
     knows: (url) => [200, { ...statusAt(url), removed: true }],
     "doesn't know": () => [503, { code: 'unavailable', detail: 'this node was removed from the cluster; ask another' }],
@@ -71,7 +71,7 @@ describe('doctor with a removed node among its endpoints', () => {
     });
 });
 
-describe('status --wait at a node that hangs', () => {
+describe('status --wait at a node that hangs @slow', () => {
   it('ends soon after that time, however long a request may take', async () => {
     const wait = (...more: string[]) => against(() => 'hang', 'status', '--wait', '1ms', '--timeout', '1h', ...more);
 
@@ -83,7 +83,7 @@ describe('status --wait at a node that hangs', () => {
 
 const task = { type: 't', attempt: 1, maxAttempts: 1, priority: 0, requires: [], fence: 1 };
 
-describe('task wait at a node that restarts', () => {
+describe('task wait at a node that restarts @slow', () => {
   const starting: Answer = [503, { code: 'unavailable' }];
 
   it('goes on waiting', async () => {
@@ -97,7 +97,7 @@ describe('task wait at a node that restarts', () => {
   });
 });
 
-describe('--follow at a node that restarts', () => {
+describe('--follow at a node that restarts @slow', () => {
   const starting: Answer = [503, { code: 'unavailable' }];
   const output = (state: string, text: string): Answer => [200, { state, fence: 1, offset: 0, end: 1, text }];
 
@@ -135,7 +135,7 @@ describe('--follow at a node that restarts', () => {
   });
 });
 
-describe('dlq retry of many tasks', () => {
+describe('dlq retry of many tasks @slow', () => {
   it('says how many it has requeued when it fails on the way', async () => {
     const items = ['a', 'b', 'c'].map((id) => ({ ...task, id, state: 'dead' }));
     const answer = (asked: string): Answer =>
@@ -160,7 +160,7 @@ describe('dlq retry of many tasks', () => {
   });
 });
 
-describe('task submit --from', () => {
+describe('task submit --from @slow', () => {
   it('names the lines whose outcome is unknown if no answer comes', async () => {
     const { err } = await against(() => 'hang', 'task', 'submit', '--from', '-', '--timeout', '300ms');
 
@@ -168,7 +168,7 @@ describe('task submit --from', () => {
   });
 });
 
-describe('flow submit with a task whose outcome is unknown', () => {
+describe('flow submit with a task whose outcome is unknown @slow', () => {
   const submit = (named: object, code: string) =>
     against(
       () => [
@@ -202,7 +202,7 @@ describe('flow submit with a task whose outcome is unknown', () => {
   });
 });
 
-describe('agent drain --within', () => {
+describe('agent drain --within @slow', () => {
   it('says at Ctrl-C that the drain goes on', async () => {
     const answers: Readonly<Record<string, Answer>> = {
       'GET /v1/status': [200, { appliedIndex: 1 }],
@@ -217,7 +217,7 @@ describe('agent drain --within', () => {
   });
 });
 
-describe('Ctrl-C while a node has the request', () => {
+describe('Ctrl-C while a node has the request @slow', () => {
   const upTo = (last: string) => (asked: string, _before: number, url: string) =>
     asked.startsWith(last) ? 'interrupt' : ([200, statusAt(url)] as const);
 
@@ -238,7 +238,7 @@ describe('Ctrl-C while a node has the request', () => {
     });
 });
 
-describe('member add', () => {
+describe('member add @slow', () => {
   it('speaks of members, not of tasks, if the name is taken', async () => {
     const flags = ['--name', 'n1', '--http', 'http://h:1', '--peer', 'h:2'];
 

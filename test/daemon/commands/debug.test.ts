@@ -6,7 +6,7 @@ import { localNode } from '../../api/local-node.ts';
 import { run } from '../run.ts';
 
 describe('daemon: debug bundle', () => {
-  it('writes a file that only its owner reads', async () => {
+  it('writes a file that only its owner reads @slow', async () => {
     const local = await localNode();
     const file = join(tmpdir(), `quorate-bundle-${process.pid}.json`);
 

@@ -78,7 +78,7 @@ describe('daemon: snapshot restore', () => {
     expect(statSync(dataDir).mode & 0o777).to.equal(0o700);
   });
 
-  it('says that the new cluster asks for no token and has no recovery keys', async () => {
+  it('says that the new cluster asks for no token and has no recovery keys @slow', async () => {
     const { err } = await run('snapshot', 'restore', file, '--data-dir', dataDir);
 
     expect(err).to.contain('auth = "token"').and.to.contain('--recovery-keys');

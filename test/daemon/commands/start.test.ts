@@ -70,7 +70,7 @@ describe('daemon: start, with something wrong', () => {
   });
 });
 
-describe('daemon: a hangup', () => {
+describe('daemon: a hangup @slow', () => {
   it('does not end a service without a certificate', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-hangup-'));
     const port = await freePorts(2);

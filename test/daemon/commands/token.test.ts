@@ -8,7 +8,7 @@ import { type LocalNode, localNode } from '../../api/local-node.ts';
 import { fakeNode } from './fake-node.ts';
 import { run, runWith } from '../run.ts';
 
-describe('daemon: token revoke --all', () => {
+describe('daemon: token revoke --all @slow', () => {
   let node: LocalNode;
   beforeEach(async () => {
     node = await localNode({ asksTokens: true, operatorToken: 'qo_right' });

@@ -8,7 +8,7 @@ import { DevCluster } from '../../../daemon/dev/dev-cluster.ts';
 import { run } from '../run.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
 
-describe('daemon: dev cluster', () => {
+describe('daemon: dev cluster @slow', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'quorate-dev-'));

@@ -111,7 +111,7 @@ async function interrupted({ dataDir }: StoppedNode, file: string): Promise<void
   await rm(join(dataDir, file), { recursive: true });
 }
 
-describe('daemon: recover', () => {
+describe('daemon: recover @slow', () => {
   it('asks for consent only if there is a node', async () => {
     const { code, err } = await run('recover', '--data-dir', 'no-such-directory');
 

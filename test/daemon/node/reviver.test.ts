@@ -30,7 +30,7 @@ async function outputOf(script: string): Promise<string> {
 describe('the process that starts a killed node again', function () {
   this.timeout(30_000);
 
-  it('outlives the hangup of its terminal', async () => {
+  it('outlives the hangup of its terminal @slow', async () => {
     const hangUp = "process.on('SIGHUP', () => {}); process.kill(0, 'SIGHUP');";
 
     expect(await outputOf(`await startReviver(order, 3, new AbortController().signal); ${hangUp} die();`)).to.equal('revived\n');

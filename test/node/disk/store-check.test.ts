@@ -58,7 +58,7 @@ describe('node: a damaged store', () => {
     expect(startsWith(3, { empty: 'n3' })).to.equal(0);
   });
 
-  it('of two nodes brings no new start of both at once, when the third is back that both waited for', () => {
+  it('of two nodes brings no new start of both at once, when the third is back that both waited for @slow', () => {
     const cluster = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3, storage: 'level' } });
     const pass = (seconds: number): void => cluster.runUntil(cluster.queue.nowUs + seconds * 1_000_000);
     cluster.trouble(Infinity);

@@ -12,7 +12,7 @@ function batchOf({ id }: TestNode, counter: number, signature: number): SealedBa
   return sealer.seal({ origin: id, epoch: 0, low: counter, high: counter, stamp: 1, count: 0 }, []);
 }
 
-describe('gossip: the gossipsub carrier', () => {
+describe('gossip: the gossipsub carrier @slow', () => {
   const cluster = new Cluster();
   afterEach(() => cluster.stop());
 

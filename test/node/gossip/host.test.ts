@@ -6,7 +6,7 @@ import { eventually, LogRecorder } from '../../transport/support.ts';
 
 const boundMs = 60_000;
 
-describe('node: gossip over real sockets', () => {
+describe('node: gossip over real sockets @slow', () => {
   const running: GossipHost[] = [];
   afterEach(async () => {
     await Promise.all(running.splice(0).map((host) => host.stop()));

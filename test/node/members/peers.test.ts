@@ -6,7 +6,7 @@ import { defined } from '../../../src/core/assert.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import type { TransportMember } from '../../../src/transport/libp2p-transport.ts';
 
-describe('node: the link to a removed member', () => {
+describe('node: the link to a removed member @slow', () => {
   it('stays for a moment, and ends although a voter keeps writing addresses', () => {
     const world = new World({ seed: 1, plan: parsePlan('regions a=4 survive zone') });
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);

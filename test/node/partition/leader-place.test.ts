@@ -90,7 +90,7 @@ describe('node: where the leader of a split belongs', () => {
     [3, 1],
     [5, 1],
   ] as const) {
-    it(`brings large writes through though the leader of ${size} reaches only ${reached}, and relays pass on its small entries`, () => {
+    it(`brings large writes through though the leader of ${size} reaches only ${reached}, and relays pass on its small entries @slow`, () => {
       const world = new World({ seed: 7, plan: { ...calmPlan, nodes: size, founders: size, snapshotBytes: 1e9 } });
       const done: string[] = [];
       const write = (node: number, length: number): void =>

@@ -13,7 +13,7 @@ function scene(count: number): { network: PartitionNetwork; leader: NodeId; lie:
   return { network, leader, lie: (frame) => network.of(leader).onFrame(liar, encodePartitionFrame(1, placesOf(network.ids), frame)) };
 }
 
-describe('partition: a lying member', () => {
+describe('partition: a lying member @slow', () => {
   it('makes the leader record no heal without a split', () => {
     const { network, lie } = scene(5);
     network.run(3000);

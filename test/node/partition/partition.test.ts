@@ -38,7 +38,7 @@ describe('node: partitions', () => {
     expect(network.ids.map((id) => network.of(id).history.splits.length)).to.deep.equal([0, 0, 0, 0, 0]);
   });
 
-  it('records a partial split if a lost node returns and one of its links stays down', () => {
+  it('records a partial split if a lost node returns and one of its links stays down @slow', () => {
     const network = whole();
     const [a, b, , , e] = idsOf(network);
     network.hears = groups('1,2,3,4/5');
@@ -52,7 +52,7 @@ describe('node: partitions', () => {
     expect(network.of(a).history.open).to.include({ class: 'partial' });
   });
 
-  it('heals nodes on different continents', () => {
+  it('heals nodes on different continents @slow', () => {
     const network = whole();
     network.delayMs = 125;
     network.run(3000);
@@ -251,7 +251,7 @@ describe('node: partitions', () => {
     expect(network.of(n1).history.splits[0]?.report).to.include({ class: 'node-loss' });
   });
 
-  it('heals splits of every kind within a second each, though they follow each other: that is no flapping', () => {
+  it('heals splits of every kind within a second each, though they follow each other: that is no flapping @slow', () => {
     const network = whole();
     for (const text of ['1,2/3,4,5', '1/2,3,4,5', '1,2,3/3,4,5', '2,4/1,3/5', '1/2/3/4/5']) {
       network.hears = groups(text);
@@ -436,7 +436,7 @@ describe('node: partitions', () => {
     expect(network.of(n1).framesRefused).to.equal(before + 1);
   });
 
-  it('never says of two sides at once that both can decide, at 20 nodes', () => {
+  it('never says of two sides at once that both can decide, at 20 nodes @slow', () => {
     const network = whole(20);
     const camp = (node: NodeId): boolean => network.ids.indexOf(node) < 8;
     network.hears = (a, b) => camp(a) === camp(b);
@@ -540,7 +540,7 @@ describe('node: partitions', () => {
     expect(network.olderCopies).to.deep.equal([n1]);
   });
 
-  it('learns the same if it has been alone for longer than the forgotten start with its number has lasted', () => {
+  it('learns the same if it has been alone for longer than the forgotten start with its number has lasted @slow', () => {
     const network = whole();
     const [n1, , n3] = idsOf(network);
     network.hears = (a, b) => ![a, b].includes(n1);

@@ -86,7 +86,7 @@ class Movers {
   }
 }
 
-describe('node: shares that follow the members', () => {
+describe('node: shares that follow the members @slow', () => {
   it('any F + 1 present members open the secret after a change, and a former one is no help', async () => {
     const all = await Movers.start();
     const [former, ...members] = all.owners;

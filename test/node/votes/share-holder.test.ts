@@ -125,7 +125,7 @@ class Holders {
   }
 }
 
-describe('node: shares of secrets', () => {
+describe('node: shares of secrets @slow', () => {
   let all: Holders;
 
   beforeEach(async () => {

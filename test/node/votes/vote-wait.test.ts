@@ -14,7 +14,7 @@ function waitAt(network: VoteNetwork, id: string) {
   return { outcome: untilCertified(parts, id, 30_000).then(() => network.view(1, id)?.outcome), retry: () => retry() };
 }
 
-describe('node: a wait for a vote whose epoch ends', () => {
+describe('node: a wait for a vote whose epoch ends @slow', () => {
   it('goes on while the proposal of the next epoch has not arrived', async () => {
     const network = new VoteNetwork(5);
     const id = network.begin(0);

@@ -74,7 +74,7 @@ describe('node: broadcasts to a swarm', () => {
     expect(isDelivered(n1)).to.equal(true);
   });
 
-  it('are refused at their first node before another one would drop them, and one token leaves room for others', () => {
+  it('are refused at their first node before another one would drop them, and one token leaves room for others @slow', () => {
     const { at, send } = cluster(homes);
     const accepted = (by: string): number =>
       Array.from({ length: 300 }, () => {
@@ -90,7 +90,7 @@ describe('node: broadcasts to a swarm', () => {
   });
 
   for (const letter of ['x', '語'])
-    it(`don't spend the budget of their node's link with long texts of ${letter}`, () => {
+    it(`don't spend the budget of their node's link with long texts of ${letter} @slow`, () => {
       const { send } = cluster(homes);
       const message = JSON.stringify(letter.repeat(20_000));
       const price = priceOfUrgent(encodeBroadcast(7, { kind: 'broadcast', id: 1, swarm: 's', message }));
@@ -116,7 +116,7 @@ describe('node: broadcasts to a swarm', () => {
     expect([...homes].map(([agent, node]) => at(node).take(agent).length)).to.deep.equal([2, 2, 2]);
   });
 
-  it('take little more memory than their text while they wait', () => {
+  it('take little more memory than their text while they wait @slow', () => {
     const agents = Array.from({ length: 16 }, (_, i) => agentId(`a${i}`));
     const broadcasts = new Broadcasts({
       clusterTag: 7,

@@ -112,7 +112,7 @@ describe('node: numbers of work', () => {
     expect(counted.stats.lastHour('default', counted.log.ts + minuteMs).sinceTs).to.equal(counted.log.ts);
   });
 
-  it('keep the 1000 queues that were used last, and give 100 a label', () => {
+  it('keep the 1000 queues that were used last, and give 100 a label @slow', () => {
     const counted = new Counted();
 
     for (let i = 0; i <= 1000; i++) {

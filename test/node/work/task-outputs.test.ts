@@ -66,7 +66,7 @@ describe('node: output of tasks', () => {
     expect(read(b, 2)).to.deep.equal([100, 'late']);
   });
 
-  it('makes room by dropping what was written longest ago', () => {
+  it('makes room by dropping what was written longest ago @slow', () => {
     const { a } = network();
     const text = 'x'.repeat(64 * kibibyte);
 

@@ -18,7 +18,7 @@ function split(text: string, forMs = 5000, leader = 0): HealNetwork {
 
 const newest = (network: HealNetwork, id: NodeId) => network.reports.get(id)?.at(-1);
 
-describe('heal: the whole procedure', () => {
+describe('heal: the whole procedure @slow', () => {
   it('is whole within 700 ms of the links being back, on every kind of split', () => {
     for (const text of ['1,2,3/4,5', '1,2/3,4,5', '1/2,3,4,5', '1,2,3/3,4,5', '1/2/3/4/5', '1,2/2,3/3,4/4,5']) {
       const network = split(text);

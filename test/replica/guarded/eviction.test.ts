@@ -39,7 +39,7 @@ function spoilSessions({ world: { network, queue } }: Cluster, liar: number): vo
   };
 }
 
-describe('replica: a liar that resists its eviction', () => {
+describe('replica: a liar that resists its eviction @slow', () => {
   it('can not hide what to vote on by changing learners all the time', () => {
     const { cluster, liar, honest, removal } = evicting(4);
     cluster.churn(liar, 4);
@@ -99,7 +99,7 @@ describe('replica: a liar that resists its eviction', () => {
   });
 });
 
-describe('replica: a learner that wants to be the fourth voter', () => {
+describe('replica: a learner that wants to be the fourth voter @slow', () => {
   const recordOf = (cluster: Cluster, node: number) => ({ nodeId: cluster.id(node), name: 'new', http: '', peer: 'new:1', promote: true });
   const submit = (cluster: Cluster, at: number, command: Command) =>
     cluster.replica(at).requests.submit(command, undefined, 2000, () => {});
@@ -166,7 +166,7 @@ describe('replica: a learner that wants to be the fourth voter', () => {
   });
 });
 
-describe('replica: a node that has only a record when the join tokens are revoked', () => {
+describe('replica: a node that has only a record when the join tokens are revoked @slow', () => {
   function revoked() {
     const cluster = new Cluster(5, 4);
     const member = { nodeId: cluster.id(4), name: 'new', http: 'http://new', peer: 'new:1', promote: false };
@@ -198,7 +198,7 @@ describe('replica: a node that has only a record when the join tokens are revoke
   });
 });
 
-describe('replica: refused joins of made-up nodes', () => {
+describe('replica: refused joins of made-up nodes @slow', () => {
   it('leave nothing that the leader must forget later', () => {
     const cluster = new Cluster(4, 4);
     const liar = cluster.replica((cluster.leader + 1) % 4);

@@ -59,7 +59,7 @@ function unknown(bytes: Uint8Array): Uint8Array {
 
 const codeOf = (answer: Answer<unknown> | undefined): string | undefined => (answer?.ok === false ? answer.failure.code : undefined);
 
-describe('node: guarded commands', () => {
+describe('node: guarded commands @slow', () => {
   it('carries out what the members approved, on every node, once, whichever is asked', () => {
     const cluster = new Cluster(4, 4);
     const certificate = cluster.membersOf(cluster.founding).approval(deployment);
@@ -182,7 +182,7 @@ describe('node: guarded commands', () => {
   });
 });
 
-describe('node: certified epochs', () => {
+describe('node: certified epochs @slow', () => {
   it('says what has to be voted on when a change of four voters comes without a certificate', () => {
     const cluster = new Cluster(4, 4);
 

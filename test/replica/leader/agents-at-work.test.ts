@@ -101,7 +101,7 @@ describe('replica: soft leases', () => {
   });
 
   for (const kinds of [1, 120])
-    it(`end behind many that none of many asking agents can take, of ${kinds} types`, () => {
+    it(`end behind many that none of many asking agents can take, of ${kinds} types @slow`, () => {
       const log = new WorkLog();
       log.join('soft', { soft: true, capabilities: ['rare'], concurrency: 200 });
       for (let i = 0; i <= 120; i++) {

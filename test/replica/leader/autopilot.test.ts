@@ -5,7 +5,7 @@ import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { permitKey } from '../../../src/core/permit.ts';
 
-describe('replica: autopilot', () => {
+describe('replica: autopilot @slow', () => {
   it('exchanges a voter whose disk hangs although it is heard, once the permit to restart has ended', () => {
     const world = new World({ seed: 1, plan: parsePlan('regions a=4 survive zone\nautopilot replace 1s stable 1s') });
     const pass = (seconds: number): void => world.runUntil(world.queue.nowUs + seconds * 1_000_000);

@@ -22,7 +22,7 @@ function repliesTo(prepare: (leader: Replica, pair: Pair) => Question, copies = 
   return replies;
 }
 
-describe('replica: questions that cost a leader much', () => {
+describe('replica: questions that cost a leader much @slow', () => {
   it('takes ever fewer snapshots for a member that always wants the newest state', () => {
     const pair = new Pair({ snapshotBytes: 1e9 });
     const leader = pair.start(voter, pair.disk);

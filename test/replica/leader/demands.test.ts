@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { agentId, nodeId } from '../../../src/core/ids.ts';
 import { Demands } from '../../../src/replica/leader/demands.ts';
 
-describe('leader: the types that agents have asked for', () => {
+describe('leader: the types that agents have asked for @slow', () => {
   it('outlast their claims only as far as there is room', () => {
     const demands = new Demands({ isReachable: () => true });
     const types = Array.from({ length: 64 }, (_, i) => String(i).padEnd(128, 'x'));

@@ -13,7 +13,7 @@ const changeOf = (type: 'add-learner' | 'remove'): Question => ({
   change: { transition: 'auto', changes: [{ type, node: nodeId('n4') }], context: '' },
 });
 
-describe('replica: a leader that was frozen while its successor went on', () => {
+describe('replica: a leader that was frozen while its successor went on @slow', () => {
   it('tells no agent that it is unknown, and no operator that a change is made', () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 4, founders: 3 } });
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
@@ -89,7 +89,7 @@ describe('replica: a leader that was frozen while its successor went on', () => 
 });
 
 describe('replica: a leader that is lost before it has answered', () => {
-  it('leaves it to its successor to tell a voter that it is demoted as it asked', () => {
+  it('leaves it to its successor to tell a voter that it is demoted as it asked @slow', () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
     const { network } = world;

@@ -86,7 +86,7 @@ describe('node: what the leader proposes of agents', () => {
     expect(given).to.deep.equal([4096, 4096, 1808]);
   });
 
-  it('takes only so many tasks at a time from agents that fall silent together', () => {
+  it('takes only so many tasks at a time from agents that fall silent together @slow', () => {
     const log = new Log();
     const agents = Array.from({ length: 5 }, (_, i) => agentId(`a${i}`));
     for (const agent of agents) {

@@ -131,7 +131,7 @@ describe('replica: the leader', () => {
     expect([leader.state.version, task()?.state, task()?.via]).to.deep.equal([newestVersion, 'assigned', undefined]);
   });
 
-  it('answers a question once it has applied what the asking node may have applied', () => {
+  it('answers a question once it has applied what the asking node may have applied @slow', () => {
     const jobs: (() => void)[] = [];
     const replies: Reply[] = [];
     const disk = new MemoryStore(emptyDisk, (job) => job());

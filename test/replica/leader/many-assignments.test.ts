@@ -5,7 +5,7 @@ import type { Command } from '../../../src/state/commands.ts';
 import { Log, registration, submission } from '../../state/support.ts';
 import { dutiesParts } from '../support.ts';
 
-describe('leader: claims for very many tasks at once', () => {
+describe('leader: claims for very many tasks at once @slow', () => {
   it('are served in several turns, and those that do not wait end only after theirs', () => {
     const log = new Log();
     const agents = Array.from({ length: 18 }, (_, i) => agentId(`w${i}`));

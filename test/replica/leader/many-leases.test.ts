@@ -25,7 +25,7 @@ function overdue(soft: boolean): { readonly log: Log; readonly patrol: () => num
   return { log, patrol };
 }
 
-describe('leader: very many leases that have run out', () => {
+describe('leader: very many leases that have run out @slow', () => {
   it('end in several patrols', () => {
     const { patrol } = overdue(false);
     expect([patrol(), patrol()]).to.deep.equal([8192, count - 8192]);

@@ -9,7 +9,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-describe('leader: registrations that were replaced', () => {
+describe('leader: registrations that were replaced @slow', () => {
   it('take no memory for their time to live, and the last one is still watched', () => {
     const log = new Log();
     log.must(registration({ ttlMs: 1000 }));

@@ -77,7 +77,7 @@ class Cluster {
 
 const codeOf = (answer: Answer<unknown> | undefined): string | undefined => (answer?.ok === false ? answer.failure.code : undefined);
 
-describe('node: changes of the members', () => {
+describe('node: changes of the members @slow', () => {
   it('a follower passes a new learner on to the leader, which brings it up to date; it is promoted when asked', () => {
     const cluster = new Cluster(4, 3);
     const follower = cluster.follower();
@@ -596,7 +596,7 @@ describe('node: changes of the members', () => {
   });
 });
 
-describe('node: a change of the members that a node asks its leader for twice', () => {
+describe('node: a change of the members that a node asks its leader for twice @slow', () => {
   it('is not made after it was refused', () => {
     const cluster = new Cluster(3, 3);
     cluster.world.trouble(Infinity);
@@ -620,7 +620,7 @@ describe('node: a change of the members that a node asks its leader for twice', 
   });
 });
 
-describe('node: a transfer that a node asks its leader for twice', () => {
+describe('node: a transfer that a node asks its leader for twice @slow', () => {
   it('is not made after it has failed', () => {
     const cluster = new Cluster(3, 3);
     cluster.world.trouble(Infinity);
@@ -644,7 +644,7 @@ describe('node: a transfer that a node asks its leader for twice', () => {
   });
 });
 
-describe('node: a change of the members that a node asks two leaders for', () => {
+describe('node: a change of the members that a node asks two leaders for @slow', () => {
   it('is not answered with the late refusal of the first while the second makes it', () => {
     const cluster = new Cluster(5, 3);
     cluster.world.trouble(Infinity);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { simulate } from '../../../sim/testing/index.ts';
 
-describe('leader: a queue with a rate and a backlog', () => {
+describe('leader: a queue with a rate and a backlog @slow', () => {
   for (const rate of [{ count: 9 }, { count: 100 }, { count: 20, burst: 1 }, { count: 100, burst: 1 }, { count: 100, burst: 4 }])
     it(`starts ${rate.count} tasks a second with ${rate.burst ?? 'the default'} as its burst`, () =>
       simulate({ seed: 1, faults: 'none', pictures: false }, async ({ client, worker, run }) => {

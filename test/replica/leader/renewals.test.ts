@@ -32,7 +32,7 @@ function assigned(timeoutMs = 1000) {
   return { world, pass, leader, answers, renew };
 }
 
-describe('replica: renewals of leases', () => {
+describe('replica: renewals of leases @slow', () => {
   it('are not acknowledged by a leader that no majority confirms, because it may have a successor', () => {
     const { world, pass, answers, renew } = assigned();
 
@@ -88,7 +88,7 @@ describe('replica: renewals of leases', () => {
   });
 });
 
-describe("replica: heartbeats of a group's member", () => {
+describe("replica: heartbeats of a group's member @slow", () => {
   it('get no answer from a leader without a majority, because a backup may inherit the seat by it', () => {
     const { world, pass, replicas, leader } = cluster();
     world.trouble(Infinity);

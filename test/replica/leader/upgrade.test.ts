@@ -275,7 +275,7 @@ describe('replica: upgrades', () => {
   });
 });
 
-describe('replica: an upgrade that is finished through a follower', () => {
+describe('replica: an upgrade that is finished through a follower @slow', () => {
   it('is answered in time while the states are compared, although the follower repeats its question', () => {
     const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
     const send = world.network.send.bind(world.network);

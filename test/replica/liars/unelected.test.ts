@@ -16,7 +16,7 @@ function hasChange(bytes: Uint8Array): boolean {
   return frame.messages.some((message) => 'entries' in message && message.entries.some(({ kind }) => kind === 'configuration'));
 }
 
-describe('replica: a lying voter that nobody elected', () => {
+describe('replica: a lying voter that nobody elected @slow', () => {
   it('keeps no voter from standing by asking for its vote again and again', () => {
     const cluster = new Cluster(4, 4);
     const { leader, world } = cluster;

@@ -4,7 +4,7 @@ import { World } from '../../../sim/world/world.ts';
 import { submission, t1 } from '../../state/support.ts';
 import { withholdEntries } from '../support.ts';
 
-describe('node: a node that has yet to catch up with the log', () => {
+describe('node: a node that has yet to catch up with the log @slow', () => {
   it('is not ready, and sends its clients elsewhere at once after the time of one request', () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);

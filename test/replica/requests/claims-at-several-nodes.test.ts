@@ -68,7 +68,7 @@ class Cluster {
   }
 }
 
-describe('node: a claim that names a task', () => {
+describe('node: a claim that names a task @slow', () => {
   it('returns it to the queue if the log has it only after the request has failed', () => {
     const cluster = new Cluster();
     const { world, follower } = cluster;
@@ -107,7 +107,7 @@ describe('node: a claim that names a task', () => {
   });
 });
 
-describe('node: claims of one agent at several nodes', () => {
+describe('node: claims of one agent at several nodes @slow', () => {
   it('get each task once', () => {
     const cluster = new Cluster();
     for (const node of [0, 1, 2]) cluster.claim(node);

@@ -206,7 +206,7 @@ describe('replica: the way of commands into the log', () => {
     expect(node.forwarded.flat()).to.have.length(10);
   });
 
-  it('a follower has few megabytes on their way to the leader, so that its acknowledgements get through', () => {
+  it('a follower has few megabytes on their way to the leader, so that its acknowledgements get through @slow', () => {
     const node = Node.opened();
     for (let i = 0; i < 5000; i++) {
       node.submit('small');
@@ -305,7 +305,7 @@ describe('replica: the way of commands into the log', () => {
     expect(answers).to.deep.equal(['before aborted', 'again done']);
   });
 
-  it('bounds what waits in bytes, and leaves room for other sessions', () => {
+  it('bounds what waits in bytes, and leaves room for other sessions @slow', () => {
     const node = Node.opened();
     node.refused = 'busy';
     const mebibyte = 'x'.repeat(2 ** 20);
@@ -320,7 +320,7 @@ describe('replica: the way of commands into the log', () => {
     expect(node.pipeline.size).to.equal(taken + 1);
   });
 
-  it('bounds what waits for each token, also when the clients of several share a session', () => {
+  it('bounds what waits for each token, also when the clients of several share a session @slow', () => {
     const node = Node.opened();
     node.refused = 'busy';
     for (let i = 0; i < 20_000; i++) node.submit(`greedy ${i}`, put('k'), 'greedy');
@@ -457,7 +457,7 @@ describe('replica: the way of commands into the log', () => {
     expect(taken).to.equal(25);
   });
 
-  it('a flood of commands by one node neither delays nor displaces those of others', () => {
+  it('a flood of commands by one node neither delays nor displaces those of others @slow', () => {
     const node = Node.opened();
     const session = node.openForClient();
     const taken = (from: NodeId, count: number, key: string): number => {
@@ -478,7 +478,7 @@ describe('replica: the way of commands into the log', () => {
     expect(keys.filter((key) => key === 'third')).to.have.length(1000);
   });
 
-  it('a client that writes much delays no other client of its node', () => {
+  it('a client that writes much delays no other client of its node @slow', () => {
     const node = Node.opened();
     node.role = 'follower';
     for (let i = 0; i < 60; i++) node.submit(`large ${i}`, put('k', 'x'.repeat(2 ** 20)), 'greedy');
@@ -490,7 +490,7 @@ describe('replica: the way of commands into the log', () => {
     expect(first.some((sent) => !(sent instanceof Flaw) && sent.command.op === 'PutKey' && sent.command.key === 'small')).to.equal(true);
   });
 
-  it('a cluster that gets twice as many writes as it can do still does most of what it can, whatever their time limits', () => {
+  it('a cluster that gets twice as many writes as it can do still does most of what it can, whatever their time limits @slow', () => {
     for (const limitMs of [500, 1000, 2000]) {
       const node = Node.opened();
       node.role = 'follower';
@@ -507,7 +507,7 @@ describe('replica: the way of commands into the log', () => {
     }
   });
 
-  it('a client that always writes more than its share gets its full share done, also if the cluster is slow', () => {
+  it('a client that always writes more than its share gets its full share done, also if the cluster is slow @slow', () => {
     for (const [bytes, perRound] of [
       [2 ** 16, 10],
       [100, 100],
@@ -532,7 +532,7 @@ describe('replica: the way of commands into the log', () => {
     }
   });
 
-  it('a write that waits long costs the others of its node nothing, however many are done meanwhile', () => {
+  it('a write that waits long costs the others of its node nothing, however many are done meanwhile @slow', () => {
     const node = Node.opened();
     node.role = 'follower';
     const refused = new Set<string>();
@@ -672,7 +672,7 @@ describe('replica: the way of commands into the log', () => {
     expect(node.pipeline.takeForwarded(other, without({ op: 'OpenSession', nonce: 'n' }))).to.equal(true);
   });
 
-  it('answers each command once and truly, whatever happens, and keeps nothing of it', () => {
+  it('answers each command once and truly, whatever happens, and keeps nothing of it @slow', () => {
     for (let seed = 1; seed <= 10; seed++) {
       const random = new SeededRandom(seed);
       const node = Node.opened();

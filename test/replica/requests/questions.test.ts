@@ -20,7 +20,7 @@ function idsIn(bytes: Uint8Array): readonly number[] {
   return frame.kind === 'ask' ? frame.questions.map(({ id }) => id) : frame.kind === 'reply' ? frame.replies.map(({ id }) => id) : [];
 }
 
-describe('node: questions to the leader', () => {
+describe('node: questions to the leader @slow', () => {
   it('takes a reply only from the node that it has asked', () => {
     const questions = new Questions(contextOf({ send: () => {} }), 1);
     const replies: unknown[] = [];

@@ -89,7 +89,7 @@ describe('node: linearizable reads', () => {
     expect(answers).to.deep.equal(['unavailable', 'ok']);
   });
 
-  it('wait at a leader that has more rounds unanswered than it keeps, whose turns still end', () => {
+  it('wait at a leader that has more rounds unanswered than it keeps, whose turns still end @slow', () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
     const { network } = world;

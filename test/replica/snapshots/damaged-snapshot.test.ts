@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { Pair, voter } from './pair.ts';
 
-describe('node: a snapshot that the disk has lost', () => {
+describe('node: a snapshot that the disk has lost @slow', () => {
   let pair: Pair;
   let leader: Replica;
   beforeEach(() => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Pair, voter } from './pair.ts';
 
-describe('node: a leader whose disk is almost full', () => {
+describe('node: a leader whose disk is almost full @slow', () => {
   it('lets a follower on a slow link have a whole snapshot before it takes the next one', () => {
     const pair = new Pair({ snapshotBytes: 1e6, chunkBytes: 20_000 });
     const leader = pair.start(voter, pair.disk);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Pair, voter } from './pair.ts';
 
-describe('replica: a follower that applies more slowly than the cluster writes', () => {
+describe('replica: a follower that applies more slowly than the cluster writes @slow', () => {
   it('keeps a bounded backlog and a short log, and catches up when it is fast again', () => {
     const pair = new Pair({ snapshotBytes: 50_000 });
     const leader = pair.start(voter, pair.disk);

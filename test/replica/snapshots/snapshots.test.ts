@@ -58,7 +58,7 @@ class Cluster {
   }
 }
 
-describe('node: snapshots', () => {
+describe('node: snapshots @slow', () => {
   it('the log is cut when it has grown by its bound, and a node restarts from the snapshot and the rest', () => {
     const cluster = new Cluster();
     const { leader } = cluster;

@@ -41,7 +41,7 @@ function overrun() {
   return { world, odd, first, passUntil };
 }
 
-describe('node: a state that is being replaced', () => {
+describe('node: a state that is being replaced @slow', () => {
   it('does not keep a node that is elected meanwhile from making way for a leader that serves', () => {
     const { world, odd, passUntil } = repairing();
 

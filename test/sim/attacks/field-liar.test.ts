@@ -71,7 +71,7 @@ describe('simulator: the liar by fields', () => {
     expect(kinds.filter((kind) => ![...frameWith.keys()].some((name) => name.startsWith(`${kind}.`)))).to.deep.equal([]);
   });
 
-  it('lies in every field of each, in a frame that the receiver can read', () => {
+  it('lies in every field of each, in a frame that the receiver can read @slow', () => {
     const spared = [...frameWith.keys()].filter((field) => liesIn(field, 12).next().done);
 
     expect(frameWith.size).to.be.greaterThan(400);

@@ -25,7 +25,7 @@ function explored(next: (explorer: Explorer) => Trial): { readonly reached: numb
 }
 
 describe('sim: exploring', () => {
-  it('gets deeper than as many plain draws, and the same way each time', () => {
+  it('gets deeper than as many plain draws, and the same way each time @slow', () => {
     const steered = explored((explorer) => explorer.next());
 
     expect(steered.reached).to.be.above(1.5 * explored((explorer) => explorer.drawn()).reached);

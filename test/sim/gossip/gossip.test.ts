@@ -21,7 +21,7 @@ const floors = {
   'nobody-speaks-for-another': 1000,
 };
 
-describe('sim: gossip', () => {
+describe('sim: gossip @slow', () => {
   it('agrees after every fault, loses no update and revives none', () => {
     const results = seeds(1, 40).map((seed) => runGossip(seed));
 

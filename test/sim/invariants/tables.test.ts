@@ -22,7 +22,7 @@ describe('invariants of tables', () => {
     expect(beginRoundTrip(log.state)).to.throw(Violation, 'state.registry.all.0.load is 0, and not 1');
   });
 
-  it('all run and hold in a drill', () => {
+  it('all run and hold in a drill @slow', () => {
     const names = ['snapshots-are-whole', 'indexes-match', 'choices-are-right', 'no-pair-is-left', 'queues-take-turns'];
     const evaluations = countEvaluations([]);
 

@@ -306,7 +306,7 @@ function spoiled(random: SeededRandom, history: readonly RegisterOperation[]): R
   });
 }
 
-describe('linearizability checker', () => {
+describe('linearizability checker @slow', () => {
   it('agrees with brute force on 4000 small random histories', () => {
     const random = new SeededRandom(1993);
     const verdicts = { good: 0, bad: 0 };

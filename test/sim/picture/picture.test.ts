@@ -40,7 +40,7 @@ function imbalance(markup: string): string | undefined {
 
 const count = (markup: string, part: string): number => markup.split(part).length - 1;
 
-describe('picture of a run', () => {
+describe('picture of a run @slow', () => {
   it('is well-formed', () => {
     const svg = drawSvg(record(2));
 
@@ -122,7 +122,7 @@ describe('picture of a run', () => {
   });
 });
 
-describe('recording of a run', () => {
+describe('recording of a run @slow', () => {
   it('does not change the run', () => {
     const recorder = new Recorder();
     const options = { seed: 3, scenario: 'random', plan: drawPlan(3, 3, 2_000) };

@@ -5,7 +5,7 @@ import { run } from '../../../sim/run.ts';
 const header = 'nodes 3\nseconds 3\nclients\nwatch off\nsnapshot 1000000';
 const runOf = (...lines: readonly string[]) => run({ seed: 1, scenario: 'load', plan: parsePlan([header, ...lines].join('\n')) });
 
-describe('simulator: load', () => {
+describe('simulator: load @slow', () => {
   it('is written as it is read', () => {
     const plan = parsePlan('disk 1..2ms + 0.5us/byte\nquiet end\nat 1s burst 5 tasks of 9 bytes\nat 2s for 3s silence');
 

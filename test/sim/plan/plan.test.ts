@@ -13,7 +13,7 @@ import { scenarioFile, shrink } from '../../../sim/shrink.ts';
 const folder = fileURLToPath(new URL('../../../../sim/scenarios/', import.meta.url));
 
 describe('simulator: plans as text', () => {
-  it('reads back what it wrote, for every kind of fault', () => {
+  it('reads back what it wrote, for every kind of fault @slow', () => {
     const kinds = new Set<string>();
     for (let seed = 1; seed <= 300; seed++) {
       const plan = drawRandomPlan(seed);

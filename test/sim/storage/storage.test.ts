@@ -37,7 +37,7 @@ function seen<T>(look: (random: SeededRandom) => T): readonly T[] {
   return [...new Set(all)].toSorted().map((text): T => JSON.parse(text));
 }
 
-describe('simulator: a virtual disk', () => {
+describe('simulator: a virtual disk @slow', () => {
   it('shows a batch at once, and a crash may take back the last ones that were not synced, and no others', () => {
     const left = seen((random) => {
       const disk = new VirtualDisk();
@@ -123,7 +123,7 @@ describe('simulator: a virtual disk', () => {
   });
 });
 
-describe('simulator: the engine on a virtual disk', () => {
+describe('simulator: the engine on a virtual disk @slow', () => {
   const setUp = (): { disk: VirtualDisk; engine: VirtualEngine; run: () => void } => {
     const jobs: (() => void)[] = [];
     const disk = new VirtualDisk();
@@ -191,7 +191,7 @@ const sum = (lives: readonly Life[], name: 'crashes' | 'takenBack' | 'kept' | 'n
 const brokenBy = (wrap: (engine: StorageEngine) => StorageEngine, mayFlip: boolean): number =>
   seeds.filter((seed) => live(seed, { mayFlip, wrap }).broken !== undefined).length;
 
-describe('simulator: the production store on a virtual disk', () => {
+describe('simulator: the production store on a virtual disk @slow', () => {
   it('has after any crash all that was acknowledged, and of the rest nothing by halves', () => {
     const lives = seeds.map((seed) => live(seed, { mayFlip: false }));
 
@@ -266,7 +266,7 @@ describe('simulator: the production store on a virtual disk', () => {
   });
 });
 
-describe('simulator: votes of a member in the production store', () => {
+describe('simulator: votes of a member in the production store @slow', () => {
   it('survive every crash, and with damage to the disk are whole or known to be lost', () => {
     const outcomes = seeds.map((seed) => {
       const disk = new StoredVoteDisk(seed);

@@ -5,7 +5,7 @@ import { Violation } from '../../../sim/violation.ts';
 import { useAgain } from '../../../sim/world/still-usable.ts';
 import { World } from '../../../sim/world/world.ts';
 
-describe('a world that is never calm', () => {
+describe('a world that is never calm @slow', () => {
   const plan = parsePlan(
     'nodes 3\nseconds 3\nnetwork delay 0.2..1ms loss 1%\nclients writers 0 readers 0 agents 2\nat 1s for 1s crash leader',
   );
@@ -60,7 +60,7 @@ describe('a world that is never calm', () => {
   });
 });
 
-describe('a slow world without faults', () => {
+describe('a slow world without faults @slow', () => {
   for (const line of [
     'network delay 250..300ms',
     'network delay 600..700ms',

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { BrokenChanges } from './broken-changes.ts';
 
-describe('simulator: nodes that choose whom they dial and let in', () => {
+describe('simulator: nodes that choose whom they dial and let in @slow', () => {
   it('elect a leader and finish a change of the members that crashes and cuts have broken off', function () {
     const worlds = Number(process.env['WORLDS'] ?? 24);
     this.timeout(worlds * 1000);

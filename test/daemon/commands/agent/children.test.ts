@@ -81,7 +81,7 @@ function runs(pid: number): boolean {
     await until('the end of the child', () => !runs(pid) || undefined);
   });
 
-  it('end before a failure is reported, so that the next attempt runs alone; those of a success stay', async () => {
+  it('end before a failure is reported, so that the next attempt runs alone; those of a success stay @slow', async () => {
     const node = await localNode();
     const [at, stop] = [['--endpoints', node.base], new AbortController()];
     const exec = `sleep 20 >/dev/null 2>&1 & echo $! >${dir}/$QUORATE_TASK_ID; exit $(cat)`;

@@ -4,7 +4,7 @@ import { type LocalNode, localNode } from '../../../api/local-node.ts';
 import { until } from '../../../end-to-end/dev-cluster.ts';
 import { run, runWith } from '../../run.ts';
 
-describe('agent run: the log of the worker', () => {
+describe('agent run: the log of the worker @slow', () => {
   let node: LocalNode;
   before(async () => {
     node = await localNode();
@@ -28,7 +28,7 @@ describe('agent run: the log of the worker', () => {
   });
 });
 
-describe('agent run: tokens', () => {
+describe('agent run: tokens @slow', () => {
   let node: LocalNode;
   let at: readonly string[] = [];
   let admin = '';

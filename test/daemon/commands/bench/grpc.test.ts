@@ -23,7 +23,7 @@ describe('bench: protobuf', () => {
   }
 });
 
-describe('bench: the gRPC client, with an HTTP/2 server of Node', () => {
+describe('bench: the gRPC client, with an HTTP/2 server of Node @slow', () => {
   const requests: { headers: IncomingHttpHeaders; length: number }[] = [];
   let server: Http2Server;
   let client: GrpcClient;

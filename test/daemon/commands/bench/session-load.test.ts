@@ -3,7 +3,7 @@ import { SessionLoad } from '../../../../daemon/commands/bench/session-load.ts';
 import { createClient } from '../../../../src/index.ts';
 import { localNode } from '../../../api/local-node.ts';
 
-describe('bench session', () => {
+describe('bench session @slow', () => {
   it('writes a session again that has ended before its renewal, so that there is one to watch', async () => {
     const local = await localNode();
     const client = createClient({ endpoints: [local.base] });

@@ -15,7 +15,7 @@ const actionPath = fileURLToPath(new URL('../../../../../deploy/github', import.
 const action: Action = parse(readFileSync(join(actionPath, 'action.yml'), 'utf8'));
 const world = 'nodes 1\nseconds 0.3\nwatch off\nclients writers 1\n';
 
-describe('deploy: the GitHub action', () => {
+describe('deploy: the GitHub action @slow', () => {
   let cwd: string;
   const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
   const artifact = (name: string): string => readFileSync(join(read('output').trim().replace('folder=', ''), name), 'utf8');

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { run } from '../../run.ts';
 
-describe('daemon: sim byzantine', () => {
+describe('daemon: sim byzantine @slow', () => {
   it('prints the number of votes and their outcomes', async () => {
     const { code, out } = await run('sim', 'byzantine', '--seeds', '16', '--seed', '3');
 

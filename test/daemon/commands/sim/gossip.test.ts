@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { run } from '../../run.ts';
 
-describe('daemon: sim gossip', () => {
+describe('daemon: sim gossip @slow', () => {
   it('prints how many runs passed and what happened in them', async () => {
     const { code, out } = await run('sim', 'gossip', '--seeds', '8', '--seed', '3');
 

@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { type MutantResult, plantIn, readMutants } from '../../../../daemon/commands/sim/mutants.ts';
 import { runWith } from '../../run.ts';
 
-describe('daemon: sim mutants', () => {
+describe('daemon: sim mutants @slow', () => {
   it('finds the planted bugs in its checkout, also when it is started through a link', async () => {
     const { code, out } = await runWith({ executable: '/somewhere/.bin/quorate' }, 'sim', 'mutants', '--list');
 

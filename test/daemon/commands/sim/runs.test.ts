@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { run } from '../../run.ts';
 import { executable } from '../../../end-to-end/dev-cluster.ts';
 
-describe('daemon: sim', () => {
+describe('daemon: sim @slow', () => {
   for (const [args, why] of [
     [['run', '--jobs', '0'], 'from 1 to 64'],
     [['run', '--nodes', '99'], 'from 1 to 15'],

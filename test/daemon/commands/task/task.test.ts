@@ -7,7 +7,7 @@ import { type LocalNode, localNode } from '../../../api/local-node.ts';
 import { until } from '../../../end-to-end/dev-cluster.ts';
 import { run, runWith } from '../../run.ts';
 
-describe('task: commands', () => {
+describe('task: commands @slow', () => {
   let local: LocalNode;
   let at: readonly string[];
   before(async () => {
