@@ -1,11 +1,14 @@
 import * as z from 'zod';
-import { anySignal } from '../../src/core/any-signal.ts';
-import { isOperatorToken } from '../../src/state/tokens.ts';
-import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/link/http.ts';
+import type { ServerEvent } from '../../src/client/link/http-body.ts';
+import { HttpError } from '../../src/client/link/http-error.ts';
+import type { Method, RequestOptions } from '../../src/client/link/http-options.ts';
+import { Http as ClientHttp } from '../../src/client/link/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
-import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
+import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
+import { isOperatorToken } from '../../src/state/tokens.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, supersededAdvice, tooFewVotersAdvice, usageError } from './errors.ts';
 import { argumentSchema, quoted } from './suggestions.ts';
 

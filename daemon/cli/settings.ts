@@ -1,8 +1,8 @@
-import { endpointOf } from '../../src/client/link/http.ts';
+import { endpointOf } from '../../src/client/link/endpoints.ts';
 import type { ClientTls } from '../../src/client/types.ts';
+import { editDistance } from '../../src/core/edit-distance.ts';
 import { choiceIn, durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
-import { editDistance } from '../../src/core/edit-distance.ts';
 
 /** Timeout of a request, unless `--timeout` names one. */
 export const usualTimeoutMs = 10_000;

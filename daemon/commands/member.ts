@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { isTemporaryCode } from '../../src/core/retry.ts';
 import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -179,7 +180,7 @@ async function untilPermitted({ printer, context }: Session, withinMs: number, r
       return await request();
     } catch (error) {
       // Without a status, the node itself is gone.
-      if (!(error instanceof ApiError) || error.status === 0 || !passing.includes(error.code)) throw error;
+      if (!(error instanceof ApiError) || error.status === 0 || !isUnsettled(error.code)) throw error;
       if (error.message !== told) printer.note(`waiting: ${error.message}`);
       told = error.message;
     }
@@ -189,16 +190,8 @@ async function untilPermitted({ printer, context }: Session, withinMs: number, r
   return undefined;
 }
 
-const passing = [
-  'change_pending',
-  'would_lose_quorum',
-  'no_leader',
-  'no_quorum',
-  'outcome_unknown',
-  'timeout',
-  'unavailable',
-  'overloaded',
-];
+const isUnsettled = (code: string): boolean =>
+  isTemporaryCode(code, 'overload') || code === 'change_pending' || code === 'would_lose_quorum';
 
 /** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
 async function operated(name: string | undefined, command: Command, context: Context, verb: string) {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { askForSecret, putSecret, readSecret, type SecretRequest } from '../../src/client/calls/secrets.ts';
+import { askForSecret, putSecret, readSecret, type SecretRequest } from '../../src/client/calls/sealing.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';

@@ -13,6 +13,7 @@ import {
   writeDurably,
 } from '../../src/index.ts';
 import type { ClientTls } from '../../src/client/types.ts';
+import { isTemporaryCode } from '../../src/core/retry.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { isThere, makeDirectory } from '../cli/files.ts';
@@ -122,7 +123,7 @@ async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, sign
     } catch (error) {
       if (error instanceof ApiError && error.code === 'id_conflict')
         throw new CliError(error.exitCode, error.message, nameTaken, { cause: error });
-      const mayPass = error instanceof ApiError && passing.has(error.code);
+      const mayPass = error instanceof ApiError && isUnsettled(error.code);
       if (!mayPass || performance.now() > endMs) throw error;
     }
     await pause(500, signal);
@@ -132,14 +133,8 @@ async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, sign
 const nameTaken = 'choose another --name; or, if this node replaces that member, run `quorate member remove NAME` first';
 
 /** Errors of a cluster whose members or leader are changing, or whose members stall. The request may be repeated. */
-const passing: ReadonlySet<string> = new Set([
-  'change_pending',
-  'no_leader',
-  'no_quorum',
-  'outcome_unknown',
-  'timeout',
-  'would_lose_quorum',
-]);
+const isUnsettled = (code: string): boolean =>
+  isTemporaryCode(code, 'election') || code === 'change_pending' || code === 'would_lose_quorum';
 
 async function identity(path: string): Promise<ReturnType<typeof loadIdentity>> {
   if (!(await isThere(path))) await createKey(path);

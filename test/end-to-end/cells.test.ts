@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import * as z from 'zod';
 import { secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { createClient, createWorker } from '../../src/client/index.ts';
+import { Nodes } from '../../src/client/link/nodes.ts';
 import { ClientStream } from '../../src/client/link/stream.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { cellOf, drawnId } from '../../src/core/cell.ts';
@@ -99,7 +100,7 @@ describe('end to end: two cells that ask for tokens', function () {
 
   it('refuse what is of another cell on a stream, if it was forwarded before, or if it names the wrong cell', async () => {
     const key = inCell('k', 1);
-    const stream = new ClientStream([urls[0] ?? ''], realSurroundings, admin);
+    const stream = new ClientStream(new Nodes([urls[0] ?? ''], realSurroundings), realSurroundings, admin);
 
     const written = await new Promise((resolve) =>
       stream.write({ op: 'PutKey', key, value: '', ifVersion: undefined }, undefined, { timeoutMs: 20_000 }, resolve),

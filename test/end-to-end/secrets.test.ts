@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
-import { askForSecret, putSecret, readSecret } from '../../src/client/calls/secrets.ts';
+import { askForSecret, putSecret, readSecret } from '../../src/client/calls/sealing.ts';
 import { Http } from '../../src/client/link/http.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { QuorateError } from '../../src/core/errors.ts';

@@ -1,3 +1,4 @@
+import { Nodes } from '../../../src/client/link/nodes.ts';
 import { ClientStream } from '../../../src/client/link/stream.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { createClient, type QuorateClient } from '../../../src/index.ts';
@@ -9,7 +10,7 @@ const limits = { timeoutMs: 10_000 };
 
 /** A cluster of Quorate. */
 export async function quorateTarget(endpoints: readonly string[]): Promise<Target> {
-  const stream = new ClientStream(endpoints, realSurroundings);
+  const stream = new ClientStream(new Nodes(endpoints, realSurroundings), realSurroundings);
   const client = createClient({ endpoints });
   const watchers: QuorateClient[] = [];
   const unwatch = (): void => {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { isTemporaryCode } from '../../../src/core/retry.ts';
 import { countIn, type Layout } from '../../../src/placement/layout.ts';
 import { duration } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
@@ -83,7 +84,8 @@ export function nextStep({ survive, leaders: [region] }: Layout, members: readon
 }
 
 /** Autopilot and the leader work towards the same layout meanwhile, and the leader changes. */
-const passing = ['change_pending', 'not_caught_up', 'wrong_state', 'no_leader', 'outcome_unknown', 'timeout', 'unavailable', 'overloaded'];
+const isUnsettled = (code: string): boolean =>
+  isTemporaryCode(code, 'overload') || ['change_pending', 'not_caught_up', 'wrong_state'].includes(code);
 
 async function move({ http, printer, context }: Session, layout: Layout, given: unknown, endMs: number): Promise<readonly Member[]> {
   let [certificate, obstacle] = [given, 'no member of the region is fit for the next step'];
@@ -102,7 +104,7 @@ async function move({ http, printer, context }: Session, layout: Layout, given: 
         printer.note(`voter: ${next.name} in place of ${old.name}`);
       }
     } catch (error) {
-      if (!(error instanceof ApiError) || !passing.includes(error.code)) throw error;
+      if (!(error instanceof ApiError) || !isUnsettled(error.code)) throw error;
       obstacle = error.message;
     }
     await pause(200, context.interrupt);

@@ -1,12 +1,13 @@
-import { Http, HttpError } from '../../client/link/http.ts';
 import { Lane } from '../../client/lane.ts';
+import { HttpError } from '../../client/link/http-error.ts';
+import { Http } from '../../client/link/http.ts';
 import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { Room } from '../../intake/room.ts';
-import type { CellBook } from '../../node/members/cell-book.ts';
 import { tokenIdIn } from '../../node/client-token.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import { bearerOf } from '../callers.ts';
 import { smallAnswerBytes, smallBodyBytes } from '../port/open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';

@@ -5,20 +5,19 @@ import { cellOfCommand } from '../../state/cells.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { taskNamed } from '../arguments.ts';
-import { eventsOf } from './events.ts';
-import type { Http } from './http.ts';
-import { merged } from './merge.ts';
-import type { WriteDone } from './session.ts';
-import { ClientStream } from './stream.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { Limits } from '../timers.ts';
 import type { ClusterEvent, EventOptions } from '../types.ts';
+import { eventsOf } from './events.ts';
+import type { HttpOptions } from './http-options.ts';
+import { Http } from './http.ts';
+import { merged } from './merge.ts';
+import { Nodes } from './nodes.ts';
+import type { WriteDone } from './session.ts';
+import { ClientStream } from './stream.ts';
 
-interface CellParts {
-  readonly endpoints: readonly string[];
-  readonly token: string | undefined;
+interface CellParts extends HttpOptions {
   readonly surroundings: Surroundings;
-  readonly httpTo: (endpoints: readonly string[]) => Http;
 }
 
 interface CellLimits extends Limits {
@@ -26,11 +25,15 @@ interface CellLimits extends Limits {
   readonly cell?: number | undefined;
 }
 
+/** Both transports to one cell, and what they know of its nodes. */
 interface CellWay {
+  readonly nodes: Nodes;
   readonly stream: ClientStream;
-  http: Http;
-  endpoints: readonly string[];
+  readonly http: Http;
 }
+
+/** The cells of the cluster, which the first greeting tells. `home` is the cell of the node that sent it. */
+type Layout = { readonly is: 'unknown' | 'one cell' } | { readonly is: 'cells'; readonly home: Cell; readonly ways: readonly CellWay[] };
 
 /** Ends what was begun before the client knew that the cluster has cells. No write was sent by then. */
 const hasCells = failure('wrong_cell', 'the cluster has cells');
@@ -44,26 +47,26 @@ export class ClientCells {
   readonly onCall: ClientStream['onCall'];
   readonly #parts: CellParts;
   readonly #first: ClientStream;
-  readonly #http: Http;
-  #isGreeted = false;
-  #isAsking = false;
-  #hasJudge = false;
-  /** The cell of the node that greeted first. Undefined with one cell. */
-  #home: Cell | undefined;
-  #ways: readonly CellWay[] = [];
+  /** To the given endpoints, whichever cells they belong to. */
+  readonly http: Http;
+  #layout: Layout = { is: 'unknown' };
+  #homeEndpoints: 'voters' | 'given' = 'voters';
+  /** The open request for the endpoints of all cells. */
+  #asking: Promise<void> | undefined;
   /** The groups of the agents that this client has registered. */
   readonly #groups = new Map<unknown, string>();
 
-  constructor(parts: CellParts, http: Http) {
+  constructor(parts: CellParts) {
+    const nodes = new Nodes(parts.endpoints, parts.surroundings);
     this.#parts = parts;
-    this.#http = http;
-    this.#first = new ClientStream(parts.endpoints, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
+    this.http = new Http(parts, nodes);
+    this.#first = new ClientStream(nodes, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
     this.onCall = this.#first.onCall;
   }
 
   /** Undefined if the cluster has one cell, or no node has answered yet. */
   get home(): Cell | undefined {
-    return this.#home;
+    return this.#layout.is === 'cells' ? this.#layout.home : undefined;
   }
 
   get isCrowded(): boolean {
@@ -72,28 +75,28 @@ export class ClientCells {
 
   /** True if the cluster has cells, and no node of this task's cell answers. */
   isCutOffFrom(task: string): boolean {
-    const home = this.#home;
+    const home = this.home;
     return home !== undefined && this.#ways.some(({ stream }, cell) => stream.isCutOff && cell === cellOf(task, home.of));
   }
 
   /** From now on the home cell is reached at the given endpoints only: a judge is asked where it has registered. */
   keepToGiven(): void {
-    if (this.#hasJudge) return;
-    this.#hasJudge = true;
-    const stream = this.#home && this.#streamOf(this.#home.number);
-    stream?.useEndpoints(this.#parts.endpoints);
-    stream?.reconnect();
+    if (this.#homeEndpoints === 'given') return;
+    this.#homeEndpoints = 'given';
+    const way = this.home && this.#ways[this.home.number];
+    way?.nodes.use(this.#parts.endpoints);
+    way?.stream.reconnect();
   }
 
   /** The same as `home`, once a node has answered. */
   async discover(limits: Limits): Promise<Cell | undefined> {
-    if (!this.#isGreeted) await this.request('status', [], limits);
-    return this.#home;
+    if (this.#layout.is === 'unknown') await this.request('status', [], limits);
+    return this.home;
   }
 
   /** Gives a task without an id one of its cell: that of its predecessors or its idempotency key, if it has any. */
   placed(command: CommandOf<'SubmitTask'>, drawn: string | undefined, idempotencyKey: string | undefined): Command {
-    const [home, after] = [this.#home, command.options?.after];
+    const [home, after] = [this.home, command.options?.after];
     if (home === undefined || drawn === undefined || (after ?? idempotencyKey) === undefined) return command;
     const cell = { ...home, number: cellOfSubmission({ after }, idempotencyKey, home) };
     return { ...command, task: taskNamed(drawnId(drawn, cell, after)) };
@@ -104,14 +107,14 @@ export class ClientCells {
     const made = typeof command === 'function' ? command() : command;
     if (made.op === 'RegisterAgent' && made.group !== undefined) this.#groups.set(made.agent, made.group);
     else if (made.op === 'RegisterAgent') this.#groups.delete(made.agent);
-    const home = this.#home;
+    const home = this.home;
     if (home !== undefined) {
       const stream = this.#streamOf(cellOfCommand(made, home) ?? limits.cell ?? this.#cellOfAgent('agent' in made ? made.agent : '', home));
       if (made.op === 'DeregisterAgent') this.#groups.delete(made.agent);
       return stream.write(made, idempotencyKey, limits, done);
     }
     if (made.op === 'DeregisterAgent') this.#groups.delete(made.agent);
-    if (this.#isGreeted) return this.#first.write(made, idempotencyKey, limits, done);
+    if (this.#layout.is === 'one cell') return this.#first.write(made, idempotencyKey, limits, done);
     const rest = this.#restOf(limits);
     return this.#first.write(made, idempotencyKey, limits, (result) => {
       if (!result.ok && result.failure === hasCells) this.write(command, idempotencyKey, rest(), done);
@@ -120,13 +123,13 @@ export class ClientCells {
   }
 
   request(kind: string, args: readonly unknown[], limits: CellLimits): Promise<unknown> {
-    const home = this.#home;
+    const home = this.home;
     if (home !== undefined) {
       const [name] = args;
       const isById = typeof name === 'string' && kind !== 'beat' && kind !== 'claim';
       return this.#streamOf(isById ? cellOfKey(name, home) : (limits.cell ?? this.#cellOfAgent(name, home))).request(kind, args, limits);
     }
-    if (this.#isGreeted) return this.#first.request(kind, args, limits);
+    if (this.#layout.is === 'one cell') return this.#first.request(kind, args, limits);
     const rest = this.#restOf(limits);
     return this.#first.request(kind, args, limits).catch((error: unknown) => {
       if (error instanceof QuorateError && error.failure === hasCells) return this.request(kind, args, rest());
@@ -136,22 +139,22 @@ export class ClientCells {
 
   /** The cell in which an agent is registered, unless its calls name one. Undefined with one cell. */
   cellOfAgent(agent: string): number | undefined {
-    return this.#home && this.#cellOfAgent(agent, this.#home);
+    return this.home && this.#cellOfAgent(agent, this.home);
   }
 
   /** Any node would forward a request. This saves it the hop for keys, sessions and tasks. */
   httpFor(path: string): Http {
-    const home = this.#home;
+    const home = this.home;
     const [, table, name = ''] = (home && /^\/v1\/(kv|tasks|sessions)\/([^/]+)/.exec(path)) ?? [];
-    if (home === undefined || table === undefined) return this.#http;
-    return this.#ways[cellOfKey(`${table === 'sessions' ? 'sessions/' : ''}${decodeURIComponent(name)}`, home)]?.http ?? this.#http;
+    if (home === undefined || table === undefined) return this.http;
+    return this.#ways[cellOfKey(`${table === 'sessions' ? 'sessions/' : ''}${decodeURIComponent(name)}`, home)]?.http ?? this.http;
   }
 
   /** The events of all cells, each with its `cell`, and in order within that. */
   async *events({ from = 0, signal, kinds }: EventOptions): AsyncGenerator<ClusterEvent> {
     const indices = [from].flat();
     try {
-      if (this.#home === undefined) return yield* eventsOf(this.#first, { from: indices[0] ?? 0, kinds, signal });
+      if (this.home === undefined) return yield* eventsOf(this.#first, { from: indices[0] ?? 0, kinds, signal });
     } catch (error) {
       if (!(error instanceof QuorateError) || error.failure !== hasCells) throw error;
     }
@@ -176,6 +179,10 @@ export class ClientCells {
     for (const { stream } of this.#ways) stream.close();
   }
 
+  get #ways(): readonly CellWay[] {
+    return this.#layout.is === 'cells' ? this.#layout.ways : [];
+  }
+
   #cellOfAgent(agent: unknown, home: Cell): number {
     const group = this.#groups.get(agent);
     return group === undefined ? home.number : cellOf(group, home.of);
@@ -195,53 +202,50 @@ export class ClientCells {
 
   #onHello(hello: object): void {
     const map = 'cells' in hello ? mapIn(hello.cells) : undefined;
-    const isFirst = !this.#isGreeted;
-    this.#isGreeted = true;
-    if (map === undefined) return;
-    if (!isFirst) return this.#learn(map);
-    this.#home = { number: map.number, of: map.of };
-    this.#ways = cellsFrom(0, map.of).map((cell) => this.#wayTo(cell, this.#endpointsOf(cell, map)));
-    return this.#first.close(hasCells);
+    if (this.#layout.is !== 'unknown') this.#learn(map);
+    else if (map === undefined) this.#layout = { is: 'one cell' };
+    else this.#becomeCells(map);
+  }
+
+  #becomeCells(map: CellMap): void {
+    const home = { number: map.number, of: map.of };
+    const ways = cellsFrom(0, map.of).map((cell) => this.#wayTo(cell, this.#endpointsOf(cell, home, map)));
+    this.#layout = { is: 'cells', home, ways };
+    this.#first.close(hasCells);
   }
 
   #wayTo(cell: number, endpoints: readonly string[]): CellWay {
-    const { surroundings, token, httpTo } = this.#parts;
-    const hooks = { cell, onHello: (hello: object) => this.#onHello(hello), onUnreached: () => void this.#askAround() };
-    const isKept = this.#hasJudge && cell === this.#home?.number;
-    const stream = new ClientStream(
-      isKept ? this.#parts.endpoints : endpoints,
-      surroundings,
-      isOperatorToken(token) ? undefined : token,
-      hooks,
-    );
+    const { surroundings, token } = this.#parts;
+    const nodes = new Nodes(endpoints, surroundings);
+    const stream = new ClientStream(nodes, surroundings, isOperatorToken(token) ? undefined : token, {
+      cell,
+      onHello: (hello) => this.#onHello(hello),
+      onUnreached: () => {
+        if (this.#asking === undefined) this.#asking = this.#askAround();
+      },
+    });
     stream.onCall.add((...call) => {
       for (const listener of this.onCall) listener(...call);
     });
-    return { stream, endpoints, http: httpTo(endpoints) };
+    return { nodes, stream, http: new Http(this.#parts, nodes) };
   }
 
   /** All nodes of a cell may have been replaced. */
   async #askAround(): Promise<void> {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    const map = mapIn(await this.#http.request('GET', '/v1/cells').catch(() => undefined));
-    this.#isAsking = false;
-    if (map !== undefined) this.#learn(map);
+    this.#learn(mapIn(await this.http.request('GET', '/v1/cells').catch(() => undefined)));
+    this.#asking = undefined;
   }
 
-  #learn(map: CellMap): void {
-    if (map.of !== this.#home?.of) return;
-    for (const [cell, way] of this.#ways.entries()) {
-      const endpoints = this.#endpointsOf(cell, map);
-      if (endpoints.join() === way.endpoints.join()) continue;
-      [way.endpoints, way.http] = [endpoints, this.#parts.httpTo(endpoints)];
-      if (!this.#hasJudge || cell !== this.#home.number) way.stream.useEndpoints(endpoints);
-    }
+  #learn(map: CellMap | undefined): void {
+    const home = this.home;
+    if (home === undefined || map?.of !== home.of) return;
+    for (const [cell, { nodes }] of this.#ways.entries()) nodes.use(this.#endpointsOf(cell, home, map));
   }
 
   /** The cell's voters, and then the given endpoints that are of no known cell: a load balancer may lead to any. */
-  #endpointsOf(cell: number, { endpoints }: CellMap): readonly string[] {
+  #endpointsOf(cell: number, home: Cell, { endpoints }: CellMap): readonly string[] {
     const given = this.#parts.endpoints;
+    if (cell === home.number && this.#homeEndpoints === 'given') return given;
     // No node can make the client send its token unencrypted.
     const scheme = given.every((url) => url.startsWith('https:')) ? /^https:/ : /^https?:/;
     const voters = (endpoints[cell] ?? []).filter((url) => scheme.test(url) && URL.canParse(url)).map((url) => new URL(url).origin);

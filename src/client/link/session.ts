@@ -1,11 +1,12 @@
 import { type Failure, failure, isDefinite } from '../../core/errors.ts';
-import { afterLostAnswer, isTemporaryCode } from '../../core/retry.ts';
+import { afterLostAnswer } from '../../core/retry.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Command } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { encodeSessionCommand, readResult } from '../../wire/commands.ts';
 import { maxCommandBytes } from '../../wire/limits.ts';
 import { readFailure, type StreamReply, type StreamRequest } from '../../wire/stream.ts';
+import { nextStep } from './failover.ts';
 
 export type SessionReply = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly failure: Failure };
 export type WriteDone = (result: CommandResult | { readonly ok: false; readonly failure: Failure }) => void;
@@ -29,6 +30,7 @@ export interface PendingWrite {
 /** The stream functions that a session uses. */
 interface SessionPorts {
   id(): string;
+  isConnected(): boolean;
   nextRequestId(): number;
   send(request: StreamRequest): void;
   /** Repeats the request until it is answered, reconnecting as often as necessary. */
@@ -60,10 +62,8 @@ export class ClientSession {
   #nonce: string;
   /** The cluster's number for the session; 0 before the first answer. */
   #number = 0;
-  #isConnected = false;
-  #isOpening = false;
-  /** Whether the session is open on the current connection. Every connection has to open it again. */
-  #isOpen = false;
+  /** Every connection has to open the session again. `opening` outlasts a connection, because `ask` does. */
+  #state: 'closed' | 'opening' | 'open' = 'closed';
   #nextSeq = 1;
   /** All writes before this number are sent or answered. */
   #unsent = 1;
@@ -124,13 +124,11 @@ export class ClientSession {
   }
 
   onConnected(): void {
-    this.#isConnected = true;
     this.#pump();
   }
 
   onDisconnected(): void {
-    this.#isConnected = false;
-    this.#isOpen = false;
+    if (this.#state === 'open') this.#state = 'closed';
     for (const write of this.#inFlight.values()) {
       write.requestId = 0;
       write.isUncertain = true;
@@ -163,11 +161,9 @@ export class ClientSession {
   }
 
   #pump(): void {
-    if (!this.#isConnected || this.#writes.size === 0) return;
-    if (!this.#isOpen) {
-      this.#open();
-      return;
-    }
+    if (this.#writes.size === 0 || !this.#ports.isConnected()) return;
+    if (this.#state === 'closed') this.#open();
+    if (this.#state !== 'open') return;
     for (; this.#unsent < this.#nextSeq; this.#unsent++) {
       if (this.#inFlight.size >= maxInFlight || this.#inFlightBytes >= maxInFlightBytes) return;
       const write = this.#writes.get(this.#unsent);
@@ -177,13 +173,11 @@ export class ClientSession {
 
   /** The nonce identifies the session at every node, until the session expires. */
   #open(): void {
-    if (this.#isOpening) return;
-    this.#isOpening = true;
+    this.#state = 'opening';
     this.#ports.ask('open', [this.#nonce], (reply) => {
-      this.#isOpening = false;
+      this.#state = reply.ok ? 'open' : 'closed';
       if (reply.ok) {
         this.#number = Number(reply.value);
-        this.#isOpen = true;
         this.#pump();
         return;
       }
@@ -220,7 +214,7 @@ export class ClientSession {
 
   #onRefused(write: PendingWrite, why: Failure): void {
     if (!isDefinite(why)) write.isUncertain = true;
-    if (isTemporaryCode(why.code, 'outage') && this.#ports.moveOn()) return;
+    if (nextStep({ failure: why }, { isRepeatable: true }) === 'try another node' && this.#ports.moveOn()) return;
     this.#refuse(write, why);
   }
 
@@ -234,8 +228,8 @@ export class ClientSession {
       return;
     }
     // All writes in flight get this answer, but the next session needs one nonce.
-    if (this.#isOpen && write.session === this.#number) {
-      this.#isOpen = false;
+    if (this.#state === 'open' && write.session === this.#number) {
+      this.#state = 'closed';
       this.#nonce = this.#ports.id();
     }
     // `#send` encodes it for the new session, unless a node may have received it before.

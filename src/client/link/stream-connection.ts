@@ -31,8 +31,8 @@ export class StreamConnection {
   readonly #surroundings: Surroundings;
   readonly #socket: StreamSocket;
   #requests: Uint8Array[] = [];
-  #isFlushing = false;
-  #receivesUntilMs = -Infinity;
+  /** When the next part of a long message is due; undefined between messages. */
+  #receivesUntilMs: number | undefined;
   #endGoodbye = (): void => {};
 
   constructor(endpoint: string, token: string | undefined, surroundings: Surroundings, handlers: StreamHandlers) {
@@ -46,10 +46,10 @@ export class StreamConnection {
     this.#socket.on('ping', () => handlers.onSign());
     this.#socket.on('part', (bytes) => {
       const nowMs = surroundings.now();
-      this.#receivesUntilMs = Math.min(nowMs + maxGapMs, Math.max(nowMs, this.#receivesUntilMs) + bytes / minBytesPerMs);
+      this.#receivesUntilMs = Math.min(nowMs + maxGapMs, Math.max(nowMs, this.#receivesUntilMs ?? nowMs) + bytes / minBytesPerMs);
     });
     this.#socket.on('message', (data) => {
-      this.#receivesUntilMs = -Infinity;
+      this.#receivesUntilMs = undefined;
       handlers.onSign();
       const replies = data instanceof Buffer ? decodeReplies(data) : undefined;
       if (replies === undefined) {
@@ -77,15 +77,13 @@ export class StreamConnection {
 
   /** True while a long message arrives. Answers wait behind it, and another node would have to send it again. */
   get isReceiving(): boolean {
-    return this.#surroundings.now() < this.#receivesUntilMs;
+    return this.#receivesUntilMs !== undefined && this.#surroundings.now() < this.#receivesUntilMs;
   }
 
   /** `request`: encoded by `encodeStreamRequest`. */
   send(request: Uint8Array): void {
     this.#requests.push(request);
-    if (this.#isFlushing) return;
-    this.#isFlushing = true;
-    this.#surroundings.defer(() => this.#flush());
+    if (this.#requests.length === 1) this.#surroundings.defer(() => this.#flush());
   }
 
   /** Disconnects at once from a node that doesn't respond. */
@@ -100,7 +98,6 @@ export class StreamConnection {
   }
 
   #flush(): void {
-    this.#isFlushing = false;
     const requests = this.#requests;
     this.#requests = [];
     if (!this.isOpen) return;

@@ -1,6 +1,5 @@
-import { maxOutputBytes, maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
-import { offsetAfter, joined, noOutput, pieceOf, restOf, textOfPiece } from '../../wire/output.ts';
-import { checkLength, checkUsage } from '../arguments.ts';
+import { maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
+import { joined, noOutput, offsetAfter, pieceOf, restOf, textOfPiece } from '../../wire/output.ts';
 import type { TaskBeatOptions } from '../types.ts';
 
 /** The news that one renewal of a lease carries. */
@@ -59,13 +58,4 @@ export class TaskNews {
       },
     };
   }
-}
-
-/** The fields of a `tbeat` that earlier releases don't know. @throws QuorateError if one is not valid. */
-export function laterBeatFields({ usage, note, output }: TaskBeatOptions): readonly unknown[] {
-  if (usage !== undefined) checkUsage(usage);
-  if (note !== undefined) checkLength('note', note, maxProgressNoteLength);
-  if (output !== undefined) checkLength('output', output.text, maxOutputBytes);
-  const fields = [usage && JSON.stringify(usage), note, output?.text, output?.offset].map((field) => field ?? null);
-  return fields.slice(0, fields.findLastIndex((field) => field !== null) + 1);
 }

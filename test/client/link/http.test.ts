@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { Http, HttpError } from '../../../src/client/link/http.ts';
+import { HttpError } from '../../../src/client/link/http-error.ts';
+import { Http } from '../../../src/client/link/http.ts';
 import type { HttpAnswer, HttpInit } from '../../../src/client/link/secure-fetch.ts';
 import { MemoryCluster } from '../memory-cluster.ts';
 

@@ -3,7 +3,7 @@ import { nextConfiguration, successionAction } from '../../../src/byzantine/cert
 import { genesisConfiguration } from '../../../src/byzantine/configuration.ts';
 import { encodeConfiguration } from '../../../src/byzantine/encoding/encoding.ts';
 import { peerIdOf, publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
-import { putSecret, readSecret } from '../../../src/client/calls/secrets.ts';
+import { putSecret, readSecret } from '../../../src/client/calls/sealing.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { failure, QuorateError } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';

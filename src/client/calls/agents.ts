@@ -1,0 +1,124 @@
+import { defaultTtlMs } from '../../state/bounds.ts';
+import { ofKind } from '../answers.ts';
+import { agentNamed, checkAgent, checkGeneration, inPath, isJudge } from '../arguments.ts';
+import { type LegacyAnswer, withPositionalClaim } from '../legacy.ts';
+import type {
+  AgentQuery,
+  AgentRecord,
+  AgentRegistration,
+  AgentReport,
+  CallOptions,
+  ClaimedTask,
+  ClaimOptions,
+  ClusterStatus,
+  DrainOptions,
+  HeartbeatAnswer,
+  ReadOptions,
+  RegisteredOptions,
+  WriteOptions,
+} from '../types.ts';
+import type { Requester } from './requester.ts';
+
+type Registered = { generation: number; heartbeatMs: number };
+type Left = { index: number } & LegacyAnswer;
+/** Sends a heartbeat, possibly in one message with those of other agents. */
+type SendBeat = (beat: [id: string, generation: number, report: AgentReport], options: CallOptions) => Promise<HeartbeatAnswer>;
+
+export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
+  withPositionalClaim({
+    /**
+     * Registers the agent. If the name was registered before, requests of its earlier holders are rejected from then
+     * on.
+     */
+    register: (agent: AgentRegistration, options: WriteOptions = {}): Promise<Registered> => register(via, agent, options),
+    heartbeat: (id: string, generation: number, report: AgentReport = {}, options: CallOptions = {}): Promise<HeartbeatAnswer> =>
+      sendBeat([id, generation, report], { ...options, cell: options.cell ?? via.cells.cellOfAgent(id) }),
+    /**
+     * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
+     * withdraws the claim at the node; tasks assigned just before are still returned.
+     */
+    claim: (
+      id: string,
+      generation: number,
+      { max = 1, waitMs: claimMs = 0, types, maxText }: ClaimOptions,
+      options: CallOptions = {},
+    ): Promise<readonly ClaimedTask[]> =>
+      via.request('claim', [id, generation, max, claimMs, types ?? null, ...(maxText === undefined ? [] : [maxText])], {
+        ...options,
+        timeoutMs: claimMs + (options.timeoutMs ?? via.timeoutMs),
+      }),
+    /**
+     * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
+     * fetches them.
+     */
+    onCalled: (id: string, listener: (inherited: unknown) => void): (() => void) => {
+      const hear = (agent: unknown, inherited: unknown): void => {
+        if (agent === id) listener(inherited);
+      };
+      via.cells.onCall.add(hear);
+      return () => void via.cells.onCall.delete(hear);
+    },
+    /**
+     * Drains the agent: it gets no new tasks and may finish those it holds. With `generation`, fails with
+     * `stale_generation` if the name was registered again since.
+     */
+    drain: (id: string, options: DrainOptions = {}): Promise<Left> => leave(via, 'DrainAgent', id, options),
+    /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
+    deregister: (id: string, options: RegisteredOptions = {}): Promise<Left> => leave(via, 'DeregisterAgent', id, options),
+    get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => via.get(`/v1/agents/${inPath(id)}`, options),
+    /** All agents that match, fetched page by page. */
+    list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
+      const [all, any, none] = [query.all, query.any, query.none].map((names) => names?.join(','));
+      return via.list('/v1/agents', options, { ...query, all, any, none });
+    },
+  });
+
+async function register(via: Requester, agent: AgentRegistration, options: WriteOptions): Promise<Registered> {
+  checkAgent(agent);
+  if (isJudge(agent)) via.cells.keepToGiven();
+  const ttlMs = agent.ttlMs ?? defaultTtlMs;
+  const { name } = await via.request<ClusterStatus>('status', [], options);
+  const { value } = await via.write(
+    {
+      op: 'RegisterAgent',
+      agent: agentNamed(agent.id),
+      capabilities: agent.capabilities,
+      swarms: agent.swarms ?? [],
+      concurrency: agent.concurrency ?? 1,
+      weight: agent.weight ?? 1,
+      labels: agent.labels ?? {},
+      ttlMs,
+      role: agent.role,
+      group: agent.group,
+      node: name,
+      ahead: agent.ahead,
+      soft: agent.soft || undefined,
+      resumes: agent.resumes,
+      queues: agent.queues,
+    },
+    options,
+  );
+  return { generation: ofKind(value, 'agent').generation, heartbeatMs: Math.floor(ttlMs / 2) };
+}
+
+async function leave(
+  via: Requester,
+  op: 'DrainAgent' | 'DeregisterAgent',
+  id: string,
+  { generation, withinMs, ...options }: DrainOptions,
+): Promise<Left> {
+  const agent = agentNamed(id);
+  checkGeneration(generation);
+  // Without a generation it is for all cells, which a node asks in turn.
+  if (generation === undefined && (await via.cells.discover({ timeoutMs: options.timeoutMs ?? via.timeoutMs, signal: options.signal }))) {
+    const answer = await (op === 'DrainAgent'
+      ? via.send<{ index: number }>('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
+      : via.send<{ index: number }>('DELETE', `/v1/agents/${agent}`, undefined, options));
+    return { ...answer, ok: true, value: { kind: 'none' } };
+  }
+  // In state version 1, the cluster can't tell one registration from the next.
+  const { index, value } = await (withinMs === undefined || op !== 'DrainAgent'
+    ? via.write({ op, agent, generation }, options, { op, agent })
+    : via.write({ op, agent, generation, withinMs }, options));
+  return { index, ok: true, value };
+}

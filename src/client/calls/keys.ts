@@ -1,0 +1,94 @@
+import { failure, QuorateError } from '../../core/errors.ts';
+import { isReachableKey, maxValueLength } from '../../state/bounds.ts';
+import { checkChange, checkKeyName, checkLength, checkTransaction, checkWrite, freshnessOf } from '../arguments.ts';
+import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
+import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
+import type { Requester } from './requester.ts';
+
+export interface ConditionalOptions extends WriteOptions {
+  /** The version that the key must have; 0 if it must not exist. */
+  readonly ifVersion?: number | undefined;
+}
+
+export interface PutOptions extends ConditionalOptions {
+  /** The key is deleted once it was neither written nor renewed for this long. Without it, the key stays. */
+  readonly ttlMs?: number | undefined;
+}
+
+export interface Lifetime {
+  readonly version: number;
+  /** It lasts at least this long from when the call began, unless it is written or deleted. */
+  readonly expiresInMs: number;
+}
+
+const streamFreshnessOf = (options: ReadOptions): readonly unknown[] => [
+  freshnessOf(options).consistency ?? 'linearizable',
+  ...(options.maxAgeMs === undefined ? [] : [options.maxAgeMs]),
+];
+
+export async function* watchKey<T extends { readonly version: number }>(
+  via: Requester,
+  key: string,
+  path: () => string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<T | undefined> {
+  checkKeyName(key);
+  if (!isReachableKey(key)) throw new QuorateError(failure('invalid_argument', `"${key}" can't be watched: no URL can name it`));
+  yield* via.watch<T>(path(), signal);
+}
+
+export const keyCalls = (via: Requester) =>
+  withPutWith({
+    /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
+    put: async (key: string, value: string, options: PutOptions = {}) => {
+      checkKeyName(key);
+      checkLength(`value of ${key}`, value, maxValueLength);
+      checkWrite(options, 'ttlMs');
+      const { index } = await via.write({ op: 'PutKey', key, value, ifVersion: options.ifVersion, ttlMs: options.ttlMs }, options);
+      return { version: index };
+    },
+    get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {
+      checkKeyName(key);
+      const record = await via.request<Omit<KeyRecord, 'key'> | null>('get', [key, ...streamFreshnessOf(options)], options);
+      return record === null ? undefined : { key, ...record };
+    },
+    /** @throws QuorateError `not_found` if the key doesn't exist. */
+    delete: async (key: string, options: ConditionalOptions = {}): Promise<void> => {
+      checkKeyName(key);
+      checkWrite(options);
+      await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion }, options);
+    },
+    /**
+     * Writes, deletes and checks up to 128 keys, all or none. If a version differs, fails with `version_mismatch`, and
+     * `failure.data` names the key and its version. Returns the version of all written keys.
+     */
+    txn: async (changes: readonly KeyChange[], options: WriteOptions = {}): Promise<{ version: number }> => {
+      checkTransaction(options);
+      for (const change of changes) checkChange(change);
+      const { index } = await via.write(
+        {
+          op: 'TransactKeys',
+          changes: changes.map(({ key, value, delete: isDelete = false, ifVersion }) => ({ key, value, delete: isDelete, ifVersion })),
+        },
+        options,
+      );
+      return { version: index };
+    },
+    /** All keys that begin with `prefix`, in order, fetched page by page. */
+    list: (prefix = '', options: ReadOptions = {}): KeyListing =>
+      withFirstPage(via.list('/v1/kv', options, { prefix }), () => via.get('/v1/kv', options, { prefix })),
+    /**
+     * Yields the key now and after every change; `undefined` if it doesn't exist. Changes in quick succession may
+     * arrive as one. Ends when the signal aborts.
+     */
+    watch: (key: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyRecord | undefined> =>
+      watchKey(via, key, () => `/v1/kv/${encodeURIComponent(key)}`, options.signal),
+    /**
+     * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has
+     * expired.
+     */
+    touch: async (key: string, options: CallOptions = {}): Promise<Lifetime> => {
+      checkKeyName(key);
+      return await via.request('touch', [key], options);
+    },
+  });

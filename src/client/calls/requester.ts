@@ -1,0 +1,122 @@
+import { type Backoff, jittered, retryPauseMs } from '../../core/backoff.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { isTemporary } from '../../core/retry.ts';
+import type { Command } from '../../state/commands.ts';
+import type { CommandResult } from '../../state/results.ts';
+import { isOfEarlierRelease, orNone } from '../answers.ts';
+import { freshnessOf, headerKey } from '../arguments.ts';
+import type { ClientCells } from '../link/cells.ts';
+import type { HttpQuery, Method } from '../link/http-options.ts';
+import type { Surroundings } from '../surroundings.ts';
+import { pause } from '../timers.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../types.ts';
+import { itemsOf } from './pages.ts';
+
+/**
+ * How long a blocking read waits at a node: shorter than the timeouts of proxies and NAT, so that a node that hangs is
+ * noticed.
+ */
+const waitMs = 10_000;
+/** The same while many reads wait. Long ones must not take all connections. */
+const crowdedWaitMs = 1000;
+/** Timeout of such a read, if it is repeated until it succeeds: the client's own may be `Infinity`. */
+export const patientReadMs = 10_000;
+const betweenReads: Backoff = { firstMs: 250, maxMs: 5000 };
+
+type Accepted = CommandResult & { readonly ok: true };
+
+/**
+ * The kinds of request from which the client's public methods are made. `write` and `request` use the stream, all
+ * others HTTP. Each finds its cell, and gets the client's time limit unless it names its own.
+ */
+export class Requester {
+  readonly cells: ClientCells;
+  readonly surroundings: Surroundings;
+  readonly timeoutMs: number;
+  /** Aborts when the client is closed. */
+  readonly closed: AbortSignal;
+
+  constructor(cells: ClientCells, surroundings: Surroundings, timeoutMs: number, closed: AbortSignal) {
+    this.cells = cells;
+    this.surroundings = surroundings;
+    this.timeoutMs = timeoutMs;
+    this.closed = closed;
+  }
+
+  /** `earlier` is sent in its place if the cluster doesn't know all fields of the command yet. */
+  write(command: Command | (() => Command), options: WriteOptions, earlier?: Command): Promise<Accepted> {
+    const { idempotencyKey, cell, signal, timeoutMs = this.timeoutMs } = options;
+    return new Promise((resolve, reject) => {
+      this.cells.write(command, idempotencyKey, { signal, timeoutMs, cell }, (result) => {
+        if (result.ok) return resolve(result);
+        const error = new QuorateError(result.failure);
+        // The log has rejected it for another reason.
+        const isKnown = 'index' in result && error.code === 'invalid_argument';
+        return earlier !== undefined && !isKnown && isOfEarlierRelease(error) ? resolve(this.write(earlier, options)) : reject(error);
+      });
+    });
+  }
+
+  /** A request over HTTP. Each write has a key, because a late copy must not undo the next change. */
+  async send<T>(method: Method, path: string, body: unknown, options: ReadOptions & WriteOptions, filter?: HttpQuery): Promise<T> {
+    const { signal, timeoutMs, idempotencyKey: given } = options;
+    const idempotencyKey = method === 'GET' ? undefined : headerKey(given ?? this.surroundings.id());
+    const query = { ...filter, ...freshnessOf(options) };
+    const init = { query, body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
+    return (await this.cells.httpFor(path).request(method, path, init)) as T;
+  }
+
+  /** The cast is safe: the node builds the answer in the form that the HTTP contract defines. */
+  async request<T>(kind: string, args: readonly unknown[], { signal, cell, timeoutMs = this.timeoutMs }: CallOptions): Promise<T> {
+    return (await this.cells.request(kind, args, { signal, timeoutMs, cell })) as T;
+  }
+
+  async get<T>(path: string, { signal, timeoutMs, ...read }: ReadOptions, query: HttpQuery = {}, nodeWaitMs?: number): Promise<T> {
+    return (await this.cells.httpFor(path).request('GET', path, {
+      query: { ...query, ...freshnessOf(read) },
+      signal,
+      timeoutMs,
+      waitMs: nodeWaitMs,
+    })) as T;
+  }
+
+  list<T>(path: string, options: ReadOptions, query: HttpQuery = {}): AsyncGenerator<T> {
+    return itemsOf((page) => this.get(path, options, { ...query, ...page }));
+  }
+
+  async *watch<T extends { readonly version: number }>(path: string, signal: AbortSignal | undefined): AsyncGenerator<T | undefined> {
+    const isOver = (): boolean => signal?.aborted === true || this.closed.aborted;
+    let last: T | undefined;
+    for (let isFirst = true; !isOver(); isFirst = false) {
+      const query = isFirst ? {} : { index: last?.version ?? 0 };
+      const read = () =>
+        this.get<T | undefined>(path, { signal, timeoutMs: patientReadMs }, query, isFirst ? undefined : this.waitMsFor(path)).catch(
+          orNone,
+        );
+      const found = await this.patiently(signal, read).catch((error: unknown) => {
+        if (!isOver()) throw error;
+        return undefined;
+      });
+      if (isOver()) return;
+      if (isFirst || found?.version !== last?.version) yield found;
+      last = found ?? undefined;
+    }
+  }
+
+  /** Each cell has its own connections. */
+  waitMsFor(path: string): number {
+    return this.cells.httpFor(path).isCrowded ? crowdedWaitMs : waitMs;
+  }
+
+  /** Retries a read while no node can answer it, until the client is closed. */
+  async patiently<T>(signal: AbortSignal | undefined, read: () => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await read();
+      } catch (error) {
+        if (!isTemporary(error, 'overload')) throw error;
+      }
+      await pause(this.surroundings, jittered(retryPauseMs(betweenReads, tries), this.surroundings.random()), signal, this.closed);
+    }
+  }
+}

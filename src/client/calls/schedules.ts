@@ -1,0 +1,27 @@
+import { inPath } from '../arguments.ts';
+import type { CallOptions, ReadOptions, TaskSubmission, WriteOptions } from '../types.ts';
+import type { Requester } from './requester.ts';
+
+export interface ScheduleSettings {
+  readonly cron: string;
+  /** `UTC` when absent. */
+  readonly tz?: string;
+  readonly task: Omit<TaskSubmission, 'id' | 'after' | 'afterFailure'>;
+  readonly overlap?: 'skip' | 'queue';
+  readonly missed?: 'last' | 'all' | 'none';
+}
+
+export interface ScheduleRecord extends Required<ScheduleSettings> {
+  readonly name: string;
+  readonly nextAt: string | null;
+  readonly lastTask?: string;
+}
+
+export const scheduleCalls = (via: Requester) => ({
+  list: (options: ReadOptions = {}) => via.list<ScheduleRecord>('/v1/schedules', options),
+  get: (name: string, options: ReadOptions = {}) => via.send<ScheduleRecord>('GET', `/v1/schedules/${inPath(name)}`, undefined, options),
+  set: (name: string, settings: ScheduleSettings, options: WriteOptions = {}) =>
+    via.send<ScheduleRecord>('PUT', `/v1/schedules/${inPath(name)}`, settings, options),
+  delete: (name: string, options: CallOptions = {}) =>
+    via.send<{ index: number }>('DELETE', `/v1/schedules/${inPath(name)}`, undefined, options),
+});

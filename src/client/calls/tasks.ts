@@ -1,0 +1,183 @@
+import { QuorateError } from '../../core/errors.ts';
+import type { TaskId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
+import { maxErrorLength, maxOutputBytes, maxProgressNoteLength, maxResultLength, maxStackLength } from '../../state/bounds.ts';
+import type { Command } from '../../state/commands.ts';
+import { keyConflict } from '../../state/submission.ts';
+import { isTerminal } from '../../tasks/task.ts';
+import { failedWith, isOfEarlierRelease, ofKind } from '../answers.ts';
+import { checkLength, checkPurge, checkUsage, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
+import type { LegacyAnswer } from '../legacy.ts';
+import type {
+  ClaimedTask,
+  FailOptions,
+  ReadOptions,
+  ReleaseOptions,
+  ReportOptions,
+  SubmitTaskOptions,
+  SubmittedTask,
+  TaskAnswer,
+  TaskBeatOptions,
+  TaskHeartbeatAnswer,
+  TaskOutput,
+  TaskQuery,
+  TaskRecord,
+  TaskSubmission,
+  WriteOptions,
+} from '../types.ts';
+import { submitInBulk, untilRoom } from './bulk.ts';
+import { patientReadMs, type Requester } from './requester.ts';
+
+type Changed = TaskAnswer & LegacyAnswer;
+type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
+
+export function taskCalls(via: Requester) {
+  const tasks = {
+    /** Submits a task. With an id of your own or an idempotency key, a repeat has no effect. */
+    submit: async (task: TaskSubmission, options: SubmitTaskOptions = {}): Promise<SubmittedTask> => {
+      const drawn = via.surroundings.id();
+      const command = submission(task, drawn);
+      const placed = () => via.cells.placed(command, task.id === undefined ? drawn : undefined, options.idempotencyKey);
+      const write = () => via.write(placed, options, command.own && { ...command, own: undefined });
+      const { index, value } = await (options.whenFull === 'wait'
+        ? untilRoom(write, via, options.timeoutMs ?? via.timeoutMs, options.signal)
+        : write());
+      const { task: id, state, created } = ofKind(value, 'task');
+      const conflict = keyConflict(task.id, id);
+      if (conflict !== undefined) throw new QuorateError(conflict);
+      return { id, state, index, created };
+    },
+    /**
+     * Submits any number of tasks, as fast as the cluster accepts them, and returns the answers in order. `timeoutMs`
+     * applies to each task; while the cluster is overloaded, to the time since it took one. The first failure stops the
+     * submission, once all tasks in flight are answered. `failure.data.at` is the position of the task that failed.
+     * Others may have been submitted; only if none was, `isDefinite` is true. With an `idempotencyKey`, a repeat of up
+     * to 100,000 tasks submits only the missing ones. The keys that others have used in the last 10 minutes count too.
+     */
+    submitAll: (all: Iterable<TaskSubmission>, options: WriteOptions = {}): Promise<readonly SubmittedTask[]> =>
+      submitInBulk(
+        all,
+        { ...options, timeoutMs: options.timeoutMs ?? via.timeoutMs },
+        { surroundings: via.surroundings, closed: via.closed, isCrowded: () => via.cells.isCrowded, submit: tasks.submit },
+      ),
+    /** The task. With `waitMs`, waits up to that long for it to end. @throws QuorateError `unknown_task`. */
+    get: (id: string, options: ReadOptions & { readonly waitMs?: number | undefined } = {}): Promise<TaskRecord> =>
+      awaitTask(via, id, options),
+    /**
+     * Waits until the task has ended, however long it takes and even if nodes fail meanwhile. `state` says how it
+     * ended.
+     */
+    result: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<TaskRecord> =>
+      awaitEnd(via, id, options.signal),
+    /** The last 64 KiB of the task's output, which is volatile. With `after`, only what follows that answer. */
+    output: (id: string, { after, ...options }: ReadOptions & { readonly after?: TaskOutput | undefined } = {}): Promise<TaskOutput> =>
+      via.get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence }),
+    /** All tasks, in order of submission, fetched page by page. */
+    list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => via.list('/v1/tasks', options, { ...query }),
+    cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'CancelTask', task }), options),
+    /** Requeues a dead, expired or cancelled task. */
+    retry: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'RetryTask', task }), options),
+    /** Deletes the dead tasks, or those of one queue or type, except those that other tasks wait for. */
+    purgeDead: async (options: WriteOptions & Pick<TaskQuery, 'queue' | 'type'> = {}): Promise<{ purged: number }> => {
+      checkPurge(options);
+      return await via.send('DELETE', '/v1/tasks', undefined, options, { state: 'dead', queue: options.queue, type: options.type });
+    },
+
+    /** Approves a task that waits for a person. `by` and `reason` go into its history. */
+    approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', true, options),
+    /** Refuses the approval, which cancels the task. */
+    reject: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', false, options),
+    /** Lets a task go on without its failed predecessors, or without all if none has failed. */
+    unblock: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'after', true, options),
+
+    ...holderCalls(via),
+  };
+  return tasks;
+}
+
+/** For agents that hold a task. `Worker` does all of this. */
+const holderCalls = (via: Requester) => ({
+  complete: async (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> => {
+    const text = jsonOf(`result of ${id}`, result, maxResultLength);
+    return await change(via, id, (task) => ({ op: 'CompleteTask', task, fence, result: text }), options);
+  },
+  /** `error` is truncated to 4096 characters. */
+  fail: async (id: string, fence: number, error: string, retryable: boolean, options: FailOptions = {}): Promise<Changed> => {
+    const fail = (stack?: string) =>
+      change(via, id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable, stack }), options);
+    if (options.stack === undefined) return await fail();
+    return await fail(options.stack.slice(0, maxStackLength)).catch((refusal: unknown) =>
+      isOfEarlierRelease(refusal) ? fail() : Promise.reject(refusal),
+    );
+  },
+  /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
+  release: (id: string, fence: number, { to, rest, ...options }: ReleaseOptions = {}): Promise<Changed> =>
+    change(via, id, (task) => ({ op: 'ReleaseTask', task, fence, to, rest }), options),
+  /**
+   * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
+   * leases. If one of them is no longer the agent's, this fails and has no effect.
+   */
+  receive: async (claimed: readonly Pick<ClaimedTask, 'taskId' | 'fence'>[], options: WriteOptions = {}): Promise<void> => {
+    const received = claimed.map(({ taskId: id, fence }) => ({ task: taskNamed(id), fence }));
+    await via.write({ op: 'ReceiveTasks', tasks: received }, options);
+  },
+  /** Renews the lease. */
+  heartbeat: async (id: string, fence: number, progress?: number, options: TaskBeatOptions = {}): Promise<TaskHeartbeatAnswer> => {
+    const renew = (...later: unknown[]) => via.request<TaskHeartbeatAnswer>('tbeat', [id, fence, progress ?? null, ...later], options);
+    const later = laterBeatFields(options);
+    if (later.length === 0) return renew();
+    return renew(...later).catch((error: unknown) => (failedWith(error, 'upgrade_unfinished') ? renew() : Promise.reject(error)));
+  },
+});
+
+async function change(via: Requester, id: string, commandOf: (task: TaskId) => Command, options: ReleaseOptions): Promise<Changed> {
+  const [command, { usage, begun }] = [commandOf(taskNamed(id)), options];
+  const isReport = command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask';
+  if (isReport && usage !== undefined) checkUsage(usage);
+  const later =
+    isReport && (usage !== undefined || begun === false) && merged(command, { usage, begun: begun === false ? begun : undefined });
+  const { index, value } = await (later ? via.write(later, options, command) : via.write(command, options));
+  return { id, state: ofKind(value, 'task').state, index, ok: true, value };
+}
+
+function answerGate(
+  via: Requester,
+  id: string,
+  gate: 'approval' | 'after',
+  open: boolean,
+  { by, reason, ...options }: GateOptions,
+): Promise<TaskAnswer> {
+  return via.send('POST', `/v1/tasks/${inPath(id)}/gates/${gate}`, { open, by, reason }, options);
+}
+
+/** Asks again and again, because a node waits for a minute at most. */
+async function awaitTask(
+  via: Requester,
+  id: string,
+  { waitMs: wholeMs, ...options }: ReadOptions & { readonly waitMs?: number | undefined },
+): Promise<TaskRecord> {
+  const path = `/v1/tasks/${inPath(id)}`;
+  const endMs = via.surroundings.now() + (wholeMs ?? 0);
+  for (;;) {
+    const partMs = wholeMs === undefined ? undefined : Math.min(endMs - via.surroundings.now(), via.waitMsFor(path));
+    const task = await via.get<TaskRecord>(path, options, {}, partMs);
+    if (isTerminal(task.state) || via.surroundings.now() >= endMs) return task;
+  }
+}
+
+async function awaitEnd(via: Requester, id: string, signal: AbortSignal | undefined): Promise<TaskRecord> {
+  const path = `/v1/tasks/${inPath(id)}`;
+  for (;;) {
+    const task = await via.patiently(signal, () => awaitTask(via, id, { signal, timeoutMs: patientReadMs, waitMs: via.waitMsFor(path) }));
+    if (isTerminal(task.state)) return task;
+  }
+}
+
+/** The optional fields at the end of a `tbeat`. @throws QuorateError if one is not valid. */
+function laterBeatFields({ usage, note, output }: TaskBeatOptions): readonly unknown[] {
+  if (usage !== undefined) checkUsage(usage);
+  if (note !== undefined) checkLength('note', note, maxProgressNoteLength);
+  if (output !== undefined) checkLength('output', output.text, maxOutputBytes);
+  const fields = [usage && JSON.stringify(usage), note, output?.text, output?.offset].map((field) => field ?? null);
+  return fields.slice(0, fields.findLastIndex((field) => field !== null) + 1);
+}

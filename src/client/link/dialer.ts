@@ -1,0 +1,258 @@
+import { type Failure, failure } from '../../core/errors.ts';
+import type { StreamReply } from '../../wire/stream.ts';
+import type { Surroundings } from '../surroundings.ts';
+import { explainHandshake, tokenRefusalIn } from './handshake.ts';
+import { NodeSearch } from './node-search.ts';
+import type { Nodes } from './nodes.ts';
+import { farMs, scoutMs, Scouts } from './scouts.ts';
+import { StreamConnection } from './stream-connection.ts';
+import { type Expected, StreamWatch, watchTickMs } from './stream-watch.ts';
+
+/** The stream, as its dialer sees it. */
+interface DialerPorts {
+  readonly token: string | undefined;
+  readonly cell: number | undefined;
+  expected(): Expected;
+  /** Asks the node something that no caller waits for. */
+  probe(): void;
+  onTick(): void;
+  onConnected(): void;
+  onDisconnected(): void;
+  onReply(reply: StreamReply): void;
+  onPush(name: string, value: unknown, more: unknown): void;
+  /** All nodes have failed in turn. */
+  onUnreached(): void;
+  /** No node accepts the token. Waiting would not help: those that are down would refuse it as well. */
+  onLockedOut(why: Failure): void;
+}
+
+/** `leaving`: the node can't serve, and is left once the rest of its message is read. */
+interface AtNode {
+  readonly is: 'connecting' | 'connected' | 'leaving';
+  readonly connection: StreamConnection;
+  /** When the connection was begun, and then when it opened. */
+  readonly sinceMs: number;
+}
+
+type State = { readonly is: 'idle' | 'pausing' | 'closed'; readonly connection?: undefined } | AtNode;
+
+/**
+ * Keeps a stream connected to a node that serves, preferably the leader.
+ *
+ *     idle → connecting → connected → leaving
+ *
+ * A lost connection leads to `pausing` and from there to the next node, or to `idle` if the stream expects nothing.
+ */
+export class Dialer {
+  readonly #nodes: Nodes;
+  readonly #surroundings: Surroundings;
+  readonly #ports: DialerPorts;
+  readonly #search: NodeSearch;
+  readonly #scouts: Scouts;
+  readonly #watch = new StreamWatch();
+  #state: State = { is: 'idle' };
+  /** Cancels the only timer: the end of the pause, or the next tick at a node. */
+  #cancelTimer = (): void => {};
+  /** The error of the last node that refused the token, until a node answers successfully. */
+  #refusal: Failure | undefined;
+  /** Why the last connection ended. */
+  #trouble: string | undefined;
+
+  constructor(nodes: Nodes, surroundings: Surroundings, ports: DialerPorts) {
+    this.#nodes = nodes;
+    this.#surroundings = surroundings;
+    this.#ports = ports;
+    this.#search = new NodeSearch(nodes, surroundings);
+    this.#scouts = new Scouts(surroundings, (endpoint) => this.#open(endpoint));
+    nodes.onSilent.add((endpoint) => {
+      if (endpoint === this.#state.connection?.endpoint) this.doubt();
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#state.connection?.isOpen === true;
+  }
+
+  get isClosed(): boolean {
+    return this.#state.is === 'closed';
+  }
+
+  /** True from the loss of a node until one answers again. */
+  get isCutOff(): boolean {
+    return !this.isOpen || this.#search.isUnderWay;
+  }
+
+  connect(): void {
+    if (this.#state.is === 'idle') this.#dial(this.#nodes.preferred, scoutMs);
+  }
+
+  /** Does nothing without an open connection: `onConnected` sends all that is pending. */
+  send(request: Uint8Array): void {
+    if (this.isOpen) this.#state.connection?.send(request);
+  }
+
+  /** Makes the node prove that it still answers. */
+  doubt(): void {
+    this.#watch.doubt();
+  }
+
+  /** Leaves a node that doesn't respond, unless it is sending a long message or has had less than `graceMs`. */
+  reconnect(graceMs: number): void {
+    const state = this.#state;
+    if (state.connection === undefined || state.connection.isReceiving || this.#surroundings.now() < state.sinceMs + graceMs) return;
+    this.#drop(state.connection, 'the node did not answer');
+  }
+
+  /** Leaves a node that can't serve. False if no other is worth a try. */
+  moveOn(): boolean {
+    const state = this.#state;
+    if (state.connection === undefined || state.is === 'leaving') return true;
+    if (!this.#search.hasAlternative(state.connection.endpoint, state.sinceMs)) {
+      this.#search.onExhausted();
+      return false;
+    }
+    this.#state = { ...state, is: 'leaving' };
+    // Not at once: without the other answers of the same message, the outcome of their writes would be unknown.
+    queueMicrotask(() => this.#drop(state.connection, 'the node was unable to serve'));
+    return true;
+  }
+
+  /**
+   * Moves to the leader that the node names, which saves a hop for every write. The preferred node stays the same, so
+   * that reads over HTTP don't all go to the leader.
+   */
+  follow(leader: unknown): void {
+    const { connection } = this.#state;
+    this.#watch.onLeader(leader === null ? 'missing' : 'known');
+    if (connection === undefined || typeof leader !== 'string' || leader === connection.endpoint) return;
+    // Others name a lost leader until they have elected the next.
+    if (!this.#nodes.endpoints.includes(leader) || this.#nodes.faultOf(leader) === 'silent' || this.#search.hasLeftLately(leader)) return;
+    this.#hangUp('pausing');
+    this.#ports.onDisconnected();
+    connection.close();
+    this.#dial(leader, farMs);
+  }
+
+  /** A timeout without any connection is a failure to reach the cluster, unless a node has refused the token. */
+  explain(timeout: Failure): Failure {
+    if (this.isOpen) return timeout;
+    return this.#refusal ?? (this.#trouble === undefined ? timeout : failure('unavailable', `${timeout.detail}: ${this.#trouble}`));
+  }
+
+  close(): void {
+    const { connection } = this.#state;
+    this.#hangUp('closed');
+    connection?.close();
+  }
+
+  /** `aloneMs`: how long this endpoint is the only one that is tried. */
+  #dial(endpoint: string, aloneMs: number): void {
+    const others = this.#nodes.inOrder().filter((other) => other !== endpoint);
+    const failed = others.filter((other) => this.#nodes.faultOf(other) !== undefined);
+    const fresh = others.filter((other) => !failed.includes(other));
+    this.#becomeConnecting(this.#open(endpoint));
+    this.#scouts.start(fresh, aloneMs, failed);
+  }
+
+  /** The messages of a node that was left are ignored, because the stream repeats its requests elsewhere. */
+  #open(endpoint: string): StreamConnection {
+    const connection: StreamConnection = new StreamConnection(endpoint, this.#ports.token, this.#surroundings, {
+      cell: this.#ports.cell,
+      onOpen: () => this.#onOpen(connection),
+      onReply: (reply) => {
+        if (this.#state.connection === connection) this.#onReply(reply);
+      },
+      onPush: (name, value, more) => {
+        if (this.#state.connection === connection) this.#ports.onPush(name, value, more);
+      },
+      onSign: () => this.#watch.onSign(),
+      onClose: (why) => this.#onLost(connection, why),
+    });
+    return connection;
+  }
+
+  #becomeConnecting(connection: StreamConnection): void {
+    this.#state = { is: 'connecting', connection, sinceMs: this.#surroundings.now() };
+    this.#watch.onConnection();
+    this.#setTimer(watchTickMs, () => this.#tick());
+  }
+
+  #onOpen(connection: StreamConnection): void {
+    this.#adopt(connection);
+    if (this.#state.connection !== connection) return;
+    this.#scouts.stop(connection);
+    this.#state = { is: 'connected', connection, sinceMs: this.#surroundings.now() };
+    this.#ports.onConnected();
+  }
+
+  /** Takes a scout that has opened first. Those that it has overtaken count as silent, unless they may just be far. */
+  #adopt(scout: StreamConnection): void {
+    const first = this.#state;
+    const earlier = this.#scouts.before(scout);
+    if (first.is !== 'connecting' || earlier === undefined) return;
+    if (this.#surroundings.now() >= first.sinceMs + farMs)
+      for (const { endpoint } of [first.connection, ...earlier]) this.#search.pass(endpoint, 'silent');
+    this.#nodes.prefer(scout.endpoint);
+    this.#becomeConnecting(scout);
+    first.connection.drop();
+  }
+
+  #onReply(reply: StreamReply): void {
+    this.#watch.onAnswer();
+    if (reply[1] === 0) {
+      this.#search.onSuccess();
+      this.#refusal = undefined;
+    }
+    this.#ports.onReply(reply);
+  }
+
+  #tick(): void {
+    this.#setTimer(watchTickMs, () => this.#tick());
+    if (this.#state.connection?.isReceiving === true) return;
+    this.#ports.onTick();
+    const verdict = this.#watch.tick(this.#ports.expected(), !this.#search.isUnderWay);
+    if (verdict === 'probe') this.#ports.probe();
+    if (verdict === 'leave') this.reconnect(0);
+  }
+
+  #drop(connection: StreamConnection, why: string): void {
+    connection.drop();
+    this.#onLost(connection, why);
+  }
+
+  #onLost(connection: StreamConnection, why: string): void {
+    const state = this.#state;
+    this.#refusal = tokenRefusalIn(why, connection.endpoint) ?? this.#refusal;
+    if (state.connection !== connection) return;
+    this.#hangUp('pausing');
+    this.#trouble = `${connection.endpoint}: ${explainHandshake(why)}`;
+    this.#search.onLost(connection.endpoint, state.sinceMs, state.is === 'leaving' ? 'shunned' : 'silent');
+    this.#ports.onDisconnected();
+    if (this.#refusal !== undefined && this.#search.isAtLastNode) {
+      this.#ports.onLockedOut(this.#refusal);
+      this.#refusal = undefined;
+    }
+    if (!this.isClosed) this.#redialIfNeeded();
+  }
+
+  #redialIfNeeded(): void {
+    const { isAnswerDue, listensFor } = this.#ports.expected();
+    if (!isAnswerDue && listensFor === 'nothing') {
+      this.#state = { is: 'idle' };
+      return;
+    }
+    if (this.#search.isAtLastNode) this.#ports.onUnreached();
+    this.#setTimer(this.#search.countFailure(), () => this.#dial(this.#nodes.preferred, scoutMs));
+  }
+
+  #hangUp(is: 'pausing' | 'closed'): void {
+    this.#state = { is };
+    this.#cancelTimer();
+    this.#scouts.stop();
+  }
+
+  #setTimer(ms: number, job: () => void): void {
+    this.#cancelTimer();
+    this.#cancelTimer = this.#surroundings.after(ms, job);
+  }
+}

@@ -1,0 +1,63 @@
+import { failure } from '../../core/errors.ts';
+import { HttpError } from './http-error.ts';
+
+export interface ServerEvent {
+  readonly id: string;
+  readonly event: string;
+  readonly data: unknown;
+}
+
+/** Undefined if the text is not JSON. */
+export function jsonOrNone(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Limit on the text of one event. Nodes never send longer ones. */
+const maxEventText = 2 ** 21;
+
+export async function* parseEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
+  const decoder = new TextDecoder();
+  let text = '';
+  for await (const chunk of body) {
+    text += decoder.decode(chunk, { stream: true });
+    for (let at = text.indexOf('\n\n'); at >= 0; at = text.indexOf('\n\n')) {
+      const fields = new Map<string, string>();
+      for (const line of text.slice(0, at).split('\n')) {
+        const colon = line.indexOf(':');
+        if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1).trimStart());
+      }
+      text = text.slice(at + 2);
+      const [id, data] = [fields.get('id'), fields.get('data')];
+      if (id === undefined && data === undefined) continue;
+      yield { id: id ?? '', event: fields.get('event') ?? 'message', data: data === undefined ? undefined : jsonOrNone(data) };
+    }
+    if (text.length > maxEventText) throw new HttpError(failure('internal', 'the node sent an event that is too long'), 200);
+  }
+}
+
+/**
+ * The chunks of a response's body. `wait` starts the timeout for the next one and returns the function that stops it:
+ * the reader's own time doesn't count.
+ */
+export async function* piecesOf(
+  body: AsyncIterable<Uint8Array>,
+  wait: () => () => void,
+  failed: (error: unknown) => Error,
+): AsyncGenerator<Uint8Array> {
+  let stop = wait();
+  try {
+    for await (const piece of body) {
+      stop();
+      yield piece;
+      stop = wait();
+    }
+  } catch (error) {
+    throw failed(error);
+  } finally {
+    stop();
+  }
+}
