@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { answerParts } from './answers.ts';
 
-// Responses about Byzantine votes. docs/guide/votes.md explains their fields.
+// Responses about Byzantine votes. docs/guide/votes.md explains them.
 
 const { named, listOf, pageOf } = answerParts;
 const [text, int, ms] = [z.string(), z.int(), z.number()];

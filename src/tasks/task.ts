@@ -37,7 +37,7 @@ export type Amounts = ReadonlyMap<string, number>;
 
 export const millionthsOf = (amount: number): number => Math.round(amount * 1e6);
 
-/** The fields of a submission that few tasks have. docs/guide/work.md describes each. */
+/** The fields of a submission that few tasks have. docs/cli.md#task-submit describes each. */
 export interface TaskOptions {
   readonly title?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
