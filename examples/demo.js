@@ -84,9 +84,9 @@ async function fromAny(endpoints, path) {
 }
 
 function startWorker(name, capabilities, endpoints) {
-  const command = `${JSON.stringify(process.execPath)} ${JSON.stringify(join(here, 'count-words.js'))}`;
-  const args = ['agent', 'run', '--id', name, '--capabilities', capabilities, '--concurrency', '2', '--ttl', '2s', '--exec', command];
-  const child = spawn(process.execPath, [executable, ...args, '--endpoints', endpoints.join(',')], { stdio: ['ignore', 'ignore', 'pipe'] });
+  const child = spawn(process.execPath, [join(here, 'worker.js'), name, capabilities, ...endpoints], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
   child.stderr.on('data', (data) => {
     if (process.env.DEMO_VERBOSE !== undefined) process.stderr.write(`${name}: ${data}`);
   });
