@@ -75,7 +75,7 @@ describe('crypto: sealed values', () => {
       expect(await openValue(value, place, reader, await handed(value, all.slice(-liars - 1), reader))).to.equal('hüsh');
     });
 
-  it('counts the shares of two liars as one, if their ids have the same place', async () => {
+  it('counts the shares of two liars as one, if their ids have the same place @slow', async () => {
     // Stands in for a search among 2^32 ids.
     const sha256 = nodeHashes.sha256.bind(nodeHashes);
     Object.assign(nodeHashes, { sha256: (bytes: Uint8Array) => sha256(Buffer.from('n1').equals(bytes) ? Buffer.from('n0') : bytes) });

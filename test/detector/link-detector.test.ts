@@ -304,7 +304,7 @@ describe('link detector', () => {
   });
 
   // 60 nodes, a day, ten beats a second: 3 * 10^9 beats. Here one node's 59 links for an hour; `DAY=1` all of it.
-  it('gives no idle link up in a long time at 60 nodes, though beats are late and nodes pause for up to 150 ms', function () {
+  it('gives no idle link up in a long time at 60 nodes, though beats are late and nodes pause for up to 150 ms @slow', function () {
     this.timeout(600_000);
     const whole = process.env['DAY'] !== undefined;
     const random = new SeededRandom(42);

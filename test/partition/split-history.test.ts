@@ -92,7 +92,7 @@ describe('partition: the record of splits', () => {
     expect(history.splits).to.have.length(1);
   });
 
-  it('is bounded: 100 splits, 2000 happenings of each', () => {
+  it('is bounded: 100 splits, 2000 happenings of each @slow', () => {
     const history = new SplitHistory(1);
     for (let i = 0; i < 120; i++) {
       history.begin(i);

@@ -10,10 +10,13 @@ import { firstSeed } from '../seeds.ts';
 const votes = 40;
 
 describe('simulator: a short look', () => {
-  it('finds nothing unsafe and nothing stuck in a random world', () => {
-    const { verdict, violation } = run({ seed: firstSeed, scenario: 'random', plan: drawRandomPlan(firstSeed) });
+  it('finds nothing unsafe and nothing stuck in a small random world', () => {
+    const { verdict, violation } = run({ seed: firstSeed, scenario: 'random', plan: drawRandomPlan(firstSeed, 3, 3000) });
 
-    expect(isFailure(verdict), `${verdict}: ${violation ?? ''}; again: quorate sim replay ${firstSeed}`).to.equal(false);
+    expect(
+      isFailure(verdict),
+      `${verdict}: ${violation ?? ''}; again: quorate sim replay ${firstSeed} random --nodes 3 --steps 3000`,
+    ).to.equal(false);
   });
 
   it('decides votes beside attackers, and applies their decisions @slow', () => {

@@ -22,7 +22,7 @@ describe('a large task that ends', () => {
   });
 });
 
-describe('tasks with many predecessors', () => {
+describe('tasks with many predecessors @slow', () => {
   for (const end of ['expired', 'cancelled'] as const)
     it(`are ${end} in several Ticks`, () => {
       const log = new WorkLog();

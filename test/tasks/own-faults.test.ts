@@ -94,7 +94,7 @@ describe('tasks: a broken agent', () => {
   });
 });
 
-describe('tasks: an outage', () => {
+describe('tasks: an outage @slow', () => {
   it('of five hours kills none of 60 tasks, and tries them all in turn @slow', () => {
     const leader = withAgents('w');
     fill(leader, 60);

@@ -21,7 +21,7 @@ describe('node: a Byzantine vote from proposal to certificate', () => {
   });
 
   for (const n of [4, 5, 6, 7, 10])
-    it(`costs no view change and no timer when one of ${n} members has failed`, () => {
+    it(`costs no view change and no timer when one of ${n} members has failed @slow`, () => {
       const network = new VoteNetwork(n);
       let highestView = 0;
       network.onWay = (frame) => {

@@ -137,7 +137,7 @@ describe('wire: gossip', () => {
     expect(decodeGossip(cluster, encodeBatchFrame(cluster, sealed, 0))).to.equal(undefined);
   });
 
-  it('never throws, whatever the bytes, and takes nothing that is beyond the bounds', () => {
+  it('never throws, whatever the bytes, and takes nothing that is beyond the bounds @slow', () => {
     fc.assert(
       fc.property(messages, fc.nat(), fc.nat(255), (message, at, byte) => {
         const frame = plain(encodeGossip(cluster, message));

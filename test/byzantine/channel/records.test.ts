@@ -24,7 +24,7 @@ describe('byzantine: records of a frame', () => {
     );
   });
 
-  it('have one encoding only: whatever can be read would be written so', () => {
+  it('have one encoding only: whatever can be read would be written so @slow', () => {
     fc.assert(
       fc.property(records, fc.nat(), fc.integer({ min: 1, max: 255 }), (record, place, change) => {
         const bytes = encodeRecord(record);

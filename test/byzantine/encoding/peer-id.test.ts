@@ -5,7 +5,7 @@ import { signingKey, verifySignature } from '../../../src/crypto/node.ts';
 import { createIdentity, loadIdentity } from '../../../src/transport/identity.ts';
 
 describe('byzantine: the key in a peer id', () => {
-  it("is the one that libp2p's identity signs with", async () => {
+  it("is the one that libp2p's identity signs with @slow", async () => {
     for (let i = 0; i < 20; i++) {
       const { nodeId, privateKeyBytes } = await createIdentity();
       const raw = loadIdentity(privateKeyBytes).privateKey.raw;

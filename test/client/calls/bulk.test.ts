@@ -20,7 +20,7 @@ async function takenOf(tasks: readonly TaskSubmission[], refusal: FailureCode): 
 }
 
 describe('client: a bulk submission', () => {
-  it('ends with its client, also while it waits for room', async () => {
+  it('ends with its client, also while it waits for room @slow', async () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();
     for (const node of cluster.nodes) node.refusal = 'overloaded';

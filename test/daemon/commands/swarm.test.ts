@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { type LocalNode, localNode } from '../../api/local-node.ts';
 import { run } from '../run.ts';
 
-describe('swarm: commands', () => {
+describe('swarm: commands @slow', () => {
   let local: LocalNode;
   let generation: unknown;
   const swarm = (...args: string[]) => run('swarm', ...args, '--endpoints', local.base);

@@ -63,7 +63,7 @@ describe('node: partitions', () => {
     expect(network.states()).to.equal('healthy healthy healthy healthy healthy');
   });
 
-  it('classifies a split at every node within a second, and is whole within a second of the links being back', () => {
+  it('classifies a split at every node within a second, and is whole within a second of the links being back @slow', () => {
     const network = whole();
     network.hears = groups('1,2/3,4,5');
     network.run(1000);
@@ -293,7 +293,7 @@ describe('node: partitions', () => {
     expect(network.of(n2).mayLead(n1)).to.equal(true);
   });
 
-  it('lets a node serve whose links are held for flapping, as soon as they work', () => {
+  it('lets a node serve whose links are held for flapping, as soon as they work @slow', () => {
     const network = whole();
     network.delayMs = 60;
     const [, , n3] = idsOf(network);
@@ -405,7 +405,7 @@ describe('node: partitions', () => {
     expect(network.of(n1).row(n5)?.row.boot).to.equal(before + 1);
   });
 
-  it('heals a shatter into five, one by one', () => {
+  it('heals a shatter into five, one by one @slow', () => {
     const network = whole();
     network.hears = groups('1/2/3/4/5');
     network.run(3000);

@@ -38,7 +38,7 @@ class Member {
 }
 
 describe('replica: audits of the state', () => {
-  it('hashes the state as it was at the command, in slices, while commands are applied', () => {
+  it('hashes the state as it was at the command, in slices, while commands are applied @slow', () => {
     const member = new Member();
     for (let i = 0; i < 40; i++) member.put(`k${i}`, 'x'.repeat(100_000));
     const { index } = member.log.state;

@@ -44,7 +44,7 @@ function group() {
   return { node, pass, send, report, startTask, holder: () => node.state.seats.get('g')?.holder };
 }
 
-describe('replica: the heir of a lost holder', () => {
+describe('replica: the heir of a lost holder @slow', () => {
   it('is the next best if the member with the newest state has an open breaker', () => {
     const g = group();
     g.send({ op: 'FailTask', ...g.startTask(), error: 'broken', retryable: true });
@@ -72,7 +72,7 @@ describe('replica: the heir of a holder that is not lost', () => {
     },
   };
   for (const [how, end] of Object.entries(ends))
-    it(`is the member with the newest state if the holder ${how}`, () => {
+    it(`is the member with the newest state if the holder ${how} @slow`, () => {
       const g = group();
 
       end(g);
@@ -80,7 +80,7 @@ describe('replica: the heir of a holder that is not lost', () => {
       expect(g.holder()).to.equal('warm');
     });
 
-  it('is the next best if the best one restarts or drains in the same entry', () => {
+  it('is the next best if the best one restarts or drains in the same entry @slow', () => {
     const [restarted, drained] = [group(), group()];
 
     restarted.send(member('warm'), drain(a1));

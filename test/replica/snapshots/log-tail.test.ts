@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Pair, voter } from './pair.ts';
 
-describe("node: a follower that is behind the log's tail in memory", () => {
+describe("node: a follower that is behind the log's tail in memory @slow", () => {
   const keys = 50;
   let pair: Pair;
   beforeEach(() => {

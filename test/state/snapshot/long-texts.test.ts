@@ -11,7 +11,7 @@ function expectRestored(log: WorkLog): void {
   expect(log.state.hash()).to.equal(hash);
 }
 
-describe('a snapshot with JSON text that is longer than the log allows', () => {
+describe('a snapshot with JSON text that is longer than the log allows @slow', () => {
   it('restores a task to whose options a schedule has added a key', () => {
     const log = new WorkLog();
     const after = Array.from({ length: 256 }, (_, k) => `${k}`.padEnd(128, 'a'));
