@@ -11,7 +11,7 @@ export { InvariantError } from './core/assert.ts';
 export { isName, nodeId, type NodeId } from './core/ids.ts';
 export type { Logger } from './core/logger.ts';
 export { signingKey } from './crypto/node.ts';
-export { type Deed, deedsOf, startLogCheck } from './node/audited-log.ts';
+export { type Deed, deedsOf, startLogCheck } from './node/disk/audited-log.ts';
 export { createClientToken } from './node/client-token.ts';
 export type { GossipSettings } from './node/gossip/driver.ts';
 export { GossipHost, type GossipHostOptions } from './node/gossip/host.ts';

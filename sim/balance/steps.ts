@@ -2,7 +2,7 @@ import { assert, defined } from '../../src/core/assert.ts';
 import { agentId, type AgentId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { Agent } from '../../src/registry/agent.ts';
-import { Liveness } from '../../src/replica/liveness.ts';
+import { Liveness } from '../../src/replica/work/liveness.ts';
 import { routeOf } from '../../src/state/admission.ts';
 import { type FreeAgent, Pool } from '../../src/tasks/pool.ts';
 import { defaultSettings } from '../../src/tasks/queues.ts';

@@ -1,6 +1,6 @@
 import { type AgentId, agentId, type TaskId, taskId } from '../../src/core/ids.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import type { ClaimRequest, HandedTask } from '../../src/replica/requests/claims.ts';
+import type { ClaimRequest, HandedTask } from '../../src/replica/work/claims.ts';
 import { ttlMs } from '../../src/state/bounds.ts';
 import { fenceOf } from '../../src/tasks/task.ts';
 import { type ClientPorts, Connection } from './clients.ts';

@@ -1,9 +1,9 @@
 import { agentId, taskId, type AgentId, type TaskId } from '../../src/core/ids.ts';
-import { leaderLeaseMs } from '../../src/replica/leader/leader-duties.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { Answer } from '../../src/core/errors.ts';
-import type { HandedTask } from '../../src/replica/requests/claims.ts';
+import type { HandedTask } from '../../src/replica/work/claims.ts';
 import type { ReadPoint } from '../../src/replica/requests/reads.ts';
+import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import { type ClientHistory, taskOutput, taskRead } from './client-history.ts';

@@ -1,6 +1,6 @@
 import type { AgentId, LogIndex, TaskId } from '../../src/core/ids.ts';
 import type { Entry } from '../../src/raft/messages.ts';
-import { leaderLeaseMs } from '../../src/replica/leader/leader-duties.ts';
+import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
 import { maxAhead, maxConcurrency } from '../../src/state/bounds.ts';
 import type { Command, CommandOf, SessionCommand } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';

@@ -1,6 +1,6 @@
 import type { AgentId, TaskId } from '../../src/core/ids.ts';
 import type { Agent } from '../../src/registry/agent.ts';
-import { leaderLeaseMs } from '../../src/replica/leader/leader-duties.ts';
+import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { hasWork } from '../../src/tasks/scheduler.ts';

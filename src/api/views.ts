@@ -1,7 +1,7 @@
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
 import { restAt } from '../registry/agent.ts';
-import type { HandedTask } from '../replica/requests/claims.ts';
+import type { HandedTask } from '../replica/work/claims.ts';
 import type { ClusterState } from '../state/state.ts';
 import { trialTsOf } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';

@@ -16,7 +16,7 @@ import type { DiskSpace } from './disk/disk-space.ts';
 import type { Genesis, Roster } from './members/genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
 import type { Metrics } from './telemetry/metrics.ts';
-import type { OwnLabels } from './node-placement.ts';
+import type { OwnLabels } from './placement/node-placement.ts';
 import type { StatusParts } from './node-status.ts';
 import type { PartitionChecks } from './partition/node-partition.ts';
 import type { NodeService } from './service.ts';

@@ -1,7 +1,7 @@
 import type { Logger } from '../core/logger.ts';
 import type { Genesis, Roster } from './members/genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
-import type { OwnLabels } from './node-placement.ts';
+import type { OwnLabels } from './placement/node-placement.ts';
 import type { TelemetrySettings } from './telemetry/telemetry.ts';
 
 export interface NodeConfig {

@@ -16,7 +16,7 @@ import { type LinkFaults, type PeerTransport, startLibp2pTransport } from '../tr
 import { maxEntryBytes, snapshotChunkBytes } from '../wire/limits.ts';
 import { Assembly } from './assembly.ts';
 import type { AssemblyOptions } from './assembly-ports.ts';
-import { autopilotMetrics } from './autopilot.ts';
+import { autopilotMetrics } from './placement/autopilot.ts';
 import { capacityMetrics } from './telemetry/capacity-metrics.ts';
 import { DiskSpace, heapWatch } from './disk/disk-space.ts';
 import { keepFounding } from './members/founding-file.ts';

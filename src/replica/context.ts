@@ -6,7 +6,7 @@ import { Elections } from './liars/elections.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { EventLog } from './event-log.ts';
 import type { Links } from './links.ts';
-import type { Liveness } from './liveness.ts';
+import type { Liveness } from './work/liveness.ts';
 import { LogTime } from './log-time.ts';
 import { FrameOutbox } from './outbox.ts';
 import type { ReplicaCounters, ReplicaOptions, ReplicaPorts } from './replica-options.ts';

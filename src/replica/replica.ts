@@ -18,7 +18,8 @@ import { DiskRoom } from './disk-room.ts';
 import { EventLog } from './event-log.ts';
 import { Leader } from './leader/leadership.ts';
 import { Links } from './links.ts';
-import { Liveness } from './liveness.ts';
+import { firstIdOf } from './question-ids.ts';
+import { Liveness } from './work/liveness.ts';
 import { pinged } from './outbox.ts';
 import {
   makeRaft,
@@ -29,16 +30,16 @@ import {
   ticksPerHeartbeat,
 } from './replica-options.ts';
 import { readFrame } from './read-frame.ts';
-import { Claims } from './requests/claims.ts';
-import { Deliveries } from './requests/deliveries.ts';
+import { Claims } from './work/claims.ts';
+import { Deliveries } from './work/deliveries.ts';
 import { Pipeline } from './requests/pipeline.ts';
-import { firstIdOf, Questions } from './requests/questions.ts';
+import { Questions } from './requests/questions.ts';
 import { Reads } from './requests/reads.ts';
 import { Requests } from './requests/requests.ts';
 import { SnapshotKeeper } from './snapshots/snapshots.ts';
 import { StateRepair } from './snapshots/state-repair.ts';
-import { Pulse } from './pulse.ts';
-import { TaskProgress } from './task-progress.ts';
+import { Pulse } from './work/pulse.ts';
+import { TaskProgress } from './work/task-progress.ts';
 import { Turns } from './turns.ts';
 
 /**

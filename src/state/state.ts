@@ -16,7 +16,6 @@ import { TaskTable } from '../tasks/task-table.ts';
 import { passOnEnds } from '../tasks/unblocking.ts';
 import { type Command, execute, fingerprint, isLeadersCommand, notYetKnown, type SessionCommand, subjectOf } from './commands.ts';
 import type { CommandResult } from './results.ts';
-import { Contradictions } from './snapshot/contradictions.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
 import type { Copies } from './copies.ts';
 import { Decisions } from './decisions.ts';
@@ -39,7 +38,7 @@ import { LaterState, newestVersion, upgradeThis } from './versions.ts';
 /** A state that is being restored from the records of a snapshot. */
 export interface Restoring {
   /** The state, with the records that it has taken. */
-  readonly soFar: Pick<ClusterState, 'version' | 'epochs' | 'index' | 'ts'>;
+  readonly soFar: ClusterState;
   /** @throws RangeError if the record is malformed or out of order. */
   take(record: SnapshotRecord): void;
   /** @throws RangeError if records are missing. */
@@ -185,15 +184,15 @@ export class ClusterState {
     return freezeRecords(this, this.#moment);
   }
 
-  /** @throws RangeError if a record is malformed or out of order. If it `isForeign`, also if it contradicts others. */
-  static restore(records: Iterable<SnapshotRecord>, limits: Partial<StateLimits> = {}, isForeign = false): ClusterState {
-    const restoring = ClusterState.restoring(limits, isForeign);
+  /** @throws RangeError if a record is malformed or out of order. */
+  static restore(records: Iterable<SnapshotRecord>, limits: Partial<StateLimits> = {}): ClusterState {
+    const restoring = ClusterState.restoring(limits);
     for (const record of records) restoring.take(record);
     return restoring.finish();
   }
 
   /** Like `restore`, but record by record. */
-  static restoring(limits: Partial<StateLimits> = {}, isForeign = false): Restoring {
+  static restoring(limits: Partial<StateLimits> = {}): Restoring {
     const state = new ClusterState(limits);
     const reader = new RecordReader(state, (index, ts, version) => {
       if (version > newestVersion)
@@ -203,13 +202,9 @@ export class ClusterState {
       state.#ts = ts;
       state.tasks.advance(ts);
     });
-    const contradictions = isForeign ? new Contradictions(state) : undefined;
     return {
       soFar: state,
-      take(record) {
-        reader.take(record);
-        contradictions?.check(record);
-      },
+      take: (record) => reader.take(record),
       finish() {
         reader.finish();
         return state;

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import type { Interruption, NodeService } from '../../src/node/service.ts';
-import type { HandedTask } from '../../src/replica/requests/claims.ts';
+import type { HandedTask } from '../../src/replica/work/claims.ts';
 import { maxReturns } from '../../src/tasks/limits.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';

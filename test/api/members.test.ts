@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
-import { deedsOf } from '../../src/node/audited-log.ts';
+import { deedsOf } from '../../src/node/disk/audited-log.ts';
 import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';

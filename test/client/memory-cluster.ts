@@ -11,7 +11,7 @@ import { CellBook } from '../../src/node/members/cell-book.ts';
 import type { Interruption, NodeStatus } from '../../src/node/service.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 import { handedLength, textsOf } from '../../src/tasks/handed-texts.ts';
-import { claimed, type HandedTask, type ClaimRequest } from '../../src/replica/requests/claims.ts';
+import { claimed, type HandedTask, type ClaimRequest } from '../../src/replica/work/claims.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';

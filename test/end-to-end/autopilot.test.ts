@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { AutopilotStatus } from '../../src/node/members/autopilot-status.ts';
+import type { AutopilotStatus } from '../../src/node/placement/autopilot-status.ts';
 import { DevCluster, json, served, servedCommand, until } from './dev-cluster.ts';
 
 const flags = ['--votes-auto-approve', 'autopilot,spare:*'];

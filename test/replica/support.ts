@@ -9,9 +9,9 @@ import { Elections } from '../../src/replica/liars/elections.ts';
 import type { Context } from '../../src/replica/context.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
 import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
-import type { DutiesParts } from '../../src/replica/leader/leader-duties.ts';
+import type { DispatchParts } from '../../src/replica/work/dispatch.ts';
 import { Links } from '../../src/replica/links.ts';
-import { Liveness } from '../../src/replica/liveness.ts';
+import { Liveness } from '../../src/replica/work/liveness.ts';
 import { LogTime } from '../../src/replica/log-time.ts';
 import { FrameOutbox } from '../../src/replica/outbox.ts';
 import { makeRaft, newCounters, type ReplicaOptions, type ReplicaPorts } from '../../src/replica/replica-options.ts';
@@ -34,8 +34,8 @@ export function withholdEntries(network: VirtualNetwork, node: number): () => vo
   };
 }
 
-/** Everything around a leader's duties. All nodes can be reached. */
-export const dutiesParts = (given: Partial<DutiesParts> = {}): DutiesParts => ({
+/** Everything around a leader's dispatch. All nodes can be reached. */
+export const dispatchParts = (given: Partial<DispatchParts> = {}): DispatchParts => ({
   liveness: new Liveness(nodeId('n1'), 0),
   links: { isReachable: () => true, mayDeliver: () => true },
   pipeline: { add() {}, now: () => 0 },

@@ -1,6 +1,6 @@
 import { type AgentId, agentId, taskId } from '../../src/core/ids.ts';
+import { restoreForeign } from '../../src/replica/liars/contradictions.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
-import { ClusterState } from '../../src/state/state.ts';
 import { closedGates } from '../../src/tasks/gates/all.ts';
 import type { TaskOptions, TaskState } from '../../src/tasks/task.ts';
 import type { UsageReport } from '../../src/tasks/usage.ts';
@@ -98,7 +98,7 @@ export class WorkLog extends Log {
 
   /** Goes on as a node that was restored from a snapshot. */
   restore(): void {
-    this.state = ClusterState.restore(this.state.snapshot(), this.state.limits, true);
+    this.state = restoreForeign(this.state.snapshot(), this.state.limits);
   }
 
   changesOf(queue: string): readonly string[] {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
+import { restoreForeign } from '../../src/replica/liars/contradictions.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
@@ -537,7 +538,7 @@ describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
         for (const [i, { index, ts: at, entry }] of log.entries()) {
           if (i === cut % log.length) {
             const hash = second.hash();
-            second = ClusterState.restore(throughJson(second.snapshot()), limits, true);
+            second = restoreForeign(throughJson(second.snapshot()), limits);
             expect(second.hash()).to.equal(hash);
           }
           const events: StateEvent[] = [];

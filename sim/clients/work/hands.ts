@@ -1,7 +1,7 @@
 import type { Answer } from '../../../src/core/errors.ts';
 import { type AgentId, agentId, type TaskId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
-import type { HandedTask } from '../../../src/replica/requests/claims.ts';
+import type { HandedTask } from '../../../src/replica/work/claims.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { ownNeedsOf } from '../../../src/tasks/passing.ts';

@@ -1,4 +1,4 @@
-import type { ClaimRequest, HandedTask } from '../../../src/replica/requests/claims.ts';
+import type { ClaimRequest, HandedTask } from '../../../src/replica/work/claims.ts';
 import { maxConcurrency } from '../../../src/state/bounds.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { defaultQueue, type Task, wasLost } from '../../../src/tasks/task.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../src/core/clock.ts';
 import type { AgentId, LogIndex } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
-import type { ClaimRequest, HandedTask } from '../../../src/replica/requests/claims.ts';
+import type { ClaimRequest, HandedTask } from '../../../src/replica/work/claims.ts';
 import { maxTags } from '../../../src/state/bounds.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import type { QuestionOf, Reply } from '../../../src/wire/questions.ts';
@@ -23,7 +23,7 @@ const reportAgainMs = 100;
 const maxClaimsOfAgent = 256;
 
 /**
- * The open claims at one process (`src/replica/requests/claims.ts`).
+ * The open claims at one process (`src/replica/work/claims.ts`).
  * - `claims-are-reported`: the leader is told just what is open, and again whenever it may have forgotten.
  * - `claims-are-answered`: a claim gets the tasks that it asks for. It ends empty only when none can be on its way.
  */

@@ -10,7 +10,7 @@ const [returnMs, againMs] = [100, 5000];
 
 /**
  * A node hands a task out once, also across restarts. It returns exactly those that have reached no agent, until that
- * takes effect, and says truly whether they were sent (`src/replica/requests/deliveries.ts`).
+ * takes effect, and says truly whether they were sent (`src/replica/work/deliveries.ts`).
  */
 export class DeliveriesModel {
   readonly #replica: Replica;

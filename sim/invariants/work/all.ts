@@ -1,6 +1,7 @@
 import { defined } from '../../../src/core/assert.ts';
+import { restoreForeign } from '../../../src/replica/liars/contradictions.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { ClusterState } from '../../../src/state/state.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { evaluated, Violation } from '../../violation.ts';
 import { type Deed, type Invariant, isRealState, type NodeView } from '../invariant.ts';
@@ -106,7 +107,7 @@ export class WorkIsInOrder implements Invariant {
   }
 
   compareCopy(state: ClusterState): void {
-    const copy = ClusterState.restore(state.snapshot(), state.limits, true);
+    const copy = restoreForeign(state.snapshot(), state.limits);
     this.compare(copy);
     this.#check('onCopy', (each) => each.onCopy?.(this.#book, copy));
   }

@@ -1,5 +1,5 @@
 import { toHex } from '../../byzantine/digest.ts';
-import { isRenewal } from '../../node/audited-log.ts';
+import { isRenewal } from '../../node/disk/audited-log.ts';
 import type { NodeService } from '../../node/service.ts';
 import { auditAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';

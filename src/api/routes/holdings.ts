@@ -3,7 +3,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
-import { claimed, handedWeight } from '../../replica/requests/claims.ts';
+import { claimed, handedWeight } from '../../replica/work/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
 import { maxTakerLookups } from '../../tasks/limits.ts';

@@ -1,7 +1,7 @@
 import type { Timers } from '../../core/clock.ts';
 import type { AgentId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
-import type { HandedTask } from '../../replica/requests/claims.ts';
+import type { HandedTask } from '../../replica/work/claims.ts';
 
 const checkMs = 1000;
 /** The speed of a slow link. */

@@ -6,7 +6,7 @@ import { type Logger, silentLogger } from '../../core/logger.ts';
 import { merged } from '../../core/merged.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../../node/service.ts';
-import type { ClaimRequest } from '../../replica/requests/claims.ts';
+import type { ClaimRequest } from '../../replica/work/claims.ts';
 import type { Subject } from '../../state/subject.ts';
 import { handedLength } from '../../tasks/handed-texts.ts';
 import { maxKeyLength, maxNameLength, maxOutputBytes, maxProgress, maxProgressNoteLength, maxTags } from '../../state/bounds.ts';

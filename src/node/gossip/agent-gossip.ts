@@ -6,7 +6,7 @@ import type { HasRoom } from '../../gossip/store.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../wire/gossip.ts';
-import { heartbeatMsOf, type SignOfLife } from '../../replica/liveness.ts';
+import { heartbeatMsOf, type SignOfLife } from '../../replica/work/liveness.ts';
 import type { GossipDriver } from './driver.ts';
 
 interface AgentGossipParts {

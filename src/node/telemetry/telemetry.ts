@@ -3,7 +3,7 @@ import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { NodeEvent } from '../../replica/event-log.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { HandedTask } from '../../replica/requests/claims.ts';
+import type { HandedTask } from '../../replica/work/claims.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
 import type { Voting } from '../../voting/votes.ts';
 import type { QueueStats } from '../work/queue-stats.ts';

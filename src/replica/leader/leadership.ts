@@ -13,17 +13,18 @@ import { indexOfFence } from '../../tasks/task.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
-import type { Pipeline, Proposed } from '../requests/pipeline.ts';
+import type { Pipeline } from '../requests/pipeline.ts';
 import { isChanging, type Questions } from '../requests/questions.ts';
 import type { Reads } from '../requests/reads.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
-import type { TaskProgress } from '../task-progress.ts';
+import type { Propose, Proposed } from '../work/ports.ts';
+import type { TaskProgress } from '../work/task-progress.ts';
 import { Alarm } from './alarm.ts';
 import { Autopilot } from './autopilot.ts';
 import { isInForce } from './changes.ts';
 import { Enactments } from './enactments.ts';
 import { KeyTimers } from './key-timers.ts';
-import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
+import { type DispatchParts, Dispatch } from '../work/dispatch.ts';
 import { Membership } from './membership.ts';
 import { FirstReplies } from './first-replies.ts';
 import { CommitTimes, replicationOf } from './replication.ts';
@@ -64,16 +65,16 @@ export class Leader {
   readonly #firstReplies = new FirstReplies();
   readonly #context: Context;
   readonly #parts: LeaderParts;
-  readonly #dutiesParts: DutiesParts;
+  readonly #dispatchParts: DispatchParts;
   /** Replaced as a whole, so that nothing of one term lasts into the next. */
-  #duties: LeaderDuties;
+  #dispatch: Dispatch;
   /** Without it, a queue with a rate would start at most one burst in each patrol. */
   readonly #refill: Alarm;
   readonly #keyTimers: KeyTimers;
   readonly #membership: Membership;
   readonly #enactments: Enactments;
   readonly #upgrade: Upgrade;
-  readonly #propose: (command: Command) => LogIndex | undefined;
+  readonly #propose: Propose;
   #hasProposedKey = false;
   /** Questions that wait, and the index that must be applied before each. */
   #early: { readonly from: NodeId; readonly id: number; readonly question: Question; readonly index: LogIndex }[] = [];
@@ -87,14 +88,14 @@ export class Leader {
     const isReachable = (node: NodeId, nowMs: number): boolean =>
       members(context.raft.configuration).includes(node) && context.links.isReachable(node, nowMs);
     // A node that has yet to catch up may have the assignment only in minutes.
-    const mayDeliver: DutiesParts['links']['mayDeliver'] = (node, { fence, sinceMs }, nowMs) =>
+    const mayDeliver: DispatchParts['links']['mayDeliver'] = (node, { fence, sinceMs }, nowMs) =>
       isReachable(node, nowMs) &&
       (nowMs < sinceMs + lagMs || (context.raft.status().progress.get(node)?.match ?? Infinity) >= indexOfFence(fence));
     this.memory = new SchedulerMemory((agent) => context.liveness.sign(agent)?.said?.report);
-    this.#dutiesParts = { ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory };
-    this.#duties = new LeaderDuties(this.#dutiesParts);
+    this.#dispatchParts = { ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory };
+    this.#dispatch = new Dispatch(this.#dispatchParts);
     this.#refill = new Alarm(context, () => {
-      this.#duties.onRefilled();
+      this.#dispatch.onRefilled();
       context.turns.ask();
     });
     this.#upgrade = new Upgrade(context, divergence, pipeline);
@@ -105,7 +106,7 @@ export class Leader {
   }
 
   get sizes(): Sizes {
-    return { ...this.#duties.sizes, ...this.#keyTimers.sizes, earlyQuestions: this.#early.length };
+    return { ...this.#dispatch.sizes, ...this.#keyTimers.sizes, earlyQuestions: this.#early.length };
   }
 
   /** Each is 0 on a follower, which the simulator checks. */
@@ -127,7 +128,7 @@ export class Leader {
     const { id, raft, applier, placing } = this.#context;
     if (applier.state.version >= versionWith.termsInLog)
       this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
-    this.#duties.begin(applier.state, nowMs);
+    this.#dispatch.begin(applier.state, nowMs);
     this.#keyTimers.begin();
     this.#membership.begin(nowMs);
     this.#commitTimes.note(raft.commitIndex, nowMs);
@@ -137,7 +138,7 @@ export class Leader {
   /** Stops serving. Clients retry with the next leader. */
   end(): void {
     this.#hasProposedKey = false;
-    this.#duties = new LeaderDuties(this.#dutiesParts);
+    this.#dispatch = new Dispatch(this.#dispatchParts);
     this.memory.forget();
     this.#keyTimers.end();
     this.#timetable.end();
@@ -227,9 +228,9 @@ export class Leader {
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
     else if (question.kind === 'autopilot') this.autopilot.answer(from, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
-    else if (question.kind === 'taskBeat') this.#duties.answer(question, from, id, applier.state, nowMs, this.#confirming(respond));
+    else if (question.kind === 'taskBeat') this.#dispatch.answer(question, from, id, applier.state, nowMs, this.#confirming(respond));
     else if (question.kind !== 'state')
-      this.#duties.answer(question, from, id, applier.state, nowMs, (reply) => (isVerdict(reply) ? confirm(reply) : respond(reply)));
+      this.#dispatch.answer(question, from, id, applier.state, nowMs, (reply) => (isVerdict(reply) ? confirm(reply) : respond(reply)));
     else {
       this.#parts.snapshots.give(from, question, (reply) => {
         respond(reply);
@@ -285,11 +286,11 @@ export class Leader {
   /** Matches tasks with free agents. Each assignment has to name a node from state version 2 on. */
   schedule(nowMs: number): void {
     const { leader, applier, room } = this.#context;
-    if (!leader.isServing || this.#upgrade.isRaising || !this.#duties.needsSchedule(applier.state)) return;
+    if (!leader.isServing || this.#upgrade.isRaising || !this.#dispatch.needsSchedule(applier.state)) return;
     // Without room for results, attempts would only lengthen the histories of their tasks.
     const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
     const ts = this.#parts.pipeline.now();
-    this.#duties.schedule(applier.state, ts, nowMs, propose);
+    this.#dispatch.schedule(applier.state, ts, nowMs, propose);
     const refillMs = this.memory.takeRefillTs() - ts;
     // The round after the next patrol finds a later one again.
     if (refillMs <= this.#context.heartbeatMs) this.#refill.set(Math.max(1, refillMs));
@@ -297,7 +298,7 @@ export class Leader {
 
   /** The leader's own commands that must precede these in the log. */
   preceding(commands: readonly Command[]): readonly Command[] {
-    return this.#duties.preceding(commands, this.#context.applier.state);
+    return this.#dispatch.preceding(commands, this.#context.applier.state);
   }
 
   /** Follows up on commands in the same write as the commands themselves. */
@@ -305,7 +306,7 @@ export class Leader {
     const { leader, applier } = this.#context;
     for (const { commands } of proposed) for (const command of commands) this.#onRecord(command);
     if (leader.isServing && proposed.length > 0)
-      this.#duties.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
+      this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
   }
 
   /**
@@ -318,7 +319,7 @@ export class Leader {
     if (!leader.isServing) return;
     const { state } = applier;
     const ts = pipeline.now();
-    this.#duties.patrol(state, ts, nowMs, this.#propose);
+    this.#dispatch.patrol(state, ts, nowMs, this.#propose);
     this.#keyTimers.patrol(nowMs, this.#propose);
     // Like a client's tasks, those of schedules have to wait while there is no room.
     if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), ts, this.#propose);
@@ -344,10 +345,11 @@ export class Leader {
 
   onCommand(command: Command): void {
     // Followers have no leases to name a node for, and would remember every task.
-    if (command.op === 'AssignTasks' && this.#context.leader.isServing) this.#duties.onAssignApplied(command, this.#context.applier.state);
+    if (command.op === 'AssignTasks' && this.#context.leader.isServing)
+      this.#dispatch.onAssignApplied(command, this.#context.applier.state);
     else if (command.op === 'ReservePaths' && this.#context.leader.isServing)
-      this.#duties.onReserveApplied(command, this.#context.applier.state);
-    else if (command.op === 'Tick') this.#duties.onTickApplied();
+      this.#dispatch.onReserveApplied(command, this.#context.applier.state);
+    else if (command.op === 'Tick') this.#dispatch.onTickApplied();
     // Nodes save their commit index only with entries. Without one, the token would be valid again after a restart.
     else if ((command.op === 'RevokeToken' || command.op === 'RevokeAllTokens') && this.#context.leader.isServing)
       this.#parts.pipeline.add({ op: 'Tick' });
@@ -374,7 +376,7 @@ export class Leader {
     if (!this.#context.leader.isServing) return;
     this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
     this.#keyTimers.onApplied(events, nowMs);
-    this.#duties.onApplied(events, this.#context.applier.state, nowMs);
+    this.#dispatch.onApplied(events, this.#context.applier.state, nowMs);
     this.#answerEarly(nowMs);
   }
 }

@@ -12,9 +12,10 @@ import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
 import { refusalOfSender } from '../senders.ts';
+import type { Respond } from '../work/ports.ts';
 import { ApprovedExchange } from './approved-exchange.ts';
 import { afterLeaving, flawOfExchange, isInForce, promotionOf } from './changes.ts';
-import type { Asked, PendingChange, PendingTransfer, Probe, Respond } from './waiting-changes.ts';
+import type { Asked, PendingChange, PendingTransfer, Probe } from './waiting-changes.ts';
 
 const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`), or open it';
 

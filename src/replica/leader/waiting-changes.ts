@@ -1,8 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import type { ConfigurationChange } from '../../raft/configuration-change.ts';
-import type { Reply } from '../../wire/questions.ts';
-
-export type Respond = (reply: Reply) => void;
+import type { Respond } from '../work/ports.ts';
 
 /**
  * An entry that is written after a change was asked for. A voter counts only if it has saved it: one that was heard a

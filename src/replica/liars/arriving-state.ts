@@ -9,6 +9,7 @@ import type { Rule } from '../../tasks/rule.ts';
 import { maxChunkBytes, snapshotChunkBytes } from '../../wire/limits.ts';
 import { pack } from '../../wire/pack.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
+import { restoringForeign } from './contradictions.ts';
 
 /** The largest record that fits into any chunk, after the other records and two lengths. */
 const maxRecordBytes = maxChunkBytes - snapshotChunkBytes - 8;
@@ -33,7 +34,7 @@ export class ArrivingState {
    * @param isTrusted no member may lie. Then a state of a later release stops this node, and is no flaw.
    */
   constructor(own: ClusterState, isTrusted: boolean) {
-    this.#state = ClusterState.restoring({}, !isTrusted);
+    this.#state = isTrusted ? ClusterState.restoring() : restoringForeign();
     this.#leastVersion = own.version;
     this.#ownRules = isTrusted || own.version < versionWith.boundedRules || own.index === 0 ? undefined : own.rules.rules;
     this.#isTrusted = isTrusted;

@@ -17,6 +17,7 @@ import { TransientMap } from '../../core/transient-map.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
+import type { Proposed, Proposer } from '../work/ports.ts';
 import { batchOf } from './batch.ts';
 import { Decoding } from './decoding.ts';
 import { isForeignSession, nodeNonce } from './node-sessions.ts';
@@ -24,12 +25,13 @@ import { Unapplied } from './unapplied.ts';
 import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
 import { slowestMs, Window } from './window.ts';
 
-/** Commands that this leader has just proposed. They are not committed. */
-export interface Proposed {
-  /** Index of the last one. */
-  readonly index: LogIndex;
-  readonly ts: number;
-  readonly commands: readonly Command[];
+/** The session in which this node numbers the commands of clients that have none. Until it is open, they are drafts. */
+type OwnSession = { readonly is: 'closed' } | { readonly is: 'opening' } | OpenSession;
+
+interface OpenSession {
+  readonly is: 'open';
+  readonly id: number;
+  nextSeq: number;
 }
 
 /**
@@ -54,7 +56,7 @@ const maxOpened = 1000;
  * 6298), so that retries don't flood a slow cluster. Commands of clients without a session (HTTP) are numbered in this
  * node's own session.
  */
-export class Pipeline {
+export class Pipeline implements Proposer {
   /** From the arrival of a client's command until this node has applied it. */
   readonly durations = new Durations();
   readonly #context: Context;
@@ -79,10 +81,7 @@ export class Pipeline {
   readonly #unapplied: Unapplied;
   /** Moving average of the time from first sending a command until it is applied. */
   #latencyMs = 0;
-  /** This node's own session; 0 if none is open. */
-  #session = 0;
-  #nextSeq = 1;
-  #isOpening = false;
+  #session: OwnSession = { is: 'closed' };
   #usedMs = 0;
   #drafts: Draft[] = [];
 
@@ -118,18 +117,13 @@ export class Pipeline {
 
   /** Submits a command in this node's own session, which the first command opens. */
   submit(command: Command, idempotencyKey: string | undefined, deadlineMs: number, done: OnAnswer, by?: string): void {
-    const { sessionTtlMs, maxSessionResults } = this.#context.applier.state.limits;
-    // The deadline serves as the clock: after a long idle time, the session may have expired.
-    if (deadlineMs - this.#usedMs > sessionTtlMs / 2 && !this.#pending.has(this.#session)) this.#session = 0;
-    // The state machine refuses commands beyond the results that it keeps: one that waits long would cost all others
-    // their writes.
-    if (this.#nextSeq - this.#lowest > maxSessionResults / 2) this.#session = 0;
+    if (this.#session.is === 'open' && this.#isSpent(this.#session, deadlineMs)) this.#session = { is: 'closed' };
     this.#usedMs = deadlineMs;
-    if (this.#session !== 0) return this.#submitNumbered({ command, idempotencyKey, by, deadlineMs, done });
+    if (this.#session.is === 'open') return this.#submitNumbered(this.#session, { command, idempotencyKey, by, deadlineMs, done });
     const bytes = encodeSessionCommand({ ...unnumbered(command), idempotencyKey, by }).length;
     if (!this.#room.take(by ?? 0, bytes)) return done({ ok: false, failure: overloaded });
     this.#drafts.push({ command, idempotencyKey, by, deadlineMs, done, bytes });
-    return this.#isOpening ? undefined : this.#openSession();
+    return this.#session.is === 'opening' ? undefined : this.#openSession();
   }
 
   /** Submits a command of a client's own session. The bytes are those that the log will hold. */
@@ -187,7 +181,7 @@ export class Pipeline {
   #answer(pending: Pending, result: CommandResult): void {
     // Clients repeat a command after `session_expired`, so it is reported only if the command has had no effect.
     const isExpired = !result.ok && result.failure.code === 'session_expired';
-    if (isExpired && pending.session === this.#session) this.#session = 0;
+    if (isExpired && this.#session.is === 'open' && pending.session === this.#session.id) this.#session = { is: 'closed' };
     const unknown = failure('outcome_unknown', 'the session expired; the command may have taken effect');
     this.#end(pending, isExpired && pending.isDoubtful ? { ok: false, failure: unknown } : { ok: true, value: result });
   }
@@ -293,7 +287,7 @@ export class Pipeline {
       if (this.#hasWaitedLong(pending, nowMs)) this.#end(pending, { ok: false, failure: overloaded });
       else if (mayBeLost && nowMs >= pending.resendMs) this.#retry(pending, nowMs);
     }
-    if (this.#drafts.length > 0 && !this.#isOpening) this.#openSession();
+    if (this.#drafts.length > 0 && this.#session.is === 'closed') this.#openSession();
   }
 
   expire(nowMs: number): void {
@@ -443,24 +437,36 @@ export class Pipeline {
 
   /** The session has its own deadline: under load, the oldest command always has little time left. */
   #openSession(): void {
-    this.#isOpening = true;
+    this.#session = { is: 'opening' };
     const { id, clock, random, requestTimeoutMs } = this.#context;
     const command = unnumbered({ op: 'OpenSession', nonce: nodeNonce(id, random) });
     this.submitEncoded(command, encodeSessionCommand(command), clock.monotonicMs() + requestTimeoutMs, (answer) => this.#onOpened(answer));
   }
 
   #onOpened(answer: Answer<CommandResult>): void {
-    this.#isOpening = false;
-    // If the session was not opened, the next patrol retries for the drafts that haven't timed out.
-    if (!answer.ok || !answer.value.ok || answer.value.value.kind !== 'session') return;
-    this.#session = answer.value.value.session;
-    this.#nextSeq = 1;
-    for (const draft of this.#takeDrafts()) this.#submitNumbered(draft);
+    if (!answer.ok || !answer.value.ok || answer.value.value.kind !== 'session') {
+      // The next patrol retries for the drafts that haven't timed out.
+      this.#session = { is: 'closed' };
+      return;
+    }
+    const session: OpenSession = { is: 'open', id: answer.value.value.session, nextSeq: 1 };
+    this.#session = session;
+    for (const draft of this.#takeDrafts()) this.#submitNumbered(session, draft);
+  }
+
+  /** True if a command with this deadline needs a new session. */
+  #isSpent(session: OpenSession, deadlineMs: number): boolean {
+    const { sessionTtlMs, maxSessionResults } = this.#context.applier.state.limits;
+    // The deadline serves as the clock: after a long idle time, the session may have expired.
+    if (deadlineMs - this.#usedMs > sessionTtlMs / 2 && !this.#pending.has(session.id)) return true;
+    // The state machine refuses commands beyond the results that it keeps: one that waits long would cost all others
+    // their writes.
+    return session.nextSeq - this.#lowestOf(session) > maxSessionResults / 2;
   }
 
   /** The lowest open number. All commands below it have been answered. */
-  get #lowest(): number {
-    return Number(this.#pending.get(this.#session)?.oldest ?? this.#nextSeq);
+  #lowestOf({ id, nextSeq }: OpenSession): number {
+    return Number(this.#pending.get(id)?.oldest ?? nextSeq);
   }
 
   /** Removes drafts and frees their room. */
@@ -471,14 +477,15 @@ export class Pipeline {
     return taken;
   }
 
-  #submitNumbered({ command, idempotencyKey, by, deadlineMs, done }: Omit<Draft, 'bytes'>): void {
-    const [session, acked, seq] = [this.#session, this.#lowest - 1, this.#nextSeq];
+  #submitNumbered(own: OpenSession, { command, idempotencyKey, by, deadlineMs, done }: Omit<Draft, 'bytes'>): void {
+    const { id: session, nextSeq: seq } = own;
+    const acked = this.#lowestOf(own) - 1;
     const numbered: SessionCommand = { session, seq, acked, idempotencyKey, by, command };
     const bytes = encodeSessionCommand(numbered);
     // Followers drop an entry that they can't read, and its leader would never commit another one.
     const refusal = refusalOfEncoded(bytes);
     if (refusal !== undefined) return done({ ok: false, failure: refusal });
-    this.#nextSeq++;
+    own.nextSeq++;
     return this.submitEncoded(numbered, bytes, deadlineMs, (answer) => {
       // After a pause of the machine, for example. The command has had no effect, so it may have another session.
       const isExpired = answer.ok && !answer.value.ok && answer.value.failure.code === 'session_expired';

@@ -1,7 +1,6 @@
 import { unreachable } from '../../core/assert.ts';
 import { failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
-import type { Random } from '../../core/random.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { members } from '../../raft/configuration.ts';
@@ -9,11 +8,12 @@ import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { type Question, type Reply, weightOfQuestion } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
-import { heartbeatSign } from '../liveness.ts';
+import { heartbeatSign } from '../work/liveness.ts';
 import { inFrames } from '../outbox.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { FairTokens } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
+import type { LeaderLine } from '../work/ports.ts';
 
 /** The agent that a question is about, or else its kind. */
 type Sender = string;
@@ -56,20 +56,12 @@ export const isChanging = (question: Question): boolean =>
  * which may still have a leader.
  */
 const urgent: ReadonlySet<Question['kind']> = new Set(['beat', 'taskBeat', 'ttl']);
-/** More than the questions that are ever on their way together. */
-const idsApart = 2 ** 20;
-
-/** The first id of a process. It is random, so that late answers to an earlier process match no question. */
-export const firstIdOf = (random: Random): number => random.below(2 ** 32) * idsApart;
-
-/** True if one process asked both questions, this one first. */
-export const isAskedBefore = (id: number, other: number): boolean => id < other && other - id < idsApart;
 
 /**
  * Questions to the leader that wait for a reply. Any of them may be repeated, so a lost frame or a new leader costs
  * only time. They wait even without a known leader, because one may be elected before the deadline.
  */
-export class Questions {
+export class Questions implements LeaderLine {
   readonly #context: Context;
   readonly #tokens = new Room<string>(2 * maxOpen, 2 * maxOpenBytes);
   /** For each token with open questions. */

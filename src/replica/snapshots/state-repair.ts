@@ -1,11 +1,12 @@
 import type { LogIndex } from '../../core/ids.ts';
 import { permitMs } from '../../core/permit.ts';
-import { ClusterState, type Restoring } from '../../state/state.ts';
+import type { ClusterState, Restoring } from '../../state/state.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import type { Reply } from '../../wire/questions.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
 import type { Applier } from '../applier.ts';
 import type { Context } from '../context.ts';
+import { restoringForeign } from '../liars/contradictions.ts';
 import type { Questions } from '../requests/questions.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { SnapshotKeeper } from './snapshots.ts';
@@ -153,7 +154,7 @@ export class StateRepair {
     if (index !== taking.index || taking.state === undefined) {
       // This is the first chunk, or the leader has a newer snapshot.
       if (index < applier.index) return this.#startOver(taking);
-      Object.assign(taking, { index, chunk: 0, state: ClusterState.restoring(this.#context.applier.state.limits, true) });
+      Object.assign(taking, { index, chunk: 0, state: restoringForeign(this.#context.applier.state.limits) });
       applier.stopAt(index);
     }
     if (chunk !== taking.chunk) return this.#ask(taking);

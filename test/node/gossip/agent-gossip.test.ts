@@ -5,7 +5,7 @@ import type { GossipEntry, Sibling, WriterRole } from '../../../src/gossip/entry
 import { stampMs } from '../../../src/gossip/hybrid-clock.ts';
 import { Store } from '../../../src/gossip/store.ts';
 import { AgentGossip } from '../../../src/node/gossip/agent-gossip.ts';
-import { heartbeatSign, type SignOfLife } from '../../../src/replica/liveness.ts';
+import { heartbeatSign, type SignOfLife } from '../../../src/replica/work/liveness.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../../src/wire/gossip.ts';
 

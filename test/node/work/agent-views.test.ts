@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { agentId, nodeId } from '../../../src/core/ids.ts';
 import { agentPage } from '../../../src/node/work/agent-views.ts';
-import { Liveness } from '../../../src/replica/liveness.ts';
+import { Liveness } from '../../../src/replica/work/liveness.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 
 const self = nodeId('n1');

@@ -1,0 +1,162 @@
+import type { LogIndex, NodeId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
+import type { Sizes } from '../../core/sizes.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import type { Command, CommandOf } from '../../state/commands.ts';
+import type { ClusterState } from '../../state/state.ts';
+import type { StateEvent } from '../../tasks/events.ts';
+import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
+import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
+import type { Links } from '../links.ts';
+import { Heirs } from './heirs.ts';
+import { heartbeatSign, type Liveness } from './liveness.ts';
+import { Matcher } from './matcher.ts';
+import { ordersFor, refusalOfAgent } from './orders.ts';
+import type { Propose, Proposed, Respond } from './ports.ts';
+import { beatReply } from './pulse.ts';
+import { SilentAgents } from './silent-agents.ts';
+import { type LeaseParts, TaskLeases } from './task-leases.ts';
+
+export interface DispatchParts extends LeaseParts {
+  readonly liveness: Liveness;
+  readonly links: LeaseParts['links'] & Pick<Links, 'isReachable'>;
+  readonly memory: SchedulerMemory;
+}
+
+/**
+ * The leader's side of tasks and agents, for one term. It passes questions, events and time to the part that they
+ * concern: `Matcher` gives tasks out, `TaskLeases` takes them back, and `SilentAgents` marks agents down.
+ *
+ * All of them only propose; `apply` checks every condition again. A new leader restarts the full timeout of every agent
+ * and every lease, as Chubby's does.
+ */
+export class Dispatch {
+  readonly #liveness: Liveness;
+  readonly #pipeline: DispatchParts['pipeline'];
+  readonly #heirs = new Heirs();
+  readonly #matcher: Matcher;
+  readonly #silent: SilentAgents;
+  readonly #leases: TaskLeases;
+  /** Index of the `Tick` that is in flight. One at a time is enough, because it handles whatever is due. */
+  #tickAt: LogIndex | undefined;
+
+  constructor(parts: DispatchParts) {
+    this.#liveness = parts.liveness;
+    this.#pipeline = parts.pipeline;
+    this.#matcher = new Matcher(parts.links, parts.memory);
+    this.#silent = new SilentAgents(parts.liveness, this.#heirs);
+    this.#leases = new TaskLeases(parts, this.#silent.accused, this.#matcher);
+  }
+
+  get sizes(): Sizes {
+    return { ...this.#matcher.sizes, ...this.#silent.sizes, seqs: this.#heirs.size, leases: this.#leases.size };
+  }
+
+  /** Starts the leader's work, once all entries of older terms are applied. */
+  begin(state: ClusterState, nowMs: number): void {
+    this.#matcher.begin(state);
+    this.#silent.begin(state, nowMs);
+    this.#leases.begin(state, nowMs);
+  }
+
+  answer(
+    question: Extract<Question, { readonly kind: 'beat' | 'taskBeat' | 'claim' }>,
+    from: NodeId,
+    questionId: number,
+    state: ClusterState,
+    nowMs: number,
+    respond: Respond,
+  ): void {
+    if (question.kind === 'taskBeat') return this.#leases.renew(question, from, state, nowMs, respond);
+    const refused = refusalOfAgent(question, state);
+    if (refused !== undefined) return respond(refused);
+    if (question.kind === 'beat') return respond(this.#onBeat(question, from, state, nowMs));
+    // A report without slots may mean that the agent is gone.
+    if (question.slots > 0) this.#liveness.beat(question.agent, question.generation, { atMs: nowMs, by: from });
+    return this.#matcher.onClaim(question, from, questionId, state, nowMs, respond);
+  }
+
+  #onBeat({ agent, generation, report, seq }: QuestionOf<'beat'>, from: NodeId, state: ClusterState, nowMs: number): Reply {
+    this.#liveness.beat(agent, generation, heartbeatSign(from, nowMs, report));
+    // The agent wants no more work. Only a command in the log can keep new tasks from it.
+    if (report.status === 'draining' && state.registry.get(agent)?.state === 'up')
+      this.#pipeline.add({ op: 'DrainAgent', agent, generation: state.version < versionWith.drainByGeneration ? undefined : generation });
+    if (seq !== undefined) this.#heirs.onReport(agent, seq);
+    return merged(beatReply(state, agent), ordersFor(agent, state, this.#silent.accused, this.#pipeline.now()));
+  }
+
+  // In each turn.
+
+  /** False if `schedule` would do nothing, as in most turns. */
+  needsSchedule(state: ClusterState): boolean {
+    return this.#matcher.isDue || (this.#tickAt === undefined && state.tasks.graph.due !== undefined);
+  }
+
+  /** Matches claims with tasks. */
+  schedule(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    // The end of a task may have thousands of successors to reach.
+    if (state.tasks.graph.due !== undefined) this.#tickAt ??= propose({ op: 'Tick' });
+    this.#matcher.match(state, ts, nowMs, propose);
+  }
+
+  /** Names the heirs of the seats that these commands may free. */
+  preceding(commands: readonly Command[], state: ClusterState): readonly Command[] {
+    return this.#heirs.namingsBefore(commands, state);
+  }
+
+  /** Follows up on commands that were just proposed, and are not applied yet. Assigns only with `propose`. */
+  onProposed(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose?: Propose): void {
+    for (const { commands } of proposed)
+      for (const command of commands) if (command.op === 'ReceiveTasks') this.#leases.onReceived(command, state, nowMs);
+    if (propose !== undefined) this.#matcher.matchNew(proposed, state, nowMs, propose);
+  }
+
+  // As time passes.
+
+  /**
+   * Proposes to mark silent agents down, to expire leases and to advance the log's time when a task is due. Called once
+   * per heartbeat interval.
+   */
+  patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    if (!this.#silent.patrol(state, nowMs, propose)) return;
+    this.#leases.patrol(state, ts, nowMs, propose);
+    const dueTs = state.nextDueTs();
+    if (dueTs !== undefined && dueTs <= ts) this.#tickAt ??= propose({ op: 'Tick' });
+    // Waiting raises a task's effective priority, so the scheduler has to look again even if nothing has changed.
+    this.#matcher.wake();
+  }
+
+  /** A queue's rate allows further starts. */
+  onRefilled(): void {
+    this.#matcher.wake();
+  }
+
+  // As the log is applied.
+
+  onApplied(events: readonly StateEvent[], state: ClusterState, nowMs: number): void {
+    for (const event of events) {
+      if (event.kind !== 'key') this.#matcher.wake();
+      if (event.kind === 'task') {
+        if (event.state === 'assigned') this.#matcher.onAssigned(event.task);
+        this.#leases.onEvent(event, state, nowMs);
+      } else if (event.kind === 'agent' && event.state !== 'draining') {
+        this.#matcher.forget(event.agent);
+        this.#heirs.forget(event.agent);
+        this.#silent.onRegistration(event, nowMs);
+      }
+    }
+  }
+
+  onAssignApplied(command: CommandOf<'AssignTasks'>, state: ClusterState): void {
+    this.#matcher.onAssignApplied(command, state);
+  }
+
+  onReserveApplied(command: CommandOf<'ReservePaths'>, state: ClusterState): void {
+    this.#silent.onReserveApplied(command, state);
+  }
+
+  onTickApplied(): void {
+    this.#tickAt = undefined;
+    this.#matcher.wake();
+  }
+}

@@ -1,0 +1,185 @@
+import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import type { Sizes } from '../../core/sizes.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import { newTask, routeOf } from '../../state/admission.ts';
+import type { CommandOf } from '../../state/commands.ts';
+import type { ClusterState } from '../../state/state.ts';
+import { roomIn } from '../../tasks/gates/all.ts';
+import { PendingTasks } from '../../tasks/pending-tasks.ts';
+import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
+import { hasWork, schedule } from '../../tasks/scheduler.ts';
+import { wantedOf } from '../../tasks/soft-leases.ts';
+import { fenceOf, maxAssignmentsPerCommand, type StoredTask, type Task } from '../../tasks/task.ts';
+import type { QuestionOf } from '../../wire/questions.ts';
+import type { Links } from '../links.ts';
+import { Demands, type OpenSlots } from './demands.ts';
+import type { Propose, Proposed, Respond } from './ports.ts';
+
+/**
+ * How far the search for pairs has come.
+ *
+ * - `due`: claims or tasks have changed since the last one.
+ * - `cut`: the last one stopped at a limit, so some claims have yet to be considered.
+ * - `done`: it found no more, or Raft took no more.
+ */
+type Search = 'due' | 'cut' | 'done';
+
+/** A node's report of an agent's claims, which waits for its reply. */
+interface AskedClaim {
+  readonly agent: AgentId;
+  readonly from: NodeId;
+  /** Its slots, if the claims don't wait: they count for one search only. */
+  readonly ending: OpenSlots | undefined;
+  readonly respond: Respond;
+}
+
+// Limits of one turn: each round of the scheduler passes all assignments in flight. Their apply brings the next.
+const maxRounds = 16;
+const maxInFlight = 8192;
+const maxLookups = 2 ** 18;
+
+/**
+ * Matches open claims with pending tasks, and proposes the pairs. The scheduler of `src/tasks` chooses them; this class
+ * decides when it runs, and keeps a task or a slot from being used twice before its assignment is applied.
+ */
+export class Matcher {
+  readonly #memory: SchedulerMemory;
+  readonly #demands: Demands;
+  /** Proposed assignments that are not applied yet. */
+  readonly #inFlight = new Map<TaskId, AgentId>();
+  /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
+  #beganAt: LogIndex = 0;
+  /** Index of the last proposed task that has to pass a gate. Until it is applied, no new one may take its slot. */
+  #gatedAt: LogIndex = 0;
+  #asked: AskedClaim[] = [];
+  #search: Search = 'due';
+
+  constructor(links: Pick<Links, 'isReachable'>, memory: SchedulerMemory) {
+    this.#memory = memory;
+    this.#demands = new Demands(links);
+  }
+
+  get sizes(): Sizes {
+    return { ...this.#demands.sizes, assignments: this.#inFlight.size, askedClaims: this.#asked.length };
+  }
+
+  /** False if `match` would do nothing. */
+  get isDue(): boolean {
+    return this.#search === 'due' || this.#asked.length > 0;
+  }
+
+  begin(state: ClusterState): void {
+    this.#memory.forget();
+    this.#beganAt = state.index;
+  }
+
+  /** Asks for a search, because something has changed that may let a task start. */
+  wake(): void {
+    this.#search = 'due';
+  }
+
+  /** Takes a node's report of an agent's open claims. `match` replies to it. */
+  onClaim(question: QuestionOf<'claim'>, from: NodeId, questionId: number, state: ClusterState, nowMs: number, respond: Respond): void {
+    const by = state.registry.get(question.agent)?.by;
+    const open = this.#demands.isNews(from, questionId, question.agent) ? this.#demands.setOpen(from, question, nowMs, by) : undefined;
+    if (open !== undefined) this.wake();
+    this.#asked.push({ agent: question.agent, from, ending: question.waitMs === 0 ? open : undefined, respond });
+  }
+
+  /** Drops the claims of an agent whose registration has ended. */
+  forget(agent: AgentId): void {
+    this.#demands.forget(agent);
+  }
+
+  onAssigned(task: TaskId): void {
+    this.#inFlight.delete(task);
+  }
+
+  /** Frees the pairs that `apply` skipped, so that they can be proposed again. */
+  onAssignApplied({ assignments }: CommandOf<'AssignTasks'>, state: ClusterState): void {
+    // A pair is also skipped if its agent has had the task since an earlier assignment.
+    const served = new Set(
+      assignments.filter(({ task }, k) => state.tasks.get(task)?.fence === fenceOf(state.index, k)).map(({ agent }) => agent),
+    );
+    for (const { task, agent } of assignments) {
+      this.#inFlight.delete(task);
+      this.#demands.onApplied(agent, served.has(agent));
+    }
+    this.wake();
+  }
+
+  /** Searches for pairs if that is due, and tells each node that has reported claims where its assignments end. */
+  match(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    if (this.#search === 'due') this.#search = hasWork(state) ? this.#assign(state, state.tasks, ts, nowMs, propose) : 'done';
+    // A claim that doesn't wait must not end before the scheduler has got to it.
+    const stays = ({ agent, ending }: AskedClaim): boolean =>
+      this.#search === 'cut' && ending !== undefined && this.#demands.isUnused(agent, ending, nowMs);
+    const answered = this.#asked.filter((asked) => !stays(asked));
+    this.#asked = this.#asked.filter(stays);
+    for (const { agent, from, ending, respond } of answered) {
+      if (ending !== undefined) this.#demands.end(agent, from, ending);
+      respond({ kind: 'claim', index: this.#demands.assignedAt(agent) ?? this.#beganAt });
+    }
+  }
+
+  /** The overdue tasks of soft agents that something else has wanted since the last call. */
+  takeWanted(overdue: readonly StoredTask[], state: ClusterState, ts: number, nowMs: number): Iterable<Task> {
+    return wantedOf(state, overdue, this.#demands.takeAsked(nowMs), ts, this.#memory);
+  }
+
+  /** False if `takeWanted` has stopped at a limit, and needs the same tasks again. */
+  get hasSeenAllOverdue(): boolean {
+    return this.#memory.nextOverdue === 0;
+  }
+
+  /**
+   * Assigns plain tasks that meet an open claim in the write that submits them. If a submission is rejected, `apply`
+   * skips its assignment.
+   */
+  matchNew(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: Propose): void {
+    if (this.#demands.isEmpty) return;
+    const coming = new Map<TaskId, StoredTask>();
+    const pending = new PendingTasks();
+    let latestTs = 0;
+    for (const { index, ts, commands } of proposed) {
+      latestTs = ts;
+      for (const [i, command] of commands.entries()) {
+        if (command.op === 'SubmitTasks') this.#gatedAt = index;
+        if (command.op !== 'SubmitTask' || coming.has(command.task) || state.tasks.get(command.task) !== undefined) continue;
+        const queue = state.queues.get(command.queue ?? routeOf(state, command).queue);
+        const { key, after, approval } = command.options ?? {};
+        if (queue === undefined || approval !== undefined) continue;
+        if ((key ?? after) !== undefined || roomIn(state, queue, ts) < Infinity) this.#gatedAt = index;
+        if (state.index < this.#gatedAt) continue;
+        const task = newTask({ index: index - commands.length + 1 + i, ts }, command, queue);
+        coming.set(task.id, task);
+        pending.add(task, ts);
+      }
+    }
+    if (coming.size === 0 || state.index < this.#gatedAt) return;
+    this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
+  }
+
+  /** Assigns tasks until no open claim or no task is left, or a limit is reached. */
+  #assign(state: ClusterState, tasks: Pick<ClusterState['tasks'], 'pending' | 'get'>, ts: number, nowMs: number, propose: Propose): Search {
+    const lastLookup = this.#memory.lookups + maxLookups;
+    for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight && this.#memory.lookups < lastLookup; round++) {
+      const assignments = schedule(state, this.#demands.at(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand, {
+        memory: this.#memory,
+        pending: tasks.pending,
+      });
+      if (assignments.length === 0) return 'done';
+      const nodes =
+        state.version < versionWith.namedDeliverer
+          ? {}
+          : { nodes: this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs) };
+      const index = propose({ op: 'AssignTasks', assignments, ...nodes });
+      if (index === undefined) return 'done';
+      for (const { task, agent } of assignments) {
+        this.#inFlight.set(task, agent);
+        this.#demands.onProposed(agent, index);
+      }
+    }
+    return 'cut';
+  }
+}

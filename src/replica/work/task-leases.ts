@@ -1,0 +1,253 @@
+import { failure } from '../../core/errors.ts';
+import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import { TransientMap } from '../../core/transient-map.ts';
+import type { CommandOf } from '../../state/commands.ts';
+import type { Holding } from '../../state/holding.ts';
+import type { ClusterState } from '../../state/state.ts';
+import type { StateEvent } from '../../tasks/events.ts';
+import { leaseMsAt } from '../../tasks/soft-leases.ts';
+import { isTerminal, type StoredTask, type Task } from '../../tasks/task.ts';
+import { isDrainOver } from '../../tasks/transitions.ts';
+import { movesOfEnd } from '../../tasks/unblocking.ts';
+import type { UsageReport } from '../../tasks/usage.ts';
+import type { QuestionOf } from '../../wire/questions.ts';
+import type { Liveness } from './liveness.ts';
+import type { Matcher } from './matcher.ts';
+import type { Propose, Proposer, Respond } from './ports.ts';
+import { Rounds } from './rounds.ts';
+import type { TaskProgress } from './task-progress.ts';
+
+/**
+ * The life of a lease.
+ *
+ * - `delivering`: the task is on its way through a node. If that node is lost, the task is requeued at once.
+ * - `held`: the agent has shown that it has the task. Also after a proposal to requeue it, which has no effect if the
+ *   agent has the task after all.
+ * - `ending`: the expiry is proposed, so the lease can't be renewed any more.
+ */
+type Phase = { readonly is: 'delivering'; readonly via: NodeId } | { readonly is: 'held' } | { readonly is: 'ending' };
+
+const held: Phase = { is: 'held' };
+const ending: Phase = { is: 'ending' };
+
+/** A held task, as the leader remembers it. */
+interface Lease {
+  readonly fence: number;
+  phase: Phase;
+  readonly sinceMs: number;
+  /** It ends only once something could use the task. */
+  readonly isSoft: boolean;
+  readonly leaseMs: number;
+  expiresMs: number;
+  /** The cost if the task ends with it (`movesOfEnd`). */
+  readonly moves: number;
+  /** The usage that was last logged from a renewal, as JSON, and when. */
+  logged?: { readonly usage: string; readonly atMs: number };
+  /** Renewals that wait until the log says that the task has begun. */
+  waiting: ((state: ClusterState, nowMs: number) => void)[];
+}
+
+export interface LeaseParts {
+  readonly liveness: Pick<Liveness, 'beat'>;
+  readonly links: { mayDeliver(via: NodeId, lease: Pick<Lease, 'fence' | 'sinceMs'>, nowMs: number): boolean };
+  readonly pipeline: Pick<Proposer, 'add' | 'now'>;
+  readonly progress: Pick<TaskProgress, 'hear'>;
+}
+
+type Wants = Pick<Matcher, 'takeWanted' | 'hasSeenAllOverdue'>;
+
+/** Moves of tasks after which a command of the leader ends. All nodes stand still while they apply it. */
+export const maxMoves = 1024;
+/** Limit of such commands in one patrol. The next one continues. */
+const maxCommands = 8;
+/** Overdue soft leases are examined in parts of this size, so that a patrol takes milliseconds. */
+const overduePart = 4096;
+/** Shortest time between two entries with the usage of one running task. */
+const usageMs = 10_000;
+/** Time for a task to reach its agent, however short its lease. Otherwise it could be dead before any agent saw it. */
+const minDeliveryMs = 2000;
+
+/**
+ * The agent counts its lease from when it *sent* the renewal, and stops at 90 % of it. The leader counts from when it
+ * received the renewal, and adds 10 %. So the agent stops first as long as the rates of their clocks differ by less
+ * than a fifth.
+ */
+export const leaderLeaseMs = (leaseMs: number): number => leaseMs + Math.ceil(leaseMs / 10);
+
+/**
+ * The leases of all held tasks. They live only in the leader's memory, so that a renewal costs no entry in the log. A
+ * lease begins when its assignment is applied, and is forgotten when the log says that the task has ended or returned.
+ */
+export class TaskLeases {
+  readonly #parts: LeaseParts;
+  readonly #accused: ReadonlySet<AgentId>;
+  readonly #wants: Wants;
+  readonly #leases = new TransientMap<TaskId, Lease>();
+  /** The soft ones among them. */
+  readonly #soft = new Map<TaskId, Lease>();
+  /** Soft leases that nothing wants stay overdue, and there may be a million. */
+  readonly #overdue = new Rounds(overduePart);
+
+  /** @param accused the agents that the leader has proposed to mark down. `SilentAgents` keeps the set up to date. */
+  constructor(parts: LeaseParts, accused: ReadonlySet<AgentId>, wants: Wants) {
+    this.#parts = parts;
+    this.#accused = accused;
+    this.#wants = wants;
+  }
+
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  /** Gives every held task its full lease. */
+  begin(state: ClusterState, nowMs: number): void {
+    for (const task of state.tasks.held()) this.#startLease(task, state, nowMs, task.via !== undefined);
+  }
+
+  onEvent(event: StateEvent & { readonly kind: 'task' }, state: ClusterState, nowMs: number): void {
+    const waiting = this.#leases.get(event.task)?.waiting.splice(0) ?? [];
+    if (event.state === 'assigned') {
+      const task = state.tasks.get(event.task);
+      if (task !== undefined) this.#startLease(task, state, nowMs, true);
+    } else if (event.state === 'pending' || event.state === 'retry_wait' || isTerminal(event.state)) {
+      this.#leases.delete(event.task);
+      this.#soft.delete(event.task);
+    }
+    for (const renew of waiting) renew(state, nowMs);
+  }
+
+  /**
+   * The agent counts these leases and its time to live from before it sent the command. They are renewed before it is
+   * applied: otherwise one could end in the meantime, and the agent would believe that it has the task.
+   */
+  onReceived({ tasks }: CommandOf<'ReceiveTasks'>, state: ClusterState, nowMs: number): void {
+    for (const { task: id, fence } of tasks) {
+      const lease = this.#leases.get(id);
+      const task = state.tasks.get(id);
+      if (lease?.fence !== fence || task?.agent === undefined) continue;
+      this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs });
+      if (lease.phase.is !== 'ending') extend(lease, nowMs);
+    }
+  }
+
+  /**
+   * Renews a task's lease. The first renewal starts the task. It is answered once the start is in the log, so that an
+   * agent never works in an attempt that doesn't count.
+   */
+  renew(question: QuestionOf<'taskBeat'>, from: NodeId, state: ClusterState, nowMs: number, respond: Respond): void {
+    const { task: id, fence, progress, usage } = question;
+    const note = state.version < versionWith.taskReports ? undefined : question.note;
+    const task = state.tasks.get(id);
+    if (task === undefined) return respond({ kind: 'failure', failure: failure('unknown_task', `there is no task ${id}`) });
+    const lease = this.#leases.get(id);
+    if (
+      task.fence !== fence ||
+      lease?.fence !== fence ||
+      lease.phase.is === 'ending' ||
+      (task.agent !== undefined && this.#accused.has(task.agent)) ||
+      isDrainOver({ registry: state.registry, ts: this.#parts.pipeline.now() }, task)
+    ) {
+      const detail = `task ${id} is no longer held under fence ${fence}`;
+      return respond({ kind: 'failure', failure: failure('stale_fence', detail, { fence: task.fence }) });
+    }
+    extend(lease, nowMs);
+    if (task.agent !== undefined) this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
+    if (task.state === 'running' && progress !== undefined) this.#parts.progress.hear({ task: id, fence, progress, note });
+    if (usage !== undefined && state.version >= versionWith.taskReports) this.#logUsage(id, lease, usage, nowMs);
+    if (task.state !== 'assigned')
+      return respond({ kind: 'taskBeat', leaseMs: lease.leaseMs, cancelRequested: task.state === 'cancelling' });
+    this.#parts.pipeline.add({ op: 'StartTask', task: id, fence });
+    lease.waiting.push((then, thenMs) => this.renew(question, from, then, thenMs, respond));
+    return undefined;
+  }
+
+  #logUsage(task: TaskId, lease: Lease, usage: UsageReport, nowMs: number): void {
+    const text = JSON.stringify(usage);
+    if (lease.logged !== undefined && (nowMs < lease.logged.atMs + usageMs || lease.logged.usage === text)) return;
+    lease.logged = { usage: text, atMs: nowMs };
+    this.#parts.pipeline.add({ op: 'ReportUsage', task, fence: lease.fence, usage });
+  }
+
+  /** Proposes to expire the leases that have run out, and to requeue the tasks whose node can't deliver them. */
+  patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    const wanted = this.#wantedOfSoft(state, ts, nowMs);
+    this.#proposeFor(
+      (lease) => nowMs >= lease.expiresMs && (!lease.isSoft || wanted.has(lease)),
+      (leases) => propose({ op: 'ExpireLeases', leases }),
+      ending,
+    );
+    this.#proposeFor(
+      (lease) => lease.phase.is === 'delivering' && !this.#parts.links.mayDeliver(lease.phase.via, lease, nowMs),
+      (leases) => propose({ op: 'RequeueTasks', tasks: leases.map((lease) => ({ ...lease, wasSent: false })) }),
+      held,
+    );
+  }
+
+  /** Proposes commands for the leases that are over. Those that Raft takes enter the phase `next`. */
+  #proposeFor(isOver: (lease: Lease) => boolean, propose: (leases: readonly Holding[]) => LogIndex | undefined, next: Phase): void {
+    const commands: (readonly [TaskId, Lease])[][] = [];
+    let moves = maxMoves;
+    // Without a copy of all leases, which would take ten times as long: there may be a million.
+    for (const [task, lease] of this.#leases) {
+      if (lease.phase.is === 'ending' || !isOver(lease)) continue;
+      if (moves >= maxMoves) {
+        if (commands.length === maxCommands) break;
+        commands.push([]);
+        moves = 0;
+      }
+      commands.at(-1)?.push([task, lease]);
+      moves += lease.moves;
+    }
+    for (const some of commands) {
+      if (propose(some.map(([task, { fence }]) => ({ task, fence }))) === undefined) return;
+      for (const [, lease] of some) lease.phase = next;
+    }
+  }
+
+  /** The soft leases that have run out and must end, the longest silent first. */
+  #wantedOfSoft(state: ClusterState, ts: number, nowMs: number): ReadonlySet<Lease | undefined> {
+    const all: TaskId[] = [];
+    // Until the last ones are back in the queue, the agents that asked for them would count again.
+    let isWaiting = false;
+    for (const [id, { phase, expiresMs }] of this.#soft) {
+      if (phase.is === 'ending') isWaiting = true;
+      else if (nowMs >= expiresMs) all.push(id);
+    }
+    const overdue: StoredTask[] = [];
+    const wanted = new Set<Lease | undefined>();
+    for (const id of this.#overdue.partOf(all, this.#wants.hasSeenAllOverdue)) {
+      const task = state.tasks.record(id);
+      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#leases.get(id));
+      else if (task !== undefined && !isWaiting) overdue.push(task);
+    }
+    const timed = overdue.map((task) => ({ task, expiresMs: this.#leases.get(task.id)?.expiresMs ?? 0 }));
+    const sorted = timed.toSorted((a, b) => a.expiresMs - b.expiresMs).map(({ task }) => task);
+    for (const { id } of this.#wants.takeWanted(sorted, state, ts, nowMs)) wanted.add(this.#leases.get(id));
+    return wanted;
+  }
+
+  #startLease(task: Task, state: ClusterState, nowMs: number, isOnItsWay: boolean): void {
+    const { id, fence, via, agent } = task;
+    const holder = agent === undefined ? undefined : state.registry.get(agent);
+    const leaseMs = leaseMsAt(holder, task.leaseMs);
+    const lease: Lease = {
+      fence,
+      phase: via === undefined ? held : { is: 'delivering', via },
+      isSoft: holder?.soft === true,
+      leaseMs,
+      sinceMs: nowMs,
+      expiresMs: nowMs + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
+      moves: movesOfEnd(state, task),
+      waiting: [],
+    };
+    this.#leases.set(id, lease);
+    if (lease.isSoft) this.#soft.set(id, lease);
+  }
+}
+
+/** The agent has shown that it has the task. */
+function extend(lease: Lease, nowMs: number): void {
+  lease.phase = held;
+  lease.expiresMs = nowMs + leaderLeaseMs(lease.leaseMs);
+}
