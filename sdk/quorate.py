@@ -540,6 +540,9 @@ class Context:
         # The cluster takes all tasks of an agent that is silent for its ttl.
         self._ttl, self._safe = ttl, min(self._lease, ttl)
         self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
+        # When the lease of the running handler was last checked, and when its process woke from a long pause.
+        self._looked: float | None = None
+        self._woke: float | None = None
         self._times_out: float = _now() + claimed.get("attemptTimeoutMs", math.inf) / 1000
         self._lock = threading.Lock()
         self._why: str | None = None
@@ -552,7 +555,7 @@ class Context:
     def cancelled(self) -> bool:
         """True after a cancel, a timeout, a lost lease, or a stop of the worker. The result is then ignored."""
         # Looks at the clock itself, because a process that was frozen runs its handlers before it renews anything.
-        if _now() >= self._lease_ends:
+        if self._has_lapsed():
             self._stop("lost")
         if _now() >= self._times_out and not self._has_returned:
             self._stop("timed out")
@@ -585,6 +588,16 @@ class Context:
             self._output = whole[-_MAX_OUTPUT_BYTES:].decode(errors="ignore").encode()
             self._offset += len(whole) - len(self._output)
             self._has_news = True
+
+    def _has_lapsed(self) -> bool:
+        """After a pause of this process the cluster is asked first, because it may have stood still too."""
+        with self._lock:
+            now = _now()
+            if self._looked is not None:
+                if self._woke is None and now - self._looked >= self._safe / 2:
+                    self._woke = now
+                self._looked = now
+            return now >= self._lease_ends and (self._woke is None or now >= self._woke + _ANSWER)
 
     def _tell(self, **news: Any) -> None:
         with self._lock:
@@ -621,6 +634,9 @@ class Context:
             self._output, self._offset = self._output[taken:], self._offset + taken
         # Counted from when it was sent, and shortened, so the handler stops first even if the leader's clock is fast.
         self._renewed, self._lease_ends = sent, sent + min(0.9 * answer.lease_ms / 1000, 0.8 * self._ttl)
+        with self._lock:
+            if _now() < sent + self._safe / 2:
+                self._woke = None
         if answer.cancel_requested:
             self._stop("cancelled")
         return True
@@ -904,6 +920,7 @@ class Worker:
             while not ctx.cancelled and not ctx._renew(self._nodes):
                 time.sleep(_LOOK)
             if not ctx.cancelled:
+                ctx._looked = _now()
                 handler = _start(handle)
                 while handler.is_alive() and not ctx.cancelled:
                     if ctx._is_due():

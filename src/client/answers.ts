@@ -20,9 +20,6 @@ export function orNone(error: unknown): undefined {
 export const failedWith = (error: unknown, ...codes: readonly FailureCode[]): boolean =>
   error instanceof QuorateError && codes.includes(error.code);
 
-/** The cluster no longer knows the agent, or knows a newer registration of its name. */
-export const isForgotten = (error: unknown): boolean => failedWith(error, 'stale_generation', 'unknown_agent');
-
 /** Handlers may throw any value, even one that `String` can't convert, or that throws when it is read. */
 export function messageOf(error: unknown): string {
   try {
@@ -31,15 +28,4 @@ export function messageOf(error: unknown): string {
   } catch {
     return 'the handler threw an error that has no readable message';
   }
-}
-
-/** The error for the user if another process has registered the agent's name, and is alive. */
-export function replacement(error: unknown, agent: string, generation: number): QuorateError | undefined {
-  if (!(error instanceof QuorateError) || error.code !== 'stale_generation') return undefined;
-  const { data } = error.failure;
-  if (data?.['state'] !== 'up' && data?.['state'] !== 'draining') return undefined;
-  // A cluster that was restored from a backup knows an earlier registration.
-  if (Number(data['generation']) < generation) return undefined;
-  const detail = `another process has registered the agent ${agent}, so this one waits until that is gone; give each an id of its own`;
-  return new QuorateError(failure('stale_generation', detail, data), { cause: error });
 }

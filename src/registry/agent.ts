@@ -7,7 +7,7 @@ import type { AgentId, LogIndex } from '../core/ids.ts';
 export type AgentState = 'up' | 'draining' | 'down';
 
 /** The data of an agent's registration. */
-export interface Registration {
+export interface AgentProfile {
   readonly agent: AgentId;
   readonly capabilities: readonly string[];
   readonly swarms: readonly string[];
@@ -49,7 +49,7 @@ export interface Breaker {
   readonly trialTs: number | undefined;
 }
 
-export interface Agent extends Omit<Registration, 'agent'> {
+export interface Agent extends Omit<AgentProfile, 'agent'> {
   readonly id: AgentId;
   /** Rises with every registration. Requests with an older one are rejected. */
   readonly generation: number;
@@ -79,7 +79,7 @@ export function registrationLength({
   swarms,
   labels,
   queues = [],
-}: Pick<Registration, 'capabilities' | 'swarms' | 'labels' | 'queues'>): number {
+}: Pick<AgentProfile, 'capabilities' | 'swarms' | 'labels' | 'queues'>): number {
   let length = 0;
   for (const name of [...capabilities, ...swarms, ...queues]) length += name.length + nameOverhead;
   for (const [name, value] of Object.entries(labels)) length += name.length + value.length;

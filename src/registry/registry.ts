@@ -3,7 +3,7 @@ import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
-import { type Agent, type AgentState, type Breaker, type Registration, registrationLength, type Rest } from './agent.ts';
+import { type Agent, type AgentState, type Breaker, type AgentProfile, registrationLength, type Rest } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
 import { SortedList } from './sorted-list.ts';
@@ -177,7 +177,7 @@ export class Registry {
    * Adds an agent or replaces its registration. The entry's index becomes its generation, so it rises even if the agent
    * was removed in between.
    */
-  register(registration: Registration, index: LogIndex, by?: string): Agent {
+  register(registration: AgentProfile, index: LogIndex, by?: string): Agent {
     const { agent: id, labels, ...rest } = registration;
     const breaker = this.#agents.get(id)?.breaker;
     if (this.#agents.has(id)) this.remove(id);

@@ -25,7 +25,7 @@ export class MemoryNode {
   readonly url: string;
   /** Rejects every request with this code. */
   refusal: FailureCode | undefined;
-  /** Rejects what release 0.1.0 doesn't know. */
+  /** Rejects the fields that state version 1 doesn't know. */
   isEarlier = false;
   /** Accepts requests and answers none, until this ends; it never carries out the writes. */
   isSilent = false;
@@ -234,7 +234,7 @@ export class MemoryCluster implements Surroundings {
           node.crash();
           return;
         }
-        const refusal = node.refusal ?? (node.isEarlier && isLater(command.command) ? 'invalid_argument' : undefined);
+        const refusal = node.refusal ?? (node.isEarlier && isLater(command.command) ? 'upgrade_unfinished' : undefined);
         if (refusal !== undefined) return done({ ok: false, failure: failure(refusal, `${node.url} said so`) });
         const answer = (): void => done({ ok: true, value: this.apply(command) });
         if (this.bytesPerMs === Infinity) return answer();
@@ -279,8 +279,6 @@ export class MemoryCluster implements Surroundings {
       },
       claim: async (request, options) => {
         await admit('claim');
-        if (node.isEarlier && (request.waitMs > 30_000 || request.maxText !== undefined))
-          throw new QuorateError(failure('invalid_argument', 'a field is out of range'));
         return await this.#claim(node, request, options?.signal);
       },
       eventsAfter: (index) => {

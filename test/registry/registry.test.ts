@@ -2,12 +2,12 @@ import { expect } from 'chai';
 import { registrationOf } from '../../sim/balance/bare-leader.ts';
 import * as fc from 'fast-check';
 import { agentId } from '../../src/core/ids.ts';
-import type { Agent, Registration } from '../../src/registry/agent.ts';
+import type { Agent, AgentProfile } from '../../src/registry/agent.ts';
 import type { RegistryQuery } from '../../src/registry/capability-index.ts';
 import { Registry } from '../../src/registry/registry.ts';
 
 const everyAgent: RegistryQuery = { all: [], any: [], none: [], swarm: undefined };
-const registration = (fields: Partial<Registration> = {}): Registration => ({ ...registrationOf(agentId('a')), ...fields });
+const registration = (fields: Partial<AgentProfile> = {}): AgentProfile => ({ ...registrationOf(agentId('a')), ...fields });
 
 const idsOf = (agents: Iterable<Agent>): string[] => Array.from(agents, (agent) => agent.id);
 

@@ -1,6 +1,6 @@
 import { defined } from '../../../src/core/assert.ts';
 import { type AgentId, type LogIndex, type TaskId, taskId } from '../../../src/core/ids.ts';
-import type { AgentState, Registration } from '../../../src/registry/agent.ts';
+import type { AgentState, AgentProfile } from '../../../src/registry/agent.ts';
 import type { Heir } from '../../../src/registry/seats.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
@@ -47,7 +47,7 @@ export interface BookedQueue {
 }
 
 export interface BookedAgent {
-  readonly registration: Registration;
+  readonly registration: AgentProfile;
   readonly generation: number;
   state: AgentState;
   readonly streak: Streak;

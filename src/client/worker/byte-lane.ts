@@ -23,8 +23,9 @@ export class ByteLane {
     return Math.max(0, this.#maxBytes(0) - this.#bytes);
   }
 
-  /** Undefined if it is admitted at once. Its size may change while it waits. */
+  /** Undefined if it is admitted. Its size may change while it waits. A further call takes over the wait. */
   enter(key: object, bytesOf: () => number): Promise<void> | undefined {
+    if (this.#admitted.has(key)) return undefined;
     if (this.#waiting.size > 0 || !this.#fits(bytesOf())) return new Promise((resolve) => this.#waiting.set(key, { bytesOf, resolve }));
     this.#count(key, bytesOf());
     return undefined;

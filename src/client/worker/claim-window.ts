@@ -1,54 +1,57 @@
 import { handedLength } from '../../tasks/handed-texts.ts';
-import { maxClaimWaitMs } from '../../wire/limits.ts';
-import { failedWith } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
 import { Lane } from '../lane.ts';
-import type { ClaimedTask } from '../types.ts';
+import type { ClaimedTask, ClaimOptions } from '../types.ts';
 
 /** If a fast link falls to 0.5 Mbit/s, the most still arrives within half of the default lease. */
 const [least, most] = [64 * 1024, 256 * 1024];
 const quickMs = 500;
-/** The limits that release 0.1.0 accepts. */
-const earlierLimits = { waitMs: 30_000 };
 
 const lanes = new WeakMap<QuorateClient, Lane[]>();
 
-/** The workers of a client share its stream to a cell. If that is slow, they claim one at a time, without waiting. */
-export function slowLane(client: QuorateClient, cell: number): Lane {
-  const byCell = lanes.get(client) ?? [];
-  lanes.set(client, byCell);
-  return (byCell[cell] ??= new Lane(client.surroundings, 1));
-}
-
 /**
- * How much text a worker asks for with one claim. On a slow link no heartbeat is answered while the tasks arrive. So
- * the limit begins low, and doubles while full answers come quickly.
+ * Fits a worker's claims in one cell to the link. A slow one brings no other answer while tasks arrive. So the text
+ * that a claim asks for begins low, and doubles while full answers come quickly. After a slow answer, the workers that
+ * share the link claim one at a time, without waiting for tasks.
  */
 export class ClaimWindow {
+  readonly #client: QuorateClient;
+  readonly #cell: number;
   #maxText = least;
-  #isEarlier = false;
-  #isSlow = false;
+  #lastAnswer = { text: 0, tookMs: 0 };
+
+  constructor(client: QuorateClient, cell: number) {
+    this.#client = client;
+    this.#cell = cell;
+  }
 
   /** True if the last answer was long and came late. The calls that begin its tasks must not wait behind another. */
   get isSlow(): boolean {
-    return this.#isSlow;
+    return this.#lastAnswer.tookMs >= quickMs && this.#lastAnswer.text >= least / 4;
   }
 
-  get limits(): { readonly waitMs: number; readonly maxText?: number } {
-    return this.#isEarlier ? earlierLimits : { waitMs: maxClaimWaitMs, maxText: this.#maxText };
+  async claim(agent: string, generation: number, wanted: ClaimOptions, signal: AbortSignal): Promise<readonly ClaimedTask[]> {
+    if (!this.isSlow) return await this.#measure(agent, generation, wanted, signal);
+    const lane = this.#sharedLane();
+    if (!(await lane.enter(signal))) signal.throwIfAborted();
+    return await this.#measure(agent, generation, { ...wanted, waitMs: 0 }, signal).finally(() => lane.leave());
   }
 
-  /** True if the node may only have rejected the limits. The next claims suit an earlier release. */
-  fallsBack(error: unknown): boolean {
-    if (this.#isEarlier || !failedWith(error, 'invalid_argument')) return false;
-    this.#isEarlier = true;
-    return true;
-  }
-
-  onAnswer(tasks: readonly ClaimedTask[], tookMs: number): void {
+  async #measure(agent: string, generation: number, wanted: ClaimOptions, signal: AbortSignal): Promise<readonly ClaimedTask[]> {
+    const { agents, surroundings } = this.#client;
+    const sentMs = surroundings.now();
+    const tasks = await agents.claim(agent, generation, { ...wanted, maxText: this.#maxText }, { signal, cell: this.#cell });
     const text = tasks.reduce((sum, task) => sum + handedLength(task), 0);
-    this.#isSlow = tookMs >= quickMs && text >= least / 4;
+    const tookMs = surroundings.now() - sentMs;
+    this.#lastAnswer = { text, tookMs };
     if (tookMs >= 2 * quickMs) this.#maxText = least;
     else if (text >= this.#maxText && tookMs < quickMs) this.#maxText = Math.min(most, 2 * this.#maxText);
+    return tasks;
+  }
+
+  #sharedLane(): Lane {
+    const byCell = lanes.get(this.#client) ?? [];
+    lanes.set(this.#client, byCell);
+    return (byCell[this.#cell] ??= new Lane(this.#client.surroundings, 1));
   }
 }

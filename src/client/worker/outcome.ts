@@ -1,11 +1,12 @@
 import { maxErrorLength, maxNoteLength, maxRestMs, maxStackLength } from '../../state/bounds.ts';
 import type { RestRequest } from '../../tasks/resting.ts';
 import { messageOf } from '../answers.ts';
+import { jsonOf } from '../arguments.ts';
 import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
 import type { Surroundings } from '../surroundings.ts';
 
 /** The end of a handler. */
-export type HandlerOutcome = { readonly is: 'result'; readonly result: unknown } | Thrown;
+export type HandlerOutcome = { readonly is: 'result'; readonly result: unknown; readonly bytes: number } | Thrown;
 
 type Thrown =
   | { readonly is: 'failure'; readonly error: string; readonly isRetryable: boolean; readonly stack?: string | undefined }
@@ -13,6 +14,19 @@ type Thrown =
 
 /** Limit of the errors in a stack. Causes may form a circle. */
 const maxErrors = 8;
+
+/** Copies the result, because the next handler may change it before it is sent. Invalid JSON is rejected later. */
+export function outcomeOfResult(result: unknown): HandlerOutcome {
+  try {
+    const text = jsonOf('result', result, Infinity);
+    return { is: 'result', result: typeof result === 'object' ? JSON.parse(text) : result, bytes: Buffer.byteLength(text) };
+  } catch {
+    return { is: 'result', result, bytes: 0 };
+  }
+}
+
+export const bytesOfOutcome = (outcome: HandlerOutcome): number =>
+  outcome.is === 'result' ? outcome.bytes : Buffer.byteLength(JSON.stringify(outcome));
 
 export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings, 'stackOf'>): Thrown {
   const error = shortened(messageOf(thrown), maxErrorLength);

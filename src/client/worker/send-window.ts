@@ -20,11 +20,8 @@ export function sendWindowOf(client: QuorateClient): SendWindow {
   return window;
 }
 
-/** A report, or the output of a running task. */
-interface Upload {
-  /** Bytes of its text. Output may grow while it waits. */
-  readonly untaken: number;
-}
+/** Identifies a report, or the output of a running task. */
+type Upload = object;
 
 /**
  * Measures how many bytes of a client's reports and output the cluster confirms in a second. That limits what is on its
@@ -62,14 +59,10 @@ export class SendWindow {
     if (ranMs > Math.min(windowMs, 2 * this.#longestGapMs)) this.backlog.leave(upload);
   }
 
-  /** Undefined if it may be sent at once. */
-  enter(upload: Upload): Promise<void> | undefined {
+  /** Undefined if it may be sent at once. Its text may grow while it waits. */
+  enter(upload: Upload, textBytes: () => number): Promise<void> | undefined {
     if (this.#sent.isEmpty) this.#countedMs = this.#clock.now();
-    return this.#sent.enter(upload, () => commandBytes + upload.untaken);
-  }
-
-  isWaiting(upload: Upload): boolean {
-    return this.#sent.isWaiting(upload);
+    return this.#sent.enter(upload, () => commandBytes + textBytes());
   }
 
   has(upload: Upload): boolean {

@@ -1,4 +1,3 @@
-import { QuorateError } from '../../core/errors.ts';
 import { maxSharedBeats } from '../../wire/limits.ts';
 import type { AgentReport, CallOptions, HeartbeatAnswer } from '../types.ts';
 
@@ -40,17 +39,13 @@ export class SharedBeats {
   }
 
   async #sendAll(waiting: readonly WaitingBeat[], options: CallOptions): Promise<void> {
-    const alone = (): void => {
-      for (const { beat, resolve } of waiting) resolve(this.#ask('beat', beat, options));
-    };
-    if (waiting.length === 1) return alone();
+    const [first] = waiting;
+    if (waiting.length === 1) return first?.resolve(this.#ask('beat', first.beat, options));
     try {
       const answers = await this.#ask<readonly (HeartbeatAnswer | null)[]>('beats', [waiting.map(({ beat }) => beat)], options);
       // A rejected one is sent again alone, to learn why.
       for (const [at, { beat, resolve }] of waiting.entries()) resolve(answers[at] ?? this.#ask('beat', beat, options));
     } catch (error) {
-      // An earlier release knows only single heartbeats.
-      if (error instanceof QuorateError && error.code === 'invalid_argument') return alone();
       for (const { reject } of waiting) reject(error);
     }
   }

@@ -1,6 +1,7 @@
 import { maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
 import { joined, noOutput, offsetAfter, pieceOf, restOf, textOfPiece } from '../../wire/output.ts';
-import type { TaskBeatOptions } from '../types.ts';
+import { checkUsage } from '../arguments.ts';
+import type { TaskBeatOptions, Usage } from '../types.ts';
 
 /** The news that one renewal of a lease carries. */
 interface Told extends Pick<TaskBeatOptions, 'note' | 'output'> {
@@ -9,10 +10,11 @@ interface Told extends Pick<TaskBeatOptions, 'note' | 'output'> {
   readonly onTaken: () => void;
 }
 
-/** The progress and the output of one attempt, on their way from its handler to the cluster. */
+/** The progress, output and usage of one attempt, on their way from its handler to the cluster. */
 export class TaskNews {
   #progress: number | undefined;
   #note: string | undefined;
+  #usage: Usage | undefined;
   /** The end of the output that the cluster doesn't have yet. */
   #output = noOutput;
   /** Counts the changes, and those that the cluster has. */
@@ -27,6 +29,17 @@ export class TaskNews {
   /** Bytes of output that the cluster doesn't have. */
   get untaken(): number {
     return this.#output.bytes.length;
+  }
+
+  get usage(): Usage | undefined {
+    return this.#usage;
+  }
+
+  /** @throws QuorateError if an amount or a unit is not valid. */
+  setUsage(totals: Usage): void {
+    const usage = { ...this.#usage, ...totals };
+    checkUsage(usage);
+    this.#usage = usage;
   }
 
   setProgress(fraction: unknown, given: unknown): void {

@@ -1,3 +1,4 @@
+import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
 import { failedWith } from '../answers.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { pause } from '../timers.ts';
@@ -9,8 +10,9 @@ export type StateChange = Extract<AgentCommand, { readonly type: 'state' }>;
 const isInherited = (call: unknown): call is { readonly generation: unknown; readonly seat: SeatState } =>
   typeof call === 'object' && call !== null && 'seat' in call && typeof call.seat === 'object' && call.seat !== null;
 
-/** Pauses before a refused change is retried. They double, and add up to 5 s: a node's budget is back within one. */
-const [minPauseMs, maxPauseMs] = [20, 2560];
+/** The retries of a refused change take 5 s in all: a node's budget is back within one. */
+const retries: Backoff = { firstMs: 20, maxMs: 2560 };
+const maxRetries = 8;
 
 /**
  * A group's seat as a worker knows it. It stops being the holder when 80 % of its time to live have passed since it
@@ -43,9 +45,13 @@ export class WorkerSeat {
   /** Takes the answer to a heartbeat that was sent at `sentMs`. Answers may overtake each other. */
   hear(seat: SeatState, sentMs: number, ttlMs: number): void {
     if (seat.fence < (this.#seat?.fence ?? 0)) return;
-    if (seat.isHolder) this.#stateFence = seat.fence;
     // An answer without a holder promises nothing: the leader may be about to mark this agent down.
     if (seat.holder !== null) this.#endsMs = Math.max(this.#endsMs, sentMs + 0.8 * ttlMs);
+    this.#adopt(seat);
+  }
+
+  #adopt(seat: SeatState): void {
+    if (seat.isHolder) this.#stateFence = seat.fence;
     const leftMs = this.#endsMs - this.#surroundings.now();
     this.#cancel();
     if (seat.isHolder && leftMs > 0) this.#cancel = this.#surroundings.after(leftMs, () => this.lose());
@@ -55,7 +61,7 @@ export class WorkerSeat {
   /** Takes a seat that a node has announced. It lasts as long as the last heartbeat keeps this registration up. */
   inherit(call: unknown, generation: number): void {
     if (!isInherited(call) || call.generation !== generation) return;
-    if (call.seat.fence > (this.#seat?.fence ?? Infinity) && this.#surroundings.now() < this.#endsMs) this.hear(call.seat, -Infinity, 0);
+    if (call.seat.fence > (this.#seat?.fence ?? Infinity) && this.#surroundings.now() < this.#endsMs) this.#adopt(call.seat);
   }
 
   /** The worker can't be sure of its seat any more. */
@@ -89,13 +95,13 @@ export class WorkerSeat {
 
   /** Retries a numbered change while the node is overloaded, because a gap would stop the `seq` of all members. */
   async sendPaced(send: () => Promise<unknown>): Promise<void> {
-    for (let pauseMs = minPauseMs; ; pauseMs *= 2) {
+    for (let failures = 1; ; failures++) {
       try {
         await send();
         return;
       } catch (error) {
-        if (!failedWith(error, 'overloaded') || pauseMs > maxPauseMs) throw error;
-        await pause(this.#surroundings, pauseMs);
+        if (!failedWith(error, 'overloaded') || failures > maxRetries) throw error;
+        await pause(this.#surroundings, retryPauseMs(retries, failures));
         if (this.current?.isHolder !== true) throw error;
       }
     }

@@ -588,7 +588,7 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('works at nodes of release 0.1.0', async () => {
+  it('works while the upgrade from release 0.1.0 is unfinished', async () => {
     for (const node of cluster.nodes) node.isEarlier = true;
     const running = worker().onTask('t', work(10));
     await cluster.outcome(running.start());

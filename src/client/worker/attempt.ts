@@ -1,0 +1,210 @@
+import type { ClaimedTask } from '../types.ts';
+import type { HandlerOutcome } from './outcome.ts';
+import { TaskNews } from './task-news.ts';
+
+/** Why an attempt ends before its handler does. */
+export type StopReason =
+  /** A client has cancelled the task. */
+  | 'cancelled'
+  /** The worker drains, or has more tasks than it can begin. */
+  | 'released'
+  /** No renewal was answered for most of the agent's time to live. The lease itself is longer. */
+  | 'cut-off'
+  /** The lease has ended, by the cluster's word or by the worker's clock. */
+  | 'lost'
+  | 'timed-out';
+
+/** The last word to the cluster about an attempt. */
+export type AttemptReport =
+  | HandlerOutcome
+  /** No handler has seen the task, so its return must cost nothing. */
+  | { readonly is: 'untouched' }
+  | { readonly is: 'released' }
+  | { readonly is: 'cancelled' };
+
+export type AttemptPhase =
+  /** The task has arrived. Until the log has its receipt, its node may still give it to another agent. */
+  | { readonly is: 'received' }
+  /** All slots are taken. */
+  | { readonly is: 'waiting'; readonly sinceMs: number }
+  /** It has a slot, and waits until its handler may safely begin (`TaskRunner.#start`). */
+  | { readonly is: 'starting' }
+  | { readonly is: 'running'; readonly sinceMs: number }
+  /** The handler's signal has aborted. Whatever it returns is ignored. */
+  | { readonly is: 'stopping'; readonly sinceMs: number; readonly reason: StopReason }
+  | { readonly is: 'reporting'; readonly report: AttemptReport }
+  | { readonly is: 'done' };
+
+export type AttemptEvent =
+  | { readonly is: 'receipt-answered' }
+  | { readonly is: 'slot-taken' }
+  | { readonly is: 'ready' }
+  | { readonly is: 'handler-ended'; readonly outcome: HandlerOutcome }
+  /** The cluster has accepted or refused the report, or the reporter's retries have run out. */
+  | { readonly is: 'reported' }
+  | { readonly is: 'tick' }
+  /** The cluster or the worker has decided. */
+  | { readonly is: 'stop'; readonly reason: StopReason }
+  /** By the worker's clock, the cluster may soon give the task to another agent. */
+  | { readonly is: 'lapse'; readonly reason: 'lost' | 'cut-off' }
+  /** A drain waits no longer for handlers that ignore their signal. */
+  | { readonly is: 'grace-over' }
+  | { readonly is: 'worker-ended' };
+
+export type AttemptAction =
+  | { readonly is: 'start' }
+  | { readonly is: 'call-handler' }
+  | { readonly is: 'abort-handler'; readonly reason: StopReason }
+  /** Frees its slot, or its place in the line for one. */
+  | { readonly is: 'vacate' }
+  | { readonly is: 'report'; readonly report: AttemptReport }
+  | { readonly is: 'warn'; readonly of: 'cut-off' | 'stuck-handler' }
+  | { readonly is: 'forget' };
+
+type Actions = readonly AttemptAction[];
+type Phase<Name> = Extract<AttemptPhase, { readonly is: Name }>;
+
+/** A task that has waited for a slot for so long goes back to the cluster: another worker may be free. */
+export const maxSlotWaitMs = 200;
+/** How long a handler may go on after its signal has aborted, before the attempt ends without it. */
+export const stopPatienceMs = 10_000;
+/** How long a handler keeps its slot after the attempt's timeout. It allows for killing a command. */
+const overtimeMs = 3000;
+
+export const isOutcome = (report: AttemptReport): report is HandlerOutcome =>
+  report.is === 'result' || report.is === 'failure' || report.is === 'unavailable';
+
+/**
+ * One assignment of a task to this worker, as a pure state machine: events and time come in, and actions go out.
+ *
+ *     received → waiting → starting → running → reporting → done
+ *                                        ↘ stopping ↗
+ *
+ * The effect of a stop, such as the end of the lease, depends on the phase:
+ *
+ * - Before the handler, the task goes back untouched.
+ * - While the handler runs, its signal aborts, and its outcome is dropped.
+ * - After the handler, nothing changes. The report carries the task's fence, so the cluster decides whether it counts.
+ *
+ * An event that doesn't fit the phase comes from work that a stop has overtaken, and is ignored.
+ */
+export class Attempt {
+  readonly task: ClaimedTask;
+  readonly news = new TaskNews();
+  readonly #arrivedMs: number;
+  #phase: AttemptPhase = { is: 'received' };
+
+  constructor(task: ClaimedTask, nowMs: number) {
+    this.task = task;
+    this.#arrivedMs = nowMs;
+  }
+
+  get phase(): AttemptPhase {
+    return this.#phase;
+  }
+
+  get isBeforeHandler(): boolean {
+    const { is } = this.#phase;
+    return is === 'received' || is === 'waiting' || is === 'starting';
+  }
+
+  step(event: AttemptEvent, nowMs: number): Actions {
+    const phase = this.#phase;
+    switch (phase.is) {
+      case 'received':
+        return event.is === 'receipt-answered' ? this.#become({ is: 'waiting', sinceMs: nowMs }) : this.#stepUntouched(event);
+      case 'waiting':
+        if (event.is === 'tick' && nowMs >= phase.sinceMs + maxSlotWaitMs) return this.#giveBack();
+        return event.is === 'slot-taken' ? this.#become({ is: 'starting' }, { is: 'start' }) : this.#stepUntouched(event);
+      case 'starting':
+        if (event.is !== 'ready') return this.#stepUntouched(event);
+        return this.#isTimedOut(nowMs) ? this.#giveBack() : this.#become({ is: 'running', sinceMs: nowMs }, { is: 'call-handler' });
+      case 'running':
+        return this.#stepRunning(event, nowMs);
+      case 'stopping':
+        return this.#stepStopping(phase, event, nowMs);
+      case 'reporting':
+        return this.#stepReporting(event);
+      case 'done':
+        return this.#stepWithoutHandler(event);
+    }
+  }
+
+  #stepUntouched(event: AttemptEvent): Actions {
+    if (event.is === 'stop' || event.is === 'lapse') return this.#giveBack();
+    return event.is === 'worker-ended' ? [{ is: 'vacate' }, ...this.#finish()] : [];
+  }
+
+  #stepRunning(event: AttemptEvent, nowMs: number): Actions {
+    if (event.is === 'handler-ended') return [{ is: 'vacate' }, ...this.#report(event.outcome)];
+    if (event.is === 'stop' || event.is === 'lapse') return this.#stop(event.reason, nowMs);
+    if (event.is === 'tick' && this.#isTimedOut(nowMs)) return this.#stop('timed-out', nowMs);
+    return event.is === 'worker-ended' ? [...this.#stop('lost', nowMs), ...this.#finish()] : [];
+  }
+
+  #stepStopping({ reason, sinceMs }: Phase<'stopping'>, event: AttemptEvent, nowMs: number): Actions {
+    if (event.is === 'handler-ended') return [{ is: 'vacate' }, ...this.#reportStop(reason)];
+    if (event.is === 'stop' && event.reason === 'lost') return this.#become({ is: 'stopping', sinceMs, reason: 'lost' });
+    if (event.is === 'worker-ended') return this.#finish();
+    // The rest ends the attempt although its handler goes on.
+    if (event.is === 'grace-over') return this.#reportStop(reason);
+    // A release costs the task no attempt, but the end of its lease would.
+    if (event.is === 'lapse' && event.reason === 'lost' && (reason === 'released' || reason === 'cut-off')) return this.#reportStop(reason);
+    if (event.is !== 'tick') return [];
+    // With its slot, one handler that hangs could stop a whole list.
+    if (this.#isTimedOut(nowMs - overtimeMs)) return [{ is: 'vacate' }, ...this.#reportStop(reason)];
+    return nowMs >= sinceMs + stopPatienceMs ? [{ is: 'warn', of: 'stuck-handler' }, ...this.#reportStop(reason)] : [];
+  }
+
+  /** Ignores stops and lapses. The cluster may still hold the task, or may have the report already. */
+  #stepReporting(event: AttemptEvent): Actions {
+    return event.is === 'reported' || event.is === 'worker-ended' ? this.#finish() : this.#stepWithoutHandler(event);
+  }
+
+  /** A handler that has outlasted its attempt takes up its slot until it ends. */
+  #stepWithoutHandler(event: AttemptEvent): Actions {
+    return event.is === 'handler-ended' ? [{ is: 'vacate' }] : [];
+  }
+
+  #isTimedOut(atMs: number): boolean {
+    const { attemptTimeoutMs } = this.task;
+    return attemptTimeoutMs !== undefined && atMs >= this.#arrivedMs + attemptTimeoutMs;
+  }
+
+  #giveBack(): Actions {
+    return [{ is: 'vacate' }, ...this.#report({ is: 'untouched' })];
+  }
+
+  #stop(reason: StopReason, nowMs: number): Actions {
+    const actions = this.#become({ is: 'stopping', sinceMs: nowMs, reason }, { is: 'abort-handler', reason });
+    return reason === 'cut-off' ? [...actions, { is: 'warn', of: 'cut-off' }] : actions;
+  }
+
+  #reportStop(reason: StopReason): Actions {
+    switch (reason) {
+      case 'cancelled':
+        return this.#report({ is: 'cancelled' });
+      // After an outage of the whole cluster the agent isn't down, and the task would wait for the end of its lease.
+      case 'cut-off':
+      case 'released':
+        return this.#report({ is: 'released' });
+      // The cluster ends these attempts by its own clock.
+      case 'lost':
+      case 'timed-out':
+        return this.#finish();
+    }
+  }
+
+  #report(report: AttemptReport): Actions {
+    return this.#become({ is: 'reporting', report }, { is: 'report', report });
+  }
+
+  #finish(): Actions {
+    return this.#become({ is: 'done' }, { is: 'forget' });
+  }
+
+  #become(phase: AttemptPhase, ...actions: Actions): Actions {
+    this.#phase = phase;
+    return actions;
+  }
+}
