@@ -16,7 +16,7 @@ const floors: readonly (readonly string[])[] = [
   ['src/tasks', 'src/placement', 'src/gossip', 'src/storage', 'src/crypto'],
   ['src/state', 'src/voting', 'src/verify'],
   ['src/wire'],
-  ['src/replica'],
+  ['src/replica', 'src/contract'],
   ['src/node', 'src/client', 'src/mcp'],
   ['src/api'],
   ['src', 'sim'],
@@ -27,9 +27,9 @@ const floors: readonly (readonly string[])[] = [
 /** Folders that import less than their floor allows: they are embedded elsewhere, or start without loading a node. */
 const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
-  'src/client': ['src/byzantine', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
-  'src/mcp': ['src/core'],
-  daemon: ['src', 'src/api', 'src/client', 'src/core', 'src/mcp', 'src/placement', 'src/state', 'src/verify', 'sim'],
+  'src/client': ['src/byzantine', 'src/contract', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
+  'src/mcp': ['src/contract', 'src/core'],
+  daemon: ['src', 'src/api', 'src/client', 'src/contract', 'src/core', 'src/mcp', 'src/placement', 'src/state', 'src/verify', 'sim'],
 };
 
 /** Files that a narrow folder may import all the same, because they load no node. */
@@ -47,7 +47,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   '@noble/curves': ['src/crypto', 'ui/sim'],
   fastify: ['src/api', 'tools'],
   '@fastify/': ['src/api'],
-  zod: ['src/api', 'src/mcp', 'daemon', 'tools', 'ui'],
+  zod: ['src/api', 'src/contract', 'src/mcp', 'daemon', 'tools', 'ui'],
   preact: ['ui'],
   '@preact/': ['ui'],
   ws: ['src/api', 'src/client'],

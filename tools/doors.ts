@@ -1,7 +1,7 @@
 import type { Context } from '../daemon/cli/context.ts';
 import { pause } from '../daemon/cli/http.ts';
 import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
-import { dashboardPages } from '../src/client/dashboard-page.ts';
+import { dashboardPages } from '../src/contract/dashboard-page.ts';
 import { startBrowser } from './browser.ts';
 import { useOf } from './footprint.ts';
 import { sessionAt } from './mcp.ts';

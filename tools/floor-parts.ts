@@ -5,7 +5,7 @@ import * as tls from 'node:tls';
 import { fastify } from 'fastify';
 import { asBuffer } from '../src/core/bytes.ts';
 import { entryKey } from '../src/storage/keys.ts';
-import { openLevel } from '../src/storage/level-store.ts';
+import { openLevel } from '../src/storage/level-engine.ts';
 import { pack, unpack } from '../src/wire/pack.ts';
 
 type Save = (bytes: Buffer, done: () => void) => void;

@@ -1,4 +1,4 @@
-import { dashboardPages } from '../src/client/dashboard-page.ts';
+import { dashboardPages } from '../src/contract/dashboard-page.ts';
 import { linkTo } from './data/place.ts';
 
 /** `1` to `7` open the pages, `j` and `k` move through the items of a page, and `/` goes to the search. */

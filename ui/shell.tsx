@@ -1,6 +1,6 @@
 import type { ComponentChildren, FunctionComponent } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
-import { dashboardPageOf, dashboardPages } from '../src/client/dashboard-page.ts';
+import { dashboardPageOf, dashboardPages } from '../src/contract/dashboard-page.ts';
 import { linkTo, place } from './data/place.ts';
 import { useReading } from './data/reading.ts';
 import { status } from './data/readings.ts';

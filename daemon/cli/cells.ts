@@ -1,6 +1,8 @@
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { merged } from '../../src/client/link/merge.ts';
+import { statusAnswer } from '../../src/contract/answers/status.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { type Cell, cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { usageError } from './errors.ts';
 import type { Session } from './session.ts';
@@ -14,7 +16,7 @@ export const cellsOption = [
   },
 ] as const;
 
-const placeSchema = z.object({ appliedIndex: z.number(), cell: z.object({ number: z.number(), of: z.number() }).optional() });
+const placeSchema = pickFields(statusAnswer, 'appliedIndex', 'cell');
 
 /** The cell of the node that answers; undefined with one cell. If none answers, the next request will say why. */
 export const askedCell = async ({ http }: Pick<Session, 'http'>): Promise<Cell | undefined> =>

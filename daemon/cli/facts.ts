@@ -1,4 +1,4 @@
-import type { ClosedGate } from './answers.ts';
+import type { ClosedGate } from './answers/tasks.ts';
 import { visible } from './output.ts';
 
 /** A name and its value. One without a value is not shown. */

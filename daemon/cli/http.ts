@@ -5,6 +5,9 @@ import type { Method, RequestOptions } from '../../src/client/link/http-options.
 import { Http as ClientHttp } from '../../src/client/link/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
+import { cellsAnswer } from '../../src/contract/answers/cells.ts';
+import { answerParts } from '../../src/contract/answers/parts.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { anySignal } from '../../src/core/any-signal.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
 import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
@@ -62,8 +65,8 @@ export interface HttpSettings {
 
 const [outageMs, retryMs] = [60_000, 250];
 
-const missingSchema = z.object({ missingCells: z.array(z.object({ cell: z.number(), detail: z.string() })) });
-const cellsSchema = z.object({ number: z.number().optional(), endpoints: z.array(z.array(z.string())) });
+const missingSchema = z.object({ missingCells: z.array(pickFields(answerParts.missingCells.unwrap().element, 'cell', 'detail')) });
+const cellsSchema = pickFields(cellsAnswer, 'number', 'endpoints').partial({ number: true });
 
 /** The client library's HTTP, with errors for people: each has an exit code and the next step. */
 export class Http {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { pageOf } from './answers.ts';
+import { pageWith } from '../../src/contract/lenient.ts';
 import type { Context } from './context.ts';
 import { CliError, exitCodes } from './errors.ts';
 import { ApiError, everyItem } from './http.ts';
@@ -12,7 +12,7 @@ const minLength = 4;
 /** Ids that a message names. */
 const maxNamed = 5;
 
-const idsSchema = pageOf(z.object({ id: z.string() }));
+const idsSchema = pageWith(z.object({ id: z.string() }));
 
 /**
  * Endings that a short id can't leave out, by the command's use. If `job-1` is gone, it must not stand for `job-10`.

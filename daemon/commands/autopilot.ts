@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import * as z from 'zod';
+import { autopilotAnswer } from '../../src/contract/answers/autopilot.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { durationFrom, durationText } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
@@ -9,21 +10,18 @@ import { factLines } from '../cli/facts.ts';
 import { colorsFor, tableText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
-const exchange = z.object({ old: z.string(), new: z.string() });
-const place = z.string().nullable();
-const autopilotSchema = z.object({
-  mode: z.string(),
-  replaceAfterMs: z.number(),
-  stableForMs: z.number(),
-  state: z.string(),
-  reason: z.string(),
-  detail: z.string(),
-  exchange: exchange.nullable(),
-  members: z.array(
-    z.object({ name: z.string(), role: z.string(), region: place, zone: place, missedMs: z.number(), healthyMs: z.number() }),
-  ),
-  history: z.array(exchange.extend({ ts: z.number() })),
-});
+const autopilotSchema = pickFields(
+  autopilotAnswer,
+  'mode',
+  'replaceAfterMs',
+  'stableForMs',
+  'state',
+  'reason',
+  'detail',
+  'exchange',
+  'members',
+  'history',
+);
 
 interface SetFlags {
   readonly mode?: string;

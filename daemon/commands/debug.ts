@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { statusSchema } from '../cli/answers.ts';
+import { statusSchema } from '../cli/answers/status.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, messageOf } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';

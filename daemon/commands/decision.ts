@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import * as z from 'zod';
-import { pageOf } from '../cli/answers.ts';
+import { decisionsAnswer, epochAnswer } from '../../src/contract/answers/decisions.ts';
+import { indexAnswer } from '../../src/contract/answers/general.ts';
+import { itemOf, pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
@@ -9,15 +10,8 @@ import { example } from '../cli/example.ts';
 import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
-const decisionSchema = z.object({
-  proposal: z.string(),
-  kind: z.string(),
-  subject: z.string(),
-  epoch: z.number(),
-  index: z.number(),
-  ts: z.number(),
-});
-const epochSchema = z.object({ epoch: z.number(), members: z.array(z.string()), guarded: z.boolean() });
+const decisionSchema = pickFields(itemOf(decisionsAnswer), 'proposal', 'kind', 'subject', 'epoch', 'index', 'ts');
+const epochSchema = pickFields(epochAnswer, 'epoch', 'members', 'guarded');
 
 /** Reads a certificate from a file. @throws CliError if it isn't JSON. */
 export const readCertificate = async (path: string): Promise<unknown> => jsonOf(await readText(path), path);
@@ -50,7 +44,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
       const payload = text === undefined ? undefined : await exactTextOf(text, context);
       const body = { subject, payload, certificate: await readCertificate(certificateFile(file, cert)) };
       const answer = await http.request('POST', '/v1/decisions', { body, isRepeatable: true });
-      printer.value(answer, () => `carried out at index ${z.object({ index: z.number() }).parse(answer).index}`);
+      printer.value(answer, () => `carried out at index ${pickFields(indexAnswer, 'index').parse(answer).index}`);
     });
   withPages(vote.command('decisions').description('list decisions that were carried out, newest first'))
     .option('--kind <kind>', 'only those of this kind')
@@ -59,7 +53,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
     .action(async (query: PageFlags & { readonly kind?: string; readonly subject?: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/decisions', { query: { ...query, consistency: settings.consistency } });
-      const { items, cursor } = pageOf(decisionSchema).parse(answer);
+      const { items, cursor } = pageWith(decisionSchema).parse(answer);
       printer.rows(answer, items, ['INDEX', 'EPOCH', 'KIND', 'SUBJECT', 'PROPOSAL'], (one) => [
         String(one.index),
         String(one.epoch),

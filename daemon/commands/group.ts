@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { type GroupAnswer, groupSchema, pageOf } from '../cli/answers.ts';
+import { pageWith } from '../../src/contract/lenient.ts';
+import { type GroupAnswer, groupSchema } from '../cli/answers/agents.ts';
 import { type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError } from '../cli/errors.ts';
@@ -28,7 +29,7 @@ export function addGroupCommands(program: Command, context: Context): void {
     .action(async (flags: PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/groups', { query: { ...flags, consistency: settings.consistency } });
-      const { items, cursor } = pageOf(groupSchema).parse(answer);
+      const { items, cursor } = pageWith(groupSchema).parse(answer);
       printer.rows(answer, items, ['GROUP', 'HOLDER', 'FENCE', 'MEMBERS UP'], ({ name, holder, fence, members }) => [
         name,
         holder ?? '-',

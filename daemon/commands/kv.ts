@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
+import { pageWith } from '../../src/contract/lenient.ts';
 import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
-import { keySchema, pageOf, writtenSchema } from '../cli/answers.ts';
+import { keySchema, writtenSchema } from '../cli/answers/keys.ts';
 import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
 import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
@@ -107,7 +108,7 @@ function addListings(kv: Command, context: Context): void {
     .action(async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/kv', { query: { ...flags, consistency: settings.consistency } });
-      const page = pageOf(keySchema).parse(answer);
+      const page = pageWith(keySchema).parse(answer);
       printer.rows(answer, page.items, keyHead, keyRow);
       printer.more(page.cursor);
     });
@@ -129,7 +130,7 @@ const keyRow = ({ key, version, value }: Key): readonly string[] => [key, String
 
 async function listAll(prefix: string, { http, printer, settings: { consistency } }: Session): Promise<void> {
   const items: Key[] = [];
-  for await (const item of everyItem(() => http, '/v1/kv', pageOf(keySchema), { prefix, consistency })) items.push(item);
+  for await (const item of everyItem(() => http, '/v1/kv', pageWith(keySchema), { prefix, consistency })) items.push(item);
   printer.rows({ items }, items, keyHead, keyRow);
 }
 
@@ -177,7 +178,7 @@ async function watch(name: string, isPrefix: boolean, { http, printer, settings:
   };
   const showAll = async (): Promise<void> => {
     const gone = new Set(versions.keys());
-    const items = isPrefix ? everyItem(() => reader, '/v1/kv', pageOf(keySchema), { prefix: name, consistency }) : await read(name);
+    const items = isPrefix ? everyItem(() => reader, '/v1/kv', pageWith(keySchema), { prefix: name, consistency }) : await read(name);
     for await (const item of items) {
       gone.delete(item.key);
       show(item);

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
+import { layoutAnswer } from '../../src/contract/answers/layout.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import type { ByRegion, Layout } from '../../src/placement/layout.ts';
 import { list, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -9,22 +10,8 @@ import { ApiError } from '../cli/http.ts';
 import { byRegion, surviveOption, textOfLayout } from '../cli/regions.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
-export const layoutAnswerSchema = z.object({
-  layout: z
-    .object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), z.number()), leaders: z.array(z.string()) })
-    .nullable(),
-  version: z.number(),
-  regions: z.array(
-    z.object({
-      name: z.string(),
-      voters: z.number(),
-      wanted: z.number(),
-      spares: z.number(),
-      learners: z.number(),
-      without: z.object({ voters: z.number(), majority: z.boolean(), certificateQuorum: z.boolean() }),
-    }),
-  ),
-  problems: z.array(z.string()),
+export const layoutAnswerSchema = pickFields(layoutAnswer, 'layout', 'version', 'regions', 'problems').extend({
+  layout: layoutAnswer.shape.layout,
 });
 
 interface SetFlags {

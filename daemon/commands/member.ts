@@ -1,13 +1,17 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { leftAnswer, memberDrainedAnswer, tokenAnswer, transferAnswer } from '../../src/contract/answers/members.ts';
+import { replicationAnswer } from '../../src/contract/answers/replication.ts';
+import { statusAnswer } from '../../src/contract/answers/status.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { isTemporaryCode } from '../../src/core/retry.ts';
-import { membersSchema } from '../cli/answers.ts';
+import { isOperatorToken } from '../../src/state/tokens.ts';
+import { membersSchema } from '../cli/answers/status.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { ApiError, pause } from '../cli/http.ts';
-import { isOperatorToken } from '../../src/state/tokens.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { readCertificate } from './decision.ts';
 
@@ -105,7 +109,7 @@ export function addMemberCommands(program: Command, context: Context): void {
       const { http, session } = await operated(name, command, context, 'leave');
       const body = { force: flags.force === true, ...(await certificateOf(flags)) };
       const answer = await http.request('POST', '/v1/members/leave', { body }).catch(withStopAdvice);
-      const left = z.object({ name: z.string(), removed: z.boolean() }).parse(answer);
+      const left = pickFields(leftAnswer, 'name', 'removed').parse(answer);
       session.printer.value(answer, () =>
         left.removed
           ? `${left.name} has left the cluster and stops`
@@ -128,7 +132,7 @@ function addTokenCommands(member: Command, context: Context): void {
       const { http, printer } = openSession(command, context);
       // A repeat may leave a token that no one knows. It expires.
       const answer = await http.request('POST', '/v1/members/tokens', { body: { ttlMs: ttl }, isRepeatable: true });
-      printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
+      printer.value(answer, () => pickFields(tokenAnswer, 'token').parse(answer).token);
     });
 
   member
@@ -154,7 +158,7 @@ function addDrain(member: Command, context: Context): void {
     .action(async (name: string | undefined, flags: DrainFlags, command: Command) => {
       const { within: withinMs = 30_000, force = false } = flags;
       const { http, session } = await operated(name, command, context, 'drain');
-      const which = name ?? z.object({ nodeId: z.string() }).parse(await http.request('GET', '/v1/status')).nodeId;
+      const which = name ?? pickFields(statusAnswer, 'nodeId').parse(await http.request('GET', '/v1/status')).nodeId;
       const drain = (more: object): Promise<unknown> =>
         http
           .request('POST', `/v1/members/${encodeURIComponent(which)}/drain`, {
@@ -164,7 +168,7 @@ function addDrain(member: Command, context: Context): void {
           .catch(withStopAdvice);
       const permitted = flags.permit === undefined ? undefined : await untilPermitted(session, flags.permit, () => drain({ permit: true }));
       const answer = permitted ?? (await drain({}));
-      const drained = z.object({ name: z.string(), clientsGone: z.boolean() }).parse(answer);
+      const drained = pickFields(memberDrainedAnswer, 'name', 'clientsGone').parse(answer);
       session.printer.value(answer, () =>
         drained.clientsGone ? `${drained.name} is drained and stops` : `${drained.name} stops: the time is up, but it still has clients`,
       );
@@ -203,7 +207,7 @@ async function operated(name: string | undefined, command: Command, context: Con
   if (others.length > 0) throw usageError('there are several nodes', `name the one that is to ${verb}`);
   const http = session.at(url);
   if (name !== undefined) {
-    const node = z.object({ name: z.string(), nodeId: z.string() }).parse(await http.request('GET', '/v1/status'));
+    const node = pickFields(statusAnswer, 'name', 'nodeId').parse(await http.request('GET', '/v1/status'));
     if (name !== node.name && name !== node.nodeId)
       throw usageError(`the node at ${url} is ${node.name}`, `name the data directory of ${name} with --data-dir`);
   }
@@ -248,7 +252,7 @@ function addRoleCommands(member: Command, context: Context): void {
       const members = await membersOf(session);
       const body = name === undefined ? {} : { to: memberNamed(members, name).nodeId };
       const answer = await session.http.request('POST', '/v1/leader/transfer', { body });
-      session.printer.value(answer, () => `${memberNamed(members, z.object({ leader: z.string() }).parse(answer).leader).name} leads`);
+      session.printer.value(answer, () => `${memberNamed(members, pickFields(transferAnswer, 'leader').parse(answer).leader).name} leads`);
     });
 }
 
@@ -269,7 +273,7 @@ function addExchange(member: Command, context: Context): void {
     });
 }
 
-const lagSchema = z.object({ nodeId: z.string(), lagEntries: z.number(), lagMs: z.number(), lastContactMs: z.number() });
+const lagSchema = pickFields(replicationAnswer.shape.members.element, 'nodeId', 'lagEntries', 'lagMs', 'lastContactMs');
 type Lag = z.infer<typeof lagSchema>;
 
 /** Only a leader knows the lags. The members are listed also without one, and soon. */

@@ -1,18 +1,15 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
-import { pageOf } from '../cli/answers.ts';
+import type * as z from 'zod';
+import { reservationAnswer, reservedAnswer } from '../../src/contract/answers/reservations.ts';
+import { pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { durationFrom, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { openSession } from '../cli/session.ts';
 
-const [text, why] = [z.string(), z.string().optional()];
-const reservationSchema = z.object({ id: text, path: text, fence: z.number(), agent: text, shared: z.boolean(), until: text, why });
-const reservedSchema = z.object({
-  granted: z.array(reservationSchema),
-  held: z.array(z.object({ path: text, by: text, as: text, until: text, why })),
-});
+const reservationSchema = pickFields(reservationAnswer, 'id', 'path', 'fence', 'agent', 'shared', 'until', 'why');
+const reservedSchema = pickFields(reservedAnswer, 'granted', 'held');
 
 const head = ['ID', 'AGENT', 'PATH', 'SHARED', 'UNTIL', 'WHY'];
 const rowOf = (one: z.infer<typeof reservationSchema>): string[] => [
@@ -40,7 +37,7 @@ export function addReservationCommands(program: Command, context: Context): void
     .action(async (flags: PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/reservations', { query: { ...flags, consistency: settings.consistency } });
-      const { items, cursor } = pageOf(reservationSchema).parse(answer);
+      const { items, cursor } = pageWith(reservationSchema).parse(answer);
       printer.rows(answer, items, head, rowOf);
       printer.more(cursor);
     });

@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { routesAnswer, routeTestAnswer } from '../../src/contract/answers/routes.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { pairs, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { readList } from '../cli/document.ts';
@@ -9,14 +11,9 @@ import { ApiError } from '../cli/http.ts';
 import { openSession } from '../cli/session.ts';
 import { count } from './explain/explanations.ts';
 
-const ruleSchema = z.object({
-  id: z.string(),
-  when: z.record(z.string(), z.union([z.string(), z.object({ re: z.string() })])),
-  to: z.union([z.string(), z.array(z.object({ queue: z.string(), weight: z.number() }))]),
-  by: z.string().optional(),
-});
-const routesSchema = z.object({ rules: z.array(ruleSchema), version: z.number() });
-const decisionSchema = z.object({ queue: z.string(), rule: z.string().nullable() });
+const ruleSchema = pickFields(routesAnswer.shape.rules.element, 'id', 'when', 'to', 'by');
+const routesSchema = pickFields(routesAnswer, 'rules', 'version').extend({ rules: z.array(ruleSchema) });
+const decisionSchema = pickFields(routeTestAnswer, 'queue', 'rule');
 
 const ruleList = { field: 'rules', mark: 'to', example: '{"id":"gpu","when":{"type":"render"},"to":"gpu"}' };
 

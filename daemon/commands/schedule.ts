@@ -1,24 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
-import * as z from 'zod';
-import { pageOf } from '../cli/answers.ts';
+import type * as z from 'zod';
+import { scheduleAnswer } from '../../src/contract/answers/schedules.ts';
+import { taskAnswer } from '../../src/contract/answers/tasks.ts';
+import { pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
 import { factLines } from '../cli/facts.ts';
 import { openSession } from '../cli/session.ts';
-import { type TaskFlags, taskFieldsOf, withTaskFlags } from './task/task-flags.ts';
+import { taskFieldsOf, type TaskFlags, withTaskFlags } from './task/task-flags.ts';
 
-const scheduleSchema = z.looseObject({
-  name: z.string(),
-  cron: z.string(),
-  tz: z.string(),
-  overlap: z.string(),
-  missed: z.string(),
-  task: z.looseObject({ type: z.string() }),
-  nextAt: z.string().nullable(),
-  lastTask: z.string().optional(),
-});
+const scheduleSchema = pickFields(scheduleAnswer, 'name', 'cron', 'tz', 'overlap', 'missed', 'task', 'nextAt', 'lastTask')
+  .extend({ task: pickFields(taskAnswer, 'type').loose() })
+  .loose();
 
 interface SetFlags extends TaskFlags {
   readonly tz?: string;
@@ -48,7 +43,7 @@ export function addScheduleCommands(program: Command, context: Context): void {
     .action(async (flags: PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/schedules', { query: { ...flags, consistency: settings.consistency } });
-      const { items, cursor } = pageOf(scheduleSchema).parse(answer);
+      const { items, cursor } = pageWith(scheduleSchema).parse(answer);
       printer.rows(
         answer,
         items,

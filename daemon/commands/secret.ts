@@ -3,6 +3,8 @@ import { rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { askForSecret, putSecret, readSecret, type SecretRequest } from '../../src/client/calls/sealing.ts';
+import { secretsAnswer } from '../../src/contract/answers/secrets.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -14,9 +16,7 @@ import { openSession } from '../cli/session.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { castCommand } from './vote/vote-text.ts';
 
-export const secretsSchema = z.object({
-  items: z.array(z.object({ name: z.string(), version: z.number(), sealed: z.boolean(), problem: z.string().nullable() })),
-});
+export const secretsSchema = pickFields(secretsAnswer, 'items');
 export const unguarded = 'the voters change without a vote, so who adds voters with join tokens gets the shares of all secrets';
 
 /** False if the cluster can't say. */

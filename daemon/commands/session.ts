@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import * as z from 'zod';
-import { pageOf } from '../cli/answers.ts';
+import type * as z from 'zod';
+import { lifeAnswer, sessionAnswer } from '../../src/contract/answers/sessions.ts';
+import { pageWith, pickFields } from '../../src/contract/lenient.ts';
+import { isReachableKey } from '../../src/state/bounds.ts';
 import { durationText, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { exitCodes, usageError } from '../cli/errors.ts';
@@ -10,10 +12,9 @@ import { ApiError, pause } from '../cli/http.ts';
 import { jsonOf, textOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { timeToLive, wholeVersion } from './kv.ts';
-import { isReachableKey } from '../../src/state/bounds.ts';
 
-const lifeSchema = z.object({ version: z.number(), expiresInMs: z.number() });
-const recordSchema = z.looseObject({ id: z.string(), data: z.unknown(), version: z.number(), ttlMs: z.number().optional() });
+const lifeSchema = pickFields(lifeAnswer, 'version', 'expiresInMs');
+const recordSchema = pickFields(sessionAnswer, 'id', 'data', 'version', 'ttlMs').loose();
 
 interface WriteFlags {
   readonly ttl: number;
@@ -51,7 +52,7 @@ export function addSessionCommands(program: Command, context: Context): void {
     .action(async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/sessions', { query: { ...flags, consistency: settings.consistency } });
-      const page = pageOf(recordSchema).parse(answer);
+      const page = pageWith(recordSchema).parse(answer);
       printer.rows(answer, page.items, ['ID', 'VERSION', 'TTL', 'DATA'], ({ id, version, ttlMs, data }) => [
         id,
         String(version),

@@ -1,17 +1,17 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
 import { type Located, regionOf, zoneOf } from '../../src/placement/layout.ts';
-import { type Status, statusSchema } from '../cli/answers.ts';
+import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
-import { type Check, chaosOf, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
+import { cellHealth, statusOfCells } from './doctor/cell-checks.ts';
+import { chaosOf, type Check, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from './doctor/member-view.ts';
 import { withoutTls } from './doctor/security-checks.ts';
-import { cellHealth, statusOfCells } from './doctor/cell-checks.ts';
 
 const probes = ['live', 'ready'] as const;
 type Probe = (typeof probes)[number];

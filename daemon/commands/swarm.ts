@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
-import { pageOf } from '../cli/answers.ts';
+import { broadcastAnswer, swarmsAnswer } from '../../src/contract/answers/swarms.ts';
+import { itemOf, pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
@@ -11,8 +11,8 @@ import { drain, withinFlag } from './agent/drain.ts';
 import { addMessageCommand } from './agent/messages.ts';
 import { count } from './explain/explanations.ts';
 
-const swarmsSchema = pageOf(z.object({ name: z.string(), agents: z.number(), up: z.number() }));
-const deliverySchema = z.object({ delivered: z.number(), reachable: z.number() });
+const swarmsSchema = pageWith(pickFields(itemOf(swarmsAnswer), 'name', 'agents', 'up'));
+const deliverySchema = pickFields(broadcastAnswer, 'delivered', 'reachable');
 
 /** `swarm list`, `members`, `broadcast`, `message`, `drain`. */
 export function addSwarmCommands(program: Command, context: Context): void {

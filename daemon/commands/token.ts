@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
+import { clientTokenAnswer, clientTokensAnswer } from '../../src/contract/answers/tokens.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { isOperatorToken, scopes } from '../../src/state/tokens.ts';
 import { durationFrom, someOf } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -17,19 +18,7 @@ interface CreateFlags {
   readonly ttl?: number;
 }
 
-const tokensSchema = z.object({
-  items: z.array(
-    z.object({
-      id: z.string(),
-      scopes: z.array(z.string()),
-      agents: z.string().optional(),
-      swarm: z.string().optional(),
-      keys: z.string().optional(),
-      creator: z.string().optional(),
-      expires: z.string().optional(),
-    }),
-  ),
-});
+const tokensSchema = pickFields(clientTokensAnswer, 'items');
 
 /** An operator is an administrator only while no token is one. */
 const lockedOutAdvice =
@@ -57,7 +46,7 @@ export function addTokenCommands(program: Command, context: Context): void {
         if (!(error instanceof ApiError && error.code === 'forbidden' && isOperatorToken(settings.token))) throw error;
         throw new ApiError(error.code, error.message, error.status, { next: lockedOutAdvice, cause: error });
       });
-      printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
+      printer.value(answer, () => pickFields(clientTokenAnswer, 'token').parse(answer).token);
     });
 
   token

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { dashboardPageOf } from '../../src/client/dashboard-page.ts';
+import { dashboardPageOf } from '../../src/contract/dashboard-page.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
 import { ApiError, Http } from '../cli/http.ts';

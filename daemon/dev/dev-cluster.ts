@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
-import { type Status, statusSchema } from '../cli/answers.ts';
+import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';

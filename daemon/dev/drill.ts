@@ -3,10 +3,11 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import * as z from 'zod';
+import { keyAnswer } from '../../src/contract/answers/keys.ts';
+import { pickFields } from '../../src/contract/lenient.ts';
 import { readSnapshotHeader, readStoredLog } from '../../src/index.ts';
-import { forNewCluster, lineOf } from '../../src/state/snapshot/snapshot.ts';
 import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
+import { forNewCluster, lineOf } from '../../src/state/snapshot/snapshot.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../cli/errors.ts';
 import { Http, pause } from '../cli/http.ts';
@@ -117,7 +118,7 @@ async function serve(dataDir: string, port: number, { executable, interrupt }: C
     }
     const value = randomUUID();
     await http.request('PUT', `/v1/kv/drill-${value}`, { body: { value } });
-    const read = z.object({ value: z.string() }).parse(await http.request('GET', `/v1/kv/drill-${value}`));
+    const read = pickFields(keyAnswer, 'value').parse(await http.request('GET', `/v1/kv/drill-${value}`));
     if (read.value !== value) throw failed('the restored node does not return what was written');
     return performance.now();
   } finally {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import * as z from 'zod';
-import { httpUrl } from '../../src/api/url-schema.ts';
+import { httpUrl } from '../../src/contract/url.ts';
 import { maxCells } from '../../src/core/cell.ts';
 import { type CellBook, type CellRecord, type Genesis, type Logger, type SignedRoster, writeDurably } from '../../src/index.ts';
 import { messageOf } from '../cli/errors.ts';

@@ -14,8 +14,8 @@ import {
   nodeId,
   writeDurably,
 } from '../../src/index.ts';
-import { layoutSchema } from '../../src/api/layout-schema.ts';
-import { promotionSchema } from '../../src/api/promotion-schema.ts';
+import { layoutSchema } from '../../src/contract/requests/layout.ts';
+import { promotionSchema } from '../../src/contract/promotion.ts';
 import { defined } from '../../src/core/assert.ts';
 import { cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { codeOf } from '../../src/core/errors.ts';

@@ -1,4 +1,4 @@
-import { requestSchema } from '../../src/api/promotion-schema.ts';
+import { requestSchema } from '../../src/contract/promotion.ts';
 import { loadIdentity, signingKey, writeDurably } from '../../src/index.ts';
 import { type PromotionRequest, requestBytes } from '../../src/verify/promotion.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Tls } from '../../src/api/port/client-port.ts';
-import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
+import { untilFirstFlaw } from '../../src/contract/first-flaw.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import {
   isAnswerTo,

@@ -1,5 +1,5 @@
-import { joinedAnswer } from '../../src/api/answers.ts';
 import { memberRoutes } from '../../src/api/routes/members.ts';
+import { joinedAnswer } from '../../src/contract/answers/members.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { isObject } from '../../src/core/object-of.ts';
@@ -7,13 +7,13 @@ import { SeededRandom } from '../../src/core/random.ts';
 import type { Roster } from '../../src/node/members/genesis.ts';
 import { createJoinToken, joinRequest, type JoinToken, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
+import { HttpDoor } from '../clients/http-door.ts';
+import { urlOf } from '../clients/people.ts';
 import { seedOf } from '../guarded/signers.ts';
 import { TokenAdmitsOne } from '../invariants/join-tokens.ts';
 import type { Machine } from '../world/machine.ts';
 import { streams } from '../world/streams.ts';
 import type { World } from '../world/world.ts';
-import { HttpDoor } from '../clients/http-door.ts';
-import { urlOf } from '../clients/people.ts';
 import { beginChore, pause, persist } from './chores.ts';
 
 /** The shortest life that the API gives a token. */

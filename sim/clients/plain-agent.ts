@@ -1,4 +1,5 @@
-import { claimAnswer, registeredAnswer } from '../../src/api/answers.ts';
+import { registeredAnswer } from '../../src/contract/answers/agents.ts';
+import { claimAnswer } from '../../src/contract/answers/claims.ts';
 
 export interface PlainAgentPorts {
   /** Sends a request to the agent's node. Returns undefined unless it has succeeded in time. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Connections } from '../../src/node/assembly-ports.ts';
-import type { TransportMember } from '../../src/transport/libp2p-transport.ts';
+import type { TransportMember } from '../../src/transport/member.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
 
 interface ConnectionsPorts {

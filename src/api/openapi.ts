@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { problemAnswer } from './answers.ts';
+import { problemAnswer } from '../contract/answers/general.ts';
+import { maxAgeQuery } from '../contract/requests/general.ts';
 import { isReadQuery, type Route } from './route.ts';
-import { maxAgeQuery } from './schemas.ts';
 
 type Json = Record<string, unknown>;
 

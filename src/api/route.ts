@@ -1,5 +1,7 @@
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
+import { untilFirstFlaw } from '../contract/first-flaw.ts';
+import { emptyBody, maxAgeQuery } from '../contract/requests/general.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
@@ -7,10 +9,8 @@ import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { Subject } from '../state/subject.ts';
 import type { Scope } from '../state/tokens.ts';
-import { untilFirstFlaw } from './first-flaw.ts';
 import type { Need } from './needs.ts';
 import type { Fetch } from './port/own-certificate.ts';
-import { emptyBody, maxAgeQuery } from './schemas.ts';
 
 /** A request whose parts were validated by the route's schemas. */
 interface Request<Params, Query, Body> {

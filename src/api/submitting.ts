@@ -1,4 +1,5 @@
 import { hash, randomUUID } from 'node:crypto';
+import type { TaskRequest } from '../contract/requests/tasks.ts';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { drawnId } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
@@ -11,7 +12,6 @@ import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
 import { withFirstDigest } from './legacy.ts';
 import { indexHeader, resultOf, type RouteAnswer, type Submit } from './route.ts';
-import type { TaskRequest } from './schemas.ts';
 import { taskView } from './views.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;

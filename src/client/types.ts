@@ -215,6 +215,8 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
     readonly state: TaskState;
     readonly agent?: string;
     readonly reason?: string;
+    /** Id of the token with which a client made this change. */
+    readonly by?: string;
     readonly note?: string;
   }[];
 }

@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import { mailboxAnswer } from '../contract/answers/messages.ts';
+import { pickFields } from '../contract/lenient.ts';
 import { QuorateError } from '../core/errors.ts';
 import { Asker } from './cluster.ts';
 import { jsonBytesOf, maxToolResultBytes } from './parts.ts';
@@ -10,11 +12,7 @@ const maxShown = 3;
 const [maxHeard, maxHeardText] = [100, 4 * 1024 * 1024];
 const readTimeoutMs = 10_000;
 
-const mailboxSchema = z.object({
-  items: z.array(z.object({ number: z.number(), from: z.string(), text: z.string(), task: z.string().optional(), at: z.string() })),
-  unread: z.number(),
-  dropped: z.number(),
-});
+const mailboxSchema = pickFields(mailboxAnswer, 'items', 'unread', 'dropped');
 
 export const unreadOf = (ask: Asker, name: string): Promise<z.infer<typeof mailboxSchema>> =>
   ask.get(mailboxSchema, `${agentPath(name)}/messages`, { limit: maxShown });

@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import { statusAnswer } from '../contract/answers/status.ts';
+import { pickFields } from '../contract/lenient.ts';
 import { type Asker, type McpCluster, segment, unless } from './cluster.ts';
 import { workPath } from './standing.ts';
 import { noteAt } from './tools/notes.ts';
@@ -70,4 +72,4 @@ export function followResources(
 
 /** The index after which changes are news. @throws QuorateError if the caller may not read. */
 export const presentIndex = async (ask: Asker): Promise<number> =>
-  (await ask.get(z.object({ appliedIndex: z.number() }), '/v1/status')).appliedIndex;
+  (await ask.get(pickFields(statusAnswer, 'appliedIndex'), '/v1/status')).appliedIndex;

@@ -1,4 +1,7 @@
 import * as z from 'zod';
+import { holdingsAnswer } from '../contract/answers/claims.ts';
+import { taskHeartbeatAnswer } from '../contract/answers/tasks.ts';
+import { itemOf, pickFields } from '../contract/lenient.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type Asker, hasCode, segment, unless } from './cluster.ts';
 
@@ -8,45 +11,48 @@ export interface Me {
   readonly generation: number;
 }
 
-const heldSchema = z.object({
-  taskId: z.string(),
-  type: z.string(),
-  title: z.string().optional(),
-  payload: z.unknown(),
-  attempt: z.number(),
-  fence: z.number(),
+const heldSchema = pickFields(
+  itemOf(holdingsAnswer),
+  'taskId',
+  'type',
+  'title',
+  'payload',
+  'attempt',
+  'fence',
+  'queue',
+  'traceparent',
+  'baggage',
+  'after',
+  'error',
+  'progress',
+  'needs',
+  'swarm',
+).extend({
   queue: z.string().default('default'),
-  traceparent: z.string().optional(),
-  baggage: z.string().optional(),
   after: z.array(z.looseObject({ id: z.string(), omitted: z.boolean().optional() })).default([]),
-  error: z.string().optional(),
-  progress: z.number().optional(),
   needs: z.array(z.string()).default([]),
-  swarm: z.string().optional(),
 });
 
-const holdingsSchema = z.object({
-  generation: z.number(),
-  state: z.string(),
-  capabilities: z.array(z.string()),
-  swarms: z.array(z.string()),
-  index: z.number(),
+const holdingsSchema = pickFields(
+  holdingsAnswer,
+  'generation',
+  'state',
+  'capabilities',
+  'swarms',
+  'index',
+  'items',
+  'fence',
+  'ready',
+  'news',
+).extend({
   items: z.array(heldSchema),
-  fence: z.number().optional(),
-  ready: z.string().optional(),
-  news: z
-    .object({
-      began: z.string().optional(),
-      message: z.number().optional(),
-      unread: z.number(),
-      mayGetWork: z.boolean(),
-      lastSeenMs: z.number().default(Infinity),
-    })
+  news: pickFields(holdingsAnswer.shape.news.unwrap(), 'began', 'message', 'unread', 'mayGetWork')
+    .extend({ lastSeenMs: z.number().default(Infinity) })
     .optional(),
 });
 export type Holdings = z.infer<typeof holdingsSchema>;
 
-export const leaseSchema = z.object({ leaseMs: z.number(), cancelRequested: z.boolean() });
+export const leaseSchema = pickFields(taskHeartbeatAnswer, 'leaseMs', 'cancelRequested');
 const beatSchema = z.object({ commands: z.array(z.looseObject({ type: z.string() })) });
 
 export type HeldWork = z.infer<typeof heldSchema> & z.infer<typeof leaseSchema>;
@@ -89,7 +95,9 @@ export async function renew(ask: Asker, { name, generation }: Me): Promise<Agent
   return { ...agent, name, held: task && lease && { ...task, ...lease }, broadcasts };
 }
 
-const fencesSchema = z.object({ generation: z.number(), items: z.array(heldSchema.pick({ taskId: true, fence: true })) });
+const fencesSchema = pickFields(holdingsAnswer, 'generation', 'items').extend({
+  items: z.array(heldSchema.pick({ taskId: true, fence: true })),
+});
 
 /** Renews the lease alone, for a call that has no room for the payload. Other agents' calls may have taken the room. */
 async function renewLease(ask: Asker, { name, generation }: Me): Promise<void> {

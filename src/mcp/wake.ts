@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import { claimedAnswer } from '../contract/answers/claims.ts';
+import { pickFields } from '../contract/lenient.ts';
 import { isTemporary } from '../core/retry.ts';
 import { Asker, hasCode, type McpCluster, rest, unless } from './cluster.ts';
 import { markRead, unreadOf } from './inbox.ts';
@@ -7,7 +9,7 @@ import { agentPath, type Holdings, holdingsOf } from './standing.ts';
 /** Longest delay of a message. Work comes at once. */
 const lookMs = 2000;
 
-const claimSchema = z.object({ items: z.array(z.object({ taskId: z.string(), type: z.string() })) });
+const claimSchema = z.object({ items: z.array(pickFields(claimedAnswer, 'taskId', 'type')) });
 
 /**
  * Waits until an idle agent has a message or work, and tells it. The work is claimed, so one piece wakes one agent.

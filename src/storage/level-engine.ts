@@ -1,11 +1,12 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Level } from 'level';
+import { Level } from 'level';
+import { assert } from '../core/assert.ts';
 import { emptyBytes } from '../core/bytes.ts';
 import type { Logger } from '../core/logger.ts';
-import type { AppendOptions, StorageEngine, Operation, SlotNumber } from './engine.ts';
-import { type GuardFiles, readGuardFiles } from './guard-files.ts';
+import type { AppendOptions, Operation, SlotNumber, StorageEngine } from './engine.ts';
 import { appendFile, readPart, readPartAtRest } from './files.ts';
+import { type GuardFiles, readGuardFiles } from './guard-files.ts';
 import { checkOpenDatabase } from './leveldb-files.ts';
 import { Damage } from './storage-error.ts';
 import type { CheckPace, Done } from './store.ts';
@@ -161,3 +162,16 @@ async function answer<T>(promise: Promise<T>, done: (error: Error | undefined, v
     queueMicrotask(() => done(error instanceof Error ? error : new Error(String(error), { cause: error })));
   }
 }
+
+/** Opens a database with the store's settings, and checks nothing. */
+export async function openLevel(path: string, options: { readonly createIfMissing: boolean }): Promise<Database> {
+  // Not compressed: log data is short-lived and hardly worth the time. A sync of the log waits while LevelDB syncs a
+  // full write buffer: some 25 ms with the default of 4 MB.
+  const tuning = { compression: false, writeBufferSize: 1024 * 1024 };
+  const db = new Level<Uint8Array, Uint8Array>(path, { keyEncoding: 'view', valueEncoding: 'view', ...tuning, ...options });
+  assert(isLevelDb(db), 'on Node level is LevelDB');
+  await db.open();
+  return db;
+}
+
+const isLevelDb = (db: Level<Uint8Array, Uint8Array>): db is Database => 'compactRange' in db;

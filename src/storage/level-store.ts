@@ -1,17 +1,16 @@
 import { link, mkdir, open as openFile, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Level } from 'level';
-import { assert } from '../core/assert.ts';
 import { codeOf } from '../core/errors.ts';
 import { isUnreadable, patiently, syncPath } from './files.ts';
 import { GuardFiles, readGuardFiles } from './guard-files.ts';
 import { decodeSlots } from './guard.ts';
-import { type Database, LevelEngine, snapshotsDirectory } from './level-engine.ts';
+import { type Database, LevelEngine, openLevel, snapshotsDirectory } from './level-engine.ts';
 import { checkList, checkTables } from './leveldb-files.ts';
 import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
+import { isPlaced } from './places.ts';
 import { promiseOf } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
-import { isPlaced } from './places.ts';
 
 /**
  * Opens a data directory: checks every record, restores a last write that only the guard has, and counts the boot.
@@ -110,19 +109,6 @@ async function holdLogs(path: string, files: readonly string[]): Promise<void> {
 async function releaseLogs(path: string): Promise<void> {
   for (const name of await filesIn(path)) if (name.endsWith(heldLog)) await rm(join(path, name));
 }
-
-/** Opens a database with the store's settings, and checks nothing. */
-export async function openLevel(path: string, options: { readonly createIfMissing: boolean }): Promise<Database> {
-  // Not compressed: log data is short-lived and hardly worth the time. A sync of the log waits while LevelDB syncs a
-  // full write buffer: some 25 ms with the default of 4 MB.
-  const tuning = { compression: false, writeBufferSize: 1024 * 1024 };
-  const db = new Level<Uint8Array, Uint8Array>(path, { keyEncoding: 'view', valueEncoding: 'view', ...tuning, ...options });
-  assert(isLevelDb(db), 'on Node level is LevelDB');
-  await db.open();
-  return db;
-}
-
-const isLevelDb = (db: Level<Uint8Array, Uint8Array>): db is Database => 'compactRange' in db;
 
 async function filesIn(path: string): Promise<readonly string[]> {
   try {

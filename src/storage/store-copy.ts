@@ -2,8 +2,7 @@ import { access, constants, cp, mkdir, readdir, readFile, realpath, rm, stat, st
 import { dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
 import { isUnreadable, patiently, readReadable, syncPath } from './files.ts';
-import { snapshotsDirectory } from './level-engine.ts';
-import { openLevel } from './level-store.ts';
+import { openLevel, snapshotsDirectory } from './level-engine.ts';
 import { intactChanges } from './leveldb-salvage.ts';
 import { StorageError } from './storage-error.ts';
 

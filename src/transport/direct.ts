@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
+import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { generateCertificate, verifyPeerCertificate } from '@libp2p/tls/utils';
 import { anySignal } from '../core/any-signal.ts';
 import type { NodeId } from '../core/ids.ts';
-import type { Ed25519PrivateKey, HostPort } from './libp2p-settings.ts';
+import type { Ed25519PrivateKey } from './identity.ts';
+import type { HostPort } from './member.ts';
 
 /** The limits of what strangers can cost a node. */
 const defaultLimits = {
@@ -67,7 +69,7 @@ export class DirectConnections {
     onRefused: () => void,
     limits: Partial<typeof defaultLimits> = {},
   ): Promise<DirectConnections> {
-    const certificate = await generateCertificate(privateKey);
+    const certificate = await generateCertificate(privateKeyFromRaw(privateKey.raw));
     const context = createSecureContext({ ...certificate, minVersion: 'TLSv1.3' });
     return new DirectConnections(context, onRefused, { ...defaultLimits, ...limits });
   }

@@ -1,9 +1,24 @@
-import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { generateKeyPair, privateKeyFromProtobuf, privateKeyFromRaw, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { emptyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import { nodeId } from '../core/ids.ts';
-import type { Ed25519PrivateKey } from './libp2p-settings.ts';
+
+/** A key of libp2p. Its type is written out, so that programs that import this package need no types of libp2p. */
+export interface Ed25519PrivateKey {
+  readonly type: 'Ed25519';
+  /** The seed, then the public key. */
+  readonly raw: Uint8Array;
+  readonly publicKey: {
+    readonly type: 'Ed25519';
+    readonly raw: Uint8Array;
+    verify(data: Uint8Array, signature: Uint8Array): boolean | Promise<boolean>;
+    equals(other?: unknown): boolean;
+    toString(): string;
+  };
+  sign(data: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  equals(other?: unknown): boolean;
+}
 
 export interface Identity {
   /** The libp2p peer id of the key, as text. */
@@ -40,7 +55,8 @@ function parse(bytes: Uint8Array): ReturnType<typeof privateKeyFromProtobuf> | u
 }
 
 /** The node id that belongs to a key. */
-export const nodeIdOf = (privateKey: Ed25519PrivateKey): NodeId => nodeId(peerIdFromPrivateKey(privateKey).toString());
+export const nodeIdOf = (privateKey: Ed25519PrivateKey): NodeId =>
+  nodeId(peerIdFromPrivateKey(privateKeyFromRaw(privateKey.raw)).toString());
 
 /** True for the text of a valid peer id. Only such ids may be dialled. */
 export function isPeerId(text: string): boolean {

@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6, Server, type Socket } from 'node:net';
-import type { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
+import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { tcp } from '@libp2p/tcp';
 import { tls } from '@libp2p/tls';
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux';
@@ -8,6 +8,8 @@ import type { Libp2p, Libp2pOptions } from 'libp2p';
 import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
+import type { Ed25519PrivateKey } from './identity.ts';
+import type { HostPort } from './member.ts';
 import { maxWindowBytes, MuxerGuard } from './muxer-guard.ts';
 
 // Derived from libp2p's return types, so that its package of interfaces isn't needed as a dependency whose version
@@ -18,15 +20,6 @@ export type Connection = ReturnType<Libp2p['getConnections']>[number];
 /** One stream of a connection. */
 export type Stream = Awaited<ReturnType<Connection['newStream']>>;
 /** A node's private key. The public half determines the node's id. */
-export type Ed25519PrivateKey = Extract<ReturnType<typeof privateKeyFromProtobuf>, { readonly type: 'Ed25519' }>;
-
-/** The address on which a node listens or is dialled. */
-export interface HostPort {
-  /** An IPv4 or IPv6 address or a DNS name. */
-  readonly host: string;
-  /** 1 to 65,535; 0 lets the system choose, for listening only. */
-  readonly port: number;
-}
 
 /**
  * Timeout for opening a link, from the dial to the negotiated stream. A lost SYN is repeated after 1 s and 3 s, so an
@@ -75,7 +68,7 @@ export function libp2pSettings(
 ): Libp2pOptions {
   return {
     start: false,
-    privateKey,
+    privateKey: privateKeyFromRaw(privateKey.raw),
     addresses: { listen: [toMultiaddr(listen).toString()] },
     transports: [sharedTcp(doorkeeper)],
     connectionEncrypters: [briefTls],

@@ -1,32 +1,23 @@
 // oxlint-disable-next-line import/no-unassigned-import -- it patches a global, and must do so before libp2p is loaded
 import '../core/polyfill.ts';
-import { createLibp2p } from 'libp2p';
-import type { Libp2p } from 'libp2p';
 import { peerIdFromString } from '@libp2p/peer-id';
+import { createLibp2p, type Libp2p } from 'libp2p';
 import { anySignal } from '../core/any-signal.ts';
 import { assert } from '../core/assert.ts';
-import type { NodeId } from '../core/ids.ts';
-import { nodeId } from '../core/ids.ts';
+import { type NodeId, nodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import { DelayLine } from './delay-line.ts';
 import { DirectConnections } from './direct.ts';
-import { nodeIdOf } from './identity.ts';
-import {
-  type Connection,
-  type Ed25519PrivateKey,
-  type HostPort,
-  libp2pSettings,
-  openTimeoutMs,
-  peerProtocols,
-  type Stream,
-  toMultiaddr,
-} from './libp2p-settings.ts';
-import { PeerLink, type TransportCounters, type TransportHandlers, type TransportStats } from './link.ts';
+import { type Ed25519PrivateKey, nodeIdOf } from './identity.ts';
+import { type Connection, libp2pSettings, openTimeoutMs, peerProtocols, type Stream, toMultiaddr } from './libp2p-settings.ts';
+import { PeerLink, type TransportCounters } from './link.ts';
+import type { HostPort, TransportMember } from './member.ts';
 import { PeerAddresses, type ReachedAddresses } from './peer-addresses.ts';
-import type { Pubsub, PubsubChanges, PubsubOptions, PubsubParts } from './pubsub.ts';
+import type { Pubsub, PubsubParts } from './pubsub.ts';
 import { knockAt, lastChance, replaceSilent } from './replacement.ts';
-import type { TransportLimits } from './send-queue.ts';
-import { defaultTransportLimits } from './send-queue.ts';
+import type { TransportHandlers, TransportStats } from './reports.ts';
+import { defaultTransportLimits, type TransportLimits } from './send-queue.ts';
+import type { PubsubOptions, Topic } from './topic.ts';
 
 /**
  * Limit of connections per member: one dialled by each side, and as many again while old ones are replaced. Beyond it
@@ -35,14 +26,6 @@ import { defaultTransportLimits } from './send-queue.ts';
 const maxConnectionsPerMember = 4;
 
 const strangerLogIntervalMs = 1000;
-
-export interface TransportMember extends HostPort {
-  readonly nodeId: NodeId;
-  /** Dialled, but refused when it connects itself. */
-  readonly dialOnly?: boolean;
-  /** Let in, but never dialled. */
-  readonly listenOnly?: boolean;
-}
 
 interface Libp2pTransportInit {
   readonly privateKey: Ed25519PrivateKey;
@@ -234,15 +217,12 @@ export class PeerTransport {
     this.#links.get(peer)?.drop('dropped by the node');
   }
 
-  /**
-   * Joins the cluster's one topic over the existing links, until the transport stops. Called once. @param changes for
-   * tests.
-   */
-  async pubsub(options: PubsubOptions, changes?: PubsubChanges): Promise<Pubsub> {
+  /** Joins the cluster's one topic over the existing links, until the transport stops. Called once. */
+  async pubsub(options: PubsubOptions): Promise<Topic> {
     const parts = this.#parts;
     assert(parts !== undefined && this.#topic === undefined, 'libp2p runs, and there is one topic');
     // Only large clusters need it.
-    const topic = new (await import('./pubsub.ts')).Pubsub(parts, options, changes);
+    const topic = new (await import('./pubsub.ts')).Pubsub(parts, options);
     await topic.start();
     this.#topic = topic;
     for (const [peer, link] of this.#links) this.#tellTopic(peer, link.up);

@@ -3,37 +3,11 @@ import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
 import type { Logger } from '../core/logger.ts';
 import { FrameReceiver, type ReceiverParts } from './frame-receiver.ts';
-import type { Connection, Stream } from './libp2p-settings.ts';
 import { FrameSender, type SenderParts } from './frame-sender.ts';
+import type { Connection, Stream } from './libp2p-settings.ts';
 import { Redial } from './redial.ts';
-import type { TransportLimits } from './send-queue.ts';
-import { SendQueue } from './send-queue.ts';
-
-/** Events for the transport's owner. Called from the event loop, never within `send`. */
-export interface TransportHandlers {
-  /** One complete frame from a member. The bytes must be copied if they are kept. */
-  onFrame(from: NodeId, frame: Uint8Array): void;
-  /**
-   * Something of a member arrived: it is alive. Over a slow link, a large frame takes longer than many heartbeats.
-   * `isRest`: it continues a frame, and other frames may wait behind that.
-   */
-  onHeard?(from: NodeId, isRest: boolean): void;
-  /** A link to a member came up (frames can flow both ways) or was lost (closed, reset or timed out). */
-  onLink(peer: NodeId, up: boolean): void;
-}
-
-export interface TransportStats {
-  readonly framesSent: number;
-  readonly framesReceived: number;
-  readonly bytesSent: number;
-  readonly bytesReceived: number;
-  /** Frames dropped because a peer's queue was full, or they were too large. */
-  readonly framesDropped: number;
-  /** Connections refused because the peer is not a member. */
-  readonly strangersRefused: number;
-  /** Streams closed because of malformed frames. */
-  readonly badStreams: number;
-}
+import type { TransportHandlers, TransportStats } from './reports.ts';
+import { SendQueue, type TransportLimits } from './send-queue.ts';
 
 /** The counters behind `TransportStats`, shared by all links of a transport. */
 export type TransportCounters = { -readonly [Name in keyof TransportStats]: number };

@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
-import type { HostPort } from './libp2p-settings.ts';
+import type { HostPort } from './member.ts';
 
 /** Where dials have found a member. A liar can relay a later dial, so the first address is kept too. */
 export interface Reached {

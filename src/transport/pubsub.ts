@@ -12,25 +12,7 @@ import { assert } from '../core/assert.ts';
 import { type NodeId, nodeId } from '../core/ids.ts';
 import type { Connection, Stream } from './libp2p-settings.ts';
 import { type PacedStream, PacedStreams } from './paced-streams.ts';
-
-/** The receiver's verdict on a message: `accept` passes it on, `reject` lowers the score of the peer that sent it. */
-export type PubsubVerdict = 'accept' | 'ignore' | 'reject';
-
-export interface PubsubOptions {
-  readonly topic: string;
-  /** The expected number of nodes in the topic. It determines how messages are spread. */
-  readonly members: number;
-  /**
-   * Returns a message's id, which must depend on all its bytes. gossipsub drops later messages with the id of a forged
-   * one, and lowers the score of the peers that send them.
-   */
-  readonly idOf: (message: Uint8Array) => Uint8Array;
-  /**
-   * Handles a message that is new here. The bytes must be copied if they are kept. @param from the peer that sent it,
-   * which needn't be its author.
-   */
-  readonly take: (from: NodeId, message: Uint8Array) => PubsubVerdict;
-}
+import type { PubsubOptions, Topic } from './topic.ts';
 
 /** Limit of a gossipsub transmission: more than one batch of 48 KB with its overhead. */
 const maxMessageBytes = 128 * 1024;
@@ -103,8 +85,6 @@ const gossipsubOptions = ({ topic, members, idOf }: PubsubOptions): Partial<Goss
   },
 });
 
-/** Changes to gossipsub's own options. */
-export type PubsubChanges = Partial<GossipsubOpts>;
 /** The libp2p components that gossipsub needs. */
 export type PubsubParts = GossipSubComponents;
 
@@ -128,18 +108,17 @@ function pace(router: Router): void {
  * A topic that all linked members share: gossipsub over a libp2p host, but not as its service. libp2p would announce
  * peers by its identify protocol; here the links announce them, because the members are known.
  */
-export class Pubsub {
+export class Pubsub implements Topic {
   readonly #options: PubsubOptions;
   readonly #components: GossipSubComponents;
   readonly #router: Router;
   #failed = 0;
   #isStopped = false;
 
-  /** @param changes to gossipsub's own options, for tests that show their effect. */
-  constructor(components: GossipSubComponents, options: PubsubOptions, changes: PubsubChanges = {}) {
+  constructor(components: GossipSubComponents, options: PubsubOptions) {
     this.#options = options;
     this.#components = components;
-    const router = gossipsub({ ...gossipsubOptions(options), ...changes })(components);
+    const router = gossipsub(gossipsubOptions(options))(components);
     assert(isRouter(router), 'gossipsub can be started and stopped');
     pace(router);
     this.#router = router;

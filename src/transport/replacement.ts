@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { type Connection, type HostPort, openTimeoutMs } from './libp2p-settings.ts';
+import { type Connection, openTimeoutMs } from './libp2p-settings.ts';
+import type { HostPort } from './member.ts';
 
 type Closable = Pick<Connection, 'status' | 'abort'>;
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { anyone } from '../../src/api/callers.ts';
-import { OwnRoutes } from '../../src/api/own-routes.ts';
+import { OwnRoutes } from '../../src/api/mcp/own-routes.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { messageRoutes } from '../../src/api/routes/messages.ts';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';

@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import * as z from 'zod';
-import { QuorateError } from '../../src/core/errors.ts';
 import { route } from '../../src/api/route.ts';
-import { agentBody, noQuery, taskBody } from '../../src/api/schemas.ts';
+import { agentBody } from '../../src/contract/requests/agents.ts';
+import { noQuery } from '../../src/contract/requests/general.ts';
+import { taskBody } from '../../src/contract/requests/tasks.ts';
+import { QuorateError } from '../../src/core/errors.ts';
 
 /** Passes a body to a route with this schema, and returns why it was rejected. */
 function refusal(schema: z.ZodType, body: unknown): string {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { FirstAnswers } from '../../src/api/first-answers.ts';
+import { FirstAnswers } from '../../src/api/repeats/first-answers.ts';
 import { submitMany, submitOne } from '../../src/api/submitting.ts';
-import { taskBody, tasksBody } from '../../src/api/schemas.ts';
-import { type FailureCode, failure, QuorateError } from '../../src/core/errors.ts';
+import { taskBody, tasksBody } from '../../src/contract/requests/tasks.ts';
+import { failure, type FailureCode, QuorateError } from '../../src/core/errors.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';

@@ -1,9 +1,9 @@
 import { createServer } from 'node:http';
 import { expect } from 'chai';
+import { byVoter } from '../../src/api/votes/by-voter.ts';
 import { route, type Route } from '../../src/api/route.ts';
-import { noQuery } from '../../src/api/schemas.ts';
+import { noQuery } from '../../src/contract/requests/general.ts';
 import { freePorts } from '../end-to-end/dev-cluster.ts';
-import { byVoter } from '../../src/api/by-voter.ts';
 
 describe('api: a node that has no part in votes', () => {
   const own = route({

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'chai';
-import { taskBody } from '../../src/api/schemas.ts';
 import { submission } from '../../src/client/arguments.ts';
 import type { TaskSubmission } from '../../src/client/types.ts';
+import { taskBody } from '../../src/contract/requests/tasks.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { submissionOf } from '../../src/state/submission.ts';
 import { MemoryCluster } from './memory-cluster.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { cellRecords, refreshed } from '../../daemon/node/cells.ts';
-import { joinedAnswer } from '../../src/api/answers.ts';
+import { joinedAnswer } from '../../src/contract/answers/members.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeId } from '../../src/core/ids.ts';
 

@@ -1,7 +1,7 @@
-import { expect } from 'chai';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { splitsAnswer } from '../../src/api/partition-answers.ts';
+import { expect } from 'chai';
+import { splitsAnswer } from '../../src/contract/answers/partition.ts';
 import { run } from '../daemon/run.ts';
 import { DevCluster, json, until } from './dev-cluster.ts';
 

@@ -45,7 +45,7 @@ export function typeFacts({ root, entries }: Build): readonly Fact[] {
 /** Deep enough for a field of a field of the argument of `client.tasks.submit`. */
 const maxDepth = 5;
 /** Types that a program gets from one call and only passes on to another. */
-const handles = new Set(['NodeService', 'Surroundings']);
+const handles = new Set(['Ed25519PrivateKey', 'NodeService', 'Surroundings']);
 
 /** Describes types by their structure, because their names are the program's only if they are exported. */
 class TypeWalk {

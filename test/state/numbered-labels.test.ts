@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { taskLabelsBody } from '../../src/api/schemas.ts';
+import { taskLabelsBody } from '../../src/contract/requests/tasks.ts';
 import { agentId } from '../../src/core/ids.ts';
 import { rpcMessageOf } from '../../src/mcp/mcp.ts';
 import { optionsShape } from '../../src/state/work-fields.ts';

@@ -2,7 +2,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { loadIdentity } from '../../src/transport/identity.ts';
 import { startLibp2pTransport } from '../../src/transport/libp2p-transport.ts';
-import type { TransportMember } from '../../src/transport/libp2p-transport.ts';
+import type { TransportMember } from '../../src/transport/member.ts';
 
 /** Commands to a child process over IPC: first to start, then optionally to wait for a link and to block. */
 export type PeerCommand =

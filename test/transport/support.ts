@@ -1,11 +1,10 @@
-import { createIdentity, loadIdentity } from '../../src/transport/identity.ts';
-import type { Identity } from '../../src/transport/identity.ts';
-import { startLibp2pTransport } from '../../src/transport/libp2p-transport.ts';
-import type { PeerTransport, TransportMember } from '../../src/transport/libp2p-transport.ts';
-import type { TransportHandlers } from '../../src/transport/link.ts';
-import type { TransportLimits } from '../../src/transport/send-queue.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
+import { createIdentity, type Identity, loadIdentity } from '../../src/transport/identity.ts';
+import { type PeerTransport, startLibp2pTransport } from '../../src/transport/libp2p-transport.ts';
+import type { TransportMember } from '../../src/transport/member.ts';
+import type { TransportHandlers } from '../../src/transport/reports.ts';
+import type { TransportLimits } from '../../src/transport/send-queue.ts';
 import { freePorts } from '../end-to-end/dev-cluster.ts';
 
 export const clusterId = 'test-cluster';

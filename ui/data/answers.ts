@@ -1,8 +1,12 @@
 import type * as z from 'zod';
-import type { agentAnswer, keyAnswer, statusAnswer, taskAnswer } from '../../src/api/answers.ts';
-import type { partitionAnswer, splitsAnswer } from '../../src/api/partition-answers.ts';
-import type { voteAnswer } from '../../src/api/vote-answers.ts';
-import type { queueAnswer, waitingAnswer } from '../../src/api/work-answers.ts';
+import type { agentAnswer } from '../../src/contract/answers/agents.ts';
+import type { keyAnswer } from '../../src/contract/answers/keys.ts';
+import type { partitionAnswer, splitsAnswer } from '../../src/contract/answers/partition.ts';
+import type { queueAnswer } from '../../src/contract/answers/queues.ts';
+import type { statusAnswer } from '../../src/contract/answers/status.ts';
+import type { taskAnswer } from '../../src/contract/answers/tasks.ts';
+import type { voteAnswer } from '../../src/contract/answers/votes.ts';
+import type { waitingAnswer } from '../../src/contract/answers/waiting.ts';
 
 // Answers of the node. The page comes from the same node, so it takes them as they are described, without a check.
 

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
-import { agentSchema, pageOf, registeredSchema } from '../../cli/answers.ts';
+import { pageWith } from '../../../src/contract/lenient.ts';
+import { agentSchema, registeredSchema } from '../../cli/answers/agents.ts';
 import { keyword, type PageFlags, pairs, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { restText, statusOf } from '../explain/explanations.ts';
 import { addWatch } from '../events.ts';
+import { restText, statusOf } from '../explain/explanations.ts';
 import { drain, withinFlag } from './drain.ts';
 import { addMailboxCommand, addMessageCommand } from './messages.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
@@ -127,7 +128,7 @@ export const withAgentFilter = (command: Command): Command =>
 
 export async function listAgents(session: Session, filter: AgentFilter): Promise<void> {
   const answer = await session.http.request('GET', '/v1/agents', { query: { ...filter, consistency: session.settings.consistency } });
-  const page = pageOf(agentSchema).parse(answer);
+  const page = pageWith(agentSchema).parse(answer);
   showAgents(session, answer, page.items);
   session.printer.more(page.cursor);
 }

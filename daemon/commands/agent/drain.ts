@@ -1,11 +1,13 @@
 import * as z from 'zod';
-import { pageOf, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
+import { drainedAnswer } from '../../../src/contract/answers/agents.ts';
+import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
+import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import { durationFrom } from '../../cli/arguments.ts';
+import { eventsFromNow, type Follow } from '../../cli/cells.ts';
 import { CliError, exitCodes, withStep } from '../../cli/errors.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { everyItem } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
-import { eventsFromNow, type Follow } from '../../cli/cells.ts';
 
 export const withinFlag = [
   '--within <duration>',
@@ -16,7 +18,7 @@ export const withinFlag = [
 /** In the order in which a task passes them, so that lists of one after the other miss none. */
 const heldStates: readonly string[] = ['assigned', 'running', 'cancelling'];
 
-const drainedSchema = z.looseObject({ agents: z.array(z.string()).optional() });
+const drainedSchema = pickFields(drainedAnswer, 'agents').partial({ agents: true }).loose();
 const eventSchema = z.object({
   kind: z.string(),
   task: z.string().optional(),
@@ -75,7 +77,7 @@ export async function drain({ path, body, agent, text }: Drain, session: Session
 async function heldTasks(agent: string | undefined, { http }: Session): Promise<readonly TaskAnswer[]> {
   const held: TaskAnswer[] = [];
   for (const state of heldStates)
-    for await (const task of everyItem(() => http, '/v1/tasks', pageOf(taskSchema), { state, agent })) held.push(task);
+    for await (const task of everyItem(() => http, '/v1/tasks', pageWith(taskSchema), { state, agent })) held.push(task);
   return held;
 }
 

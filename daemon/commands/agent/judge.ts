@@ -1,4 +1,6 @@
-import * as z from 'zod';
+import type * as z from 'zod';
+import { voteQuestion } from '../../../src/contract/answers/agents.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
@@ -17,7 +19,7 @@ export interface JudgeOptions {
   readonly log: (text: string) => void;
 }
 
-const questionSchema = z.object({ type: z.literal('vote'), id: z.string(), kind: z.string(), subject: z.string() });
+const questionSchema = pickFields(voteQuestion, 'type', 'id', 'kind', 'subject');
 const topicSchema = questionSchema.pick({ kind: true, subject: true });
 type Question = z.infer<typeof questionSchema>;
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
+import { mailboxAnswer, sentAnswer } from '../../../src/contract/answers/messages.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
@@ -7,12 +8,8 @@ import { textOf } from '../../cli/payload.ts';
 import { openSession } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
 
-const sentSchema = z.object({ number: z.number(), recipients: z.array(z.string()) });
-const mailboxSchema = z.object({
-  items: z.array(z.object({ number: z.number(), from: z.string(), text: z.string(), task: z.string().optional(), at: z.string() })),
-  unread: z.number(),
-  dropped: z.number(),
-});
+const sentSchema = pickFields(sentAnswer, 'number', 'recipients');
+const mailboxSchema = pickFields(mailboxAnswer, 'items', 'unread', 'dropped');
 
 const pathOf = (kind: 'agent' | 'swarm', name: string): string => `/v1/${kind}s/${encodeURIComponent(name)}/messages`;
 

@@ -1,6 +1,9 @@
 import * as z from 'zod';
+import { statusAnswer } from '../../../src/contract/answers/status.ts';
+import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
 import { inspectSnapshot } from '../../../src/index.ts';
-import { pageOf, type Status, statusSchema, taskSchema } from '../../cli/answers.ts';
+import { type Status, statusSchema } from '../../cli/answers/status.ts';
+import { taskSchema } from '../../cli/answers/tasks.ts';
 import { interrupted } from '../../cli/errors.ts';
 import { everyItem, Http, pause } from '../../cli/http.ts';
 import { historySchema, type SplitAnswer } from '../partition/answers.ts';
@@ -27,8 +30,8 @@ export interface Verdict {
   readonly violations: readonly string[];
 }
 
-const taskPages = pageOf(taskSchema);
-const chainSchema = z.object({ logChain: z.object({ index: z.number(), chain: z.string() }) });
+const taskPages = pageWith(taskSchema);
+const chainSchema = z.object({ logChain: pickFields(statusAnswer.shape.logChain, 'index', 'chain') });
 const requestMs = 10_000;
 /** Time limit of every check, for a machine under load. */
 const waitMs = 120_000;

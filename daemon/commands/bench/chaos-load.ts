@@ -1,5 +1,5 @@
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../../src/index.ts';
-import { keySchema } from '../../cli/answers.ts';
+import { keySchema } from '../../cli/answers/keys.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { ApiError, Http, pause } from '../../cli/http.ts';
 import { type PauseFigures, Pauses } from '../../cli/pauses.ts';

@@ -1,5 +1,6 @@
-import * as z from 'zod';
-import { statusSchema } from '../../cli/answers.ts';
+import { upgradeAnswer } from '../../../src/contract/answers/upgrade.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
+import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
 import type { DevCluster } from '../../dev/dev-cluster.ts';
@@ -76,7 +77,7 @@ async function roll(stage: Stage): Promise<void> {
   }
 }
 
-const upgradeSchema = z.object({ version: z.number() });
+const upgradeSchema = pickFields(upgradeAnswer, 'version');
 
 async function upgrade(stage: Stage): Promise<string> {
   const versionBy = async (method: 'GET' | 'POST'): Promise<number> =>

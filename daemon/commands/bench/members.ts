@@ -3,14 +3,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import * as z from 'zod';
+import type * as z from 'zod';
 import { createClient } from '../../../src/client/index.ts';
-import { membersSchema, statusSchema } from '../../cli/answers.ts';
+import { tokenAnswer } from '../../../src/contract/answers/members.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
+import { membersSchema, statusSchema } from '../../cli/answers/status.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
 import { Http, pause } from '../../cli/http.ts';
+import { freeRange } from '../../node/addresses.ts';
 import { Loops } from './loops.ts';
 import { lostWrites, Writers } from './writers.ts';
-import { CliError, exitCodes } from '../../cli/errors.ts';
-import { freeRange } from '../../node/addresses.ts';
 
 export interface MembersBench {
   readonly executable: string;
@@ -128,9 +130,9 @@ class GrowingCluster {
   async grow(size: number): Promise<void> {
     for (let number = size - 1; number <= size; number++) {
       const name = `node-${number}`;
-      const { token } = z
-        .object({ token: z.string() })
-        .parse(await this.#until('a token', () => this.#request('POST', '/v1/members/tokens', {})));
+      const { token } = pickFields(tokenAnswer, 'token').parse(
+        await this.#until('a token', () => this.#request('POST', '/v1/members/tokens', {})),
+      );
       const [http, peer] = [String(this.#httpPort + number - 1), String(this.#peerPort + number - 1)];
       const at = ['--data-dir', join(this.#directory, name), '--http-port', http, '--peer-port', peer];
       const args = ['start', ...at, '--join', this.endpoints[0] ?? '', '--token', token, ...this.#timing];

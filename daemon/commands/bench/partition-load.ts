@@ -1,5 +1,5 @@
 import { createClient, type QuorateClient, QuorateError } from '../../../src/client/index.ts';
-import { taskSchema } from '../../cli/answers.ts';
+import { taskSchema } from '../../cli/answers/tasks.ts';
 import { type Http, pause } from '../../cli/http.ts';
 import { Loops } from './loops.ts';
 import { lostWrites, Writers } from './writers.ts';

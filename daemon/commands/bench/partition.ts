@@ -3,13 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import * as z from 'zod';
-import { statusSchema } from '../../cli/answers.ts';
-import { DevCluster } from '../../dev/dev-cluster.ts';
+import { statusAnswer } from '../../../src/contract/answers/status.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
+import { statusSchema } from '../../cli/answers/status.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
 import { Http, pause } from '../../cli/http.ts';
+import { DevCluster } from '../../dev/dev-cluster.ts';
+import { freeRange } from '../../node/addresses.ts';
 import { historySchema, type SplitAnswer } from '../partition/answers.ts';
 import { type LoadFigures, type LoadSize, PartitionLoad } from './partition-load.ts';
-import { CliError, exitCodes } from '../../cli/errors.ts';
-import { freeRange } from '../../node/addresses.ts';
 
 export interface PartitionBench extends LoadSize {
   readonly executable: string;
@@ -204,7 +206,7 @@ class Trials {
   }
 }
 
-const logSchema = z.object({ logChain: z.object({ chain: z.string() }) });
+const logSchema = z.object({ logChain: pickFields(statusAnswer.shape.logChain, 'chain') });
 
 /** Returns the hash chain of a node's log, which represents its state too. */
 const chainOf = (status: unknown): string => logSchema.parse(status).logChain.chain;

@@ -3,12 +3,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient, type QuorateClient } from '../../../src/client/index.ts';
-import { statusSchema } from '../../cli/answers.ts';
+import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { Http, pause } from '../../cli/http.ts';
-import { exitOf, inParallel } from './loops.ts';
 import { freeRange } from '../../node/addresses.ts';
 import { initCluster } from '../../node/genesis.ts';
+import { exitOf, inParallel } from './loops.ts';
 import { type LinkSpeed, SlowLink } from './slow-link.ts';
 
 export interface SnapshotBenchFlags {

@@ -3,6 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { openedVotesAnswer, voteAnswer } from '../../../src/contract/answers/votes.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { certificateVerifier } from '../../../src/verify/index.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
@@ -84,8 +86,8 @@ async function measure(
 }
 
 const answerSchema = z.object({
-  items: z.array(z.object({ state: z.string() })),
-  certificates: z.array(z.object({ id: z.string() }).loose()),
+  items: z.array(pickFields(voteAnswer, 'state')),
+  certificates: z.array(pickFields(openedVotesAnswer.shape.certificates.element, 'id').loose()),
 });
 
 /** Content of each request. */

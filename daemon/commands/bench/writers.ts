@@ -1,9 +1,10 @@
-import { keySchema, pageOf } from '../../cli/answers.ts';
+import { pageWith } from '../../../src/contract/lenient.ts';
+import { keySchema } from '../../cli/answers/keys.ts';
 import { everyItem, type Http } from '../../cli/http.ts';
 import type { Loops } from './loops.ts';
 
 const prefix = 'load/';
-const keyPages = pageOf(keySchema);
+const keyPages = pageWith(keySchema);
 
 export const keyOf = (lane: number, i: number): string => `${prefix}${lane}/${i}`;
 /** Value of a write. It differs for every write, so that lost and mixed-up values are noticed. */

@@ -1,11 +1,13 @@
 import * as z from 'zod';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
+import { problemAnswer } from '../../../src/contract/answers/general.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { drawnId } from '../../../src/core/cell.ts';
+import { isOperatorToken } from '../../../src/state/tokens.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { budgetMs, budgetShare, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
-import { isOperatorToken } from '../../../src/state/tokens.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import type { MemberView } from '../doctor/member-view.ts';
 import { askMembers, chosen } from './members.ts';
@@ -127,7 +129,7 @@ function checkAllowed(targets: readonly MemberView[]): void {
     );
 }
 
-const problemSchema = z.object({ code: z.string(), detail: z.string() });
+const problemSchema = pickFields(problemAnswer, 'code', 'detail');
 /** More than an honest node answers. */
 const maxAnswerBytes = 32 * 1024;
 

@@ -1,6 +1,7 @@
-import * as z from 'zod';
+import { endedFaultsAnswer } from '../../../src/contract/answers/chaos.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { regionOf } from '../../../src/placement/layout.ts';
-import { statusSchema } from '../../cli/answers.ts';
+import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import { faultsOf } from '../doctor/cluster-checks.ts';
@@ -42,7 +43,7 @@ export async function showFaults(session: Session): Promise<void> {
   );
 }
 
-const endedSchema = z.object({ ended: z.number() });
+const endedSchema = pickFields(endedFaultsAnswer, 'ended');
 
 /** `chaos stop`. @throws CliError if a node doesn't answer, because its fault goes on. */
 export async function stopFaults(session: Session): Promise<void> {

@@ -1,12 +1,11 @@
-import * as z from 'zod';
+import { voteAnswer } from '../../../src/contract/answers/votes.ts';
+import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
 import type { Http } from '../../cli/http.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import type { Check } from './cluster-checks.ts';
 import type { MemberView } from './member-view.ts';
 
-const votesSchema = z.object({
-  items: z.array(z.object({ id: voteIdSchema, state: z.string(), kind: z.string(), payload: z.string().optional() })),
-});
+const votesSchema = pageWith(pickFields(voteAnswer, 'state', 'kind', 'payload').extend({ id: voteIdSchema }));
 
 /** A check only while a vote is open that would make a learner a voter. Open votes come first in the list. */
 export async function ballotChecks(views: readonly MemberView[], http: Http): Promise<readonly Check[]> {

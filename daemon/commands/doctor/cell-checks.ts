@@ -1,6 +1,7 @@
 import * as z from 'zod';
+import { pageWith } from '../../../src/contract/lenient.ts';
 import { cellsFrom } from '../../../src/core/cell.ts';
-import { pageOf, type Status, statusSchema } from '../../cli/answers.ts';
+import { type Status, statusSchema } from '../../cli/answers/status.ts';
 import { everyItem, type Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { type Check, healthChecks } from './cluster-checks.ts';
@@ -17,8 +18,8 @@ async function named(http: Http, path: string, field: string, cell: number): Pro
   const found = new Map<string, string>();
   const all =
     field === 'id'
-      ? pageOf(record).parse(await http.request('GET', path, { query: { cell } })).items
-      : everyItem(() => http, path, pageOf(record), { cell: String(cell) });
+      ? pageWith(record).parse(await http.request('GET', path, { query: { cell } })).items
+      : everyItem(() => http, path, pageWith(record), { cell: String(cell) });
   for await (const item of all)
     found.set(String(item[field]), JSON.stringify(Object.entries(item).filter(([name]) => !ownFields.has(name))));
   return found;

@@ -1,8 +1,8 @@
-import type { Status } from '../../cli/answers.ts';
+import type { Status } from '../../cli/answers/status.ts';
 import { CliError, type ExitCode, exitCodes } from '../../cli/errors.ts';
 import type { Printer } from '../../cli/output.ts';
-import { lostStores, type MemberView, turnoutOf } from './member-view.ts';
 import { quoted } from '../../cli/suggestions.ts';
+import { lostStores, type MemberView, turnoutOf } from './member-view.ts';
 
 /** Result of one check. */
 export interface Check {

@@ -1,20 +1,20 @@
 import type { Command } from 'commander';
-import { anySignal } from '../../../src/core/any-signal.ts';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
-import type { Status } from '../../cli/answers.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
+import type { Status } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import type { ApiError, Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
-import { type Check, chaosChecks, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
 import { ballotChecks } from './ballot-checks.ts';
 import { cellChecks } from './cell-checks.ts';
+import { chaosChecks, type Check, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
+import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
 import { runtimeCheck } from './runtime-check.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
-import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
 
 // Loads a whole node, which only --data-dir needs.
 const machine = () => import('./machine-checks.ts');

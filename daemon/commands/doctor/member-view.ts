@@ -1,6 +1,6 @@
 import { isDistrust, isTurnedAway } from '../../../src/core/connect-errors.ts';
 import { certificateQuorum } from '../../../src/placement/survey.ts';
-import { type Status, statusSchema } from '../../cli/answers.ts';
+import { type Status, statusSchema } from '../../cli/answers/status.ts';
 import { exitCodes, isInterruption } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import { type Session, wayTo } from '../../cli/session.ts';

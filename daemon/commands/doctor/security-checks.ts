@@ -1,10 +1,11 @@
-import * as z from 'zod';
+import { clientTokensAnswer } from '../../../src/contract/answers/tokens.ts';
+import { itemOf, pageWith, pickFields } from '../../../src/contract/lenient.ts';
+import { isLoopback } from '../../../src/core/loopback.ts';
 import { exitCodes, tooFewVotersAdvice } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { canChangeMembers, type Check } from './cluster-checks.ts';
 import { askStatus, type MemberView, refusalOf, turnoutOf } from './member-view.ts';
-import { isLoopback } from '../../../src/core/loopback.ts';
 
 /** A dishonest member may have any text as its address. */
 const hostOf = ({ http }: MemberView): string => (URL.canParse(http) ? new URL(http).hostname : http);
@@ -30,9 +31,7 @@ export async function openPorts(views: readonly MemberView[], { settings, contex
   return open.filter((view) => usesTokens || !isLocal(view)).map(({ name }) => name);
 }
 
-const tokensSchema = z.object({
-  items: z.array(z.object({ id: z.string(), creator: z.string().optional(), expires: z.string().optional() })),
-});
+const tokensSchema = pageWith(pickFields(itemOf(clientTokensAnswer), 'id', 'creator', 'expires'));
 
 /** Checks that tokens expire, but for that of `cluster init`. No check for a client that may not list them. */
 export async function tokenChecks(http: Http): Promise<readonly Check[]> {

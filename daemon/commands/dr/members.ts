@@ -1,12 +1,13 @@
 import * as z from 'zod';
+import { replicationAnswer } from '../../../src/contract/answers/replication.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { regionOf, zoneOf } from '../../../src/placement/layout.ts';
-import { membersSchema } from '../../cli/answers.ts';
+import { membersSchema } from '../../cli/answers/status.ts';
 import type { Http } from '../../cli/http.ts';
 import type { layoutAnswerSchema } from '../layout.ts';
 
-const replicationSchema = z.object({
-  leader: z.string(),
-  members: z.array(z.object({ nodeId: z.string(), lagEntries: z.number(), lagMs: z.number(), lastContactMs: z.number() })),
+const replicationSchema = pickFields(replicationAnswer, 'leader').extend({
+  members: z.array(pickFields(replicationAnswer.shape.members.element, 'nodeId', 'lagEntries', 'lagMs', 'lastContactMs')),
 });
 
 /** A member with its place, and how far it is behind. */

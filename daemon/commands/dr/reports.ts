@@ -1,14 +1,13 @@
-import * as z from 'zod';
+import type * as z from 'zod';
+import { recoveryAnswer } from '../../../src/contract/answers/recovery.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { ApiError } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 
-const reportSchema = z.object({ ts: z.number(), index: z.number(), stateHash: z.string(), tookMs: z.number(), ageMs: z.number() });
+const reportSchema = pickFields(recoveryAnswer.shape.copy.unwrap(), 'ts', 'index', 'stateHash', 'tookMs', 'ageMs');
 
 /** The answer to `GET /v1/dr`. */
-export const recoverySchema = z.object({
-  clusterId: z.string(),
-  ts: z.number(),
-  recovery: z.object({ keys: z.array(z.string()), quorum: z.number() }).nullable(),
+export const recoverySchema = pickFields(recoveryAnswer, 'clusterId', 'ts', 'recovery', 'copy', 'drill', 'failure').extend({
   copy: reportSchema.nullable(),
   drill: reportSchema.nullable(),
   failure: reportSchema.nullable(),

@@ -1,15 +1,9 @@
 import type { Command } from 'commander';
+import { pageWith } from '../../../src/contract/lenient.ts';
 import { cellOf } from '../../../src/core/cell.ts';
-import {
-  type AgentAnswer,
-  agentSchema,
-  groupSchema,
-  membersSchema,
-  pageOf,
-  statusSchema,
-  type TaskAnswer,
-  taskSchema,
-} from '../../cli/answers.ts';
+import { type AgentAnswer, agentSchema, groupSchema } from '../../cli/answers/agents.ts';
+import { membersSchema, statusSchema } from '../../cli/answers/status.ts';
+import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -78,7 +72,7 @@ async function showAgent(session: Session, id: string): Promise<void> {
   const agent = await witnessed(agentSchema.parse(answer), session);
   // Asks for these states alone: the agent may have ended thousands of tasks before.
   const tasksIn = async (state: string): Promise<readonly TaskAnswer[]> =>
-    pageOf(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { agent: id, state, limit, consistency } })).items;
+    pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { agent: id, state, limit, consistency } })).items;
   const held = (await Promise.all(heldStates.map(tasksIn))).flat();
   // A cluster of an older state version has no seats.
   const groupNamed = (name: string): Promise<unknown> =>
@@ -117,7 +111,7 @@ async function showTask(session: Session, id: string): Promise<void> {
   // A page for each status: thousands of agents that are down may come before the only one that is available.
   const agentsWith = async (query: { readonly all?: string | undefined; readonly swarm?: string | undefined }): Promise<AgentAnswer[]> => {
     const pages = agentStatuses.map(async (status) =>
-      pageOf(agentSchema).parse(await http.request('GET', '/v1/agents', { query: { ...query, status, limit, consistency } })),
+      pageWith(agentSchema).parse(await http.request('GET', '/v1/agents', { query: { ...query, status, limit, consistency } })),
     );
     return (await Promise.all(pages)).flatMap(({ items }) => items);
   };

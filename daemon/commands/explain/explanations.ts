@@ -1,10 +1,12 @@
 import { taskArgument } from '../../../src/core/ids.ts';
-import type { AgentAnswer, GroupAnswer, Status, TaskAnswer } from '../../cli/answers.ts';
+import type { AgentAnswer, GroupAnswer } from '../../cli/answers/agents.ts';
+import type { Status } from '../../cli/answers/status.ts';
+import type { TaskAnswer } from '../../cli/answers/tasks.ts';
 import { gateLines } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
+import { quoted } from '../../cli/suggestions.ts';
 import type { LostStores } from '../doctor/member-view.ts';
 import type { PartitionAnswer, SplitAnswer } from '../partition/answers.ts';
-import { quoted } from '../../cli/suggestions.ts';
 
 /** An explanation: one sentence, and the reasons for it. */
 export interface Explanation {

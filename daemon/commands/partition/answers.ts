@@ -1,44 +1,35 @@
 import * as z from 'zod';
+import { partitionAnswer, splitsAnswer } from '../../../src/contract/answers/partition.ts';
+import { itemOf, pickFields } from '../../../src/contract/lenient.ts';
 
 // Fields of the API's answers that the partition commands use. Unknown fields of newer nodes pass through.
 
-const sides = z.array(z.array(z.string()));
-
-export const partitionSchema = z.object({
-  node: z.string(),
-  state: z.string(),
-  class: z.string(),
-  degraded: z.boolean(),
-  rows: z.array(
-    z.object({
-      node: z.string(),
-      ageMs: z.number().optional(),
-      hears: z.array(z.string()),
-      leader: z.string().optional(),
-      term: z.number(),
-      commitIndex: z.number(),
-      score: z.number(),
-      link: z.string(),
-      evidence: z
-        .object({
-          accuser: z.string(),
-          measure: z.string(),
-          value: z.number(),
-          bound: z.number(),
-          silenceMs: z.number(),
-          score: z.number(),
-        })
-        .optional(),
-      reachedByOthers: z.boolean(),
-    }),
-  ),
-  sides,
-  oneWay: z.array(z.object({ from: z.string(), to: z.string() })),
-  raftOk: z.boolean(),
-  preferredLeaders: z.array(z.string()),
+/** JSON writes null for an infinite value. */
+const measured = z
+  .number()
+  .nullable()
+  .transform((value) => value ?? Infinity);
+const row = partitionAnswer.shape.rows.element;
+const rowSchema = pickFields(row, 'node', 'ageMs', 'hears', 'leader', 'term', 'commitIndex', 'score', 'link', 'reachedByOthers').extend({
+  evidence: pickFields(row.shape.evidence.unwrap(), 'accuser', 'measure', 'value', 'bound', 'silenceMs', 'score')
+    .extend({ value: measured })
+    .optional(),
 });
+export const partitionSchema = pickFields(
+  partitionAnswer,
+  'node',
+  'state',
+  'class',
+  'degraded',
+  'rows',
+  'sides',
+  'oneWay',
+  'raftOk',
+  'preferredLeaders',
+).extend({ rows: z.array(rowSchema) });
 export type PartitionAnswer = z.infer<typeof partitionSchema>;
 
+/** The fields of all kinds in one, so that a kind of another release is no error. */
 const happening = z.object({
   kind: z.string(),
   atMs: z.number(),
@@ -54,30 +45,38 @@ const happening = z.object({
   index: z.number().optional(),
 });
 
-const reportSchema = z.object({
-  detectedMs: z.number(),
-  healedMs: z.number(),
-  durationMs: z.number(),
-  reElected: z.boolean(),
-  leaderBefore: z.string().nullable(),
-  leaderAfter: z.string().nullable(),
-  termBefore: z.number(),
-  termAfter: z.number(),
-  raft: z.object({ caughtUpEntries: z.number(), truncated: z.array(z.unknown()), snapshots: z.number() }),
-  gossip: z.object({ merged: z.number(), conflicts: z.array(z.unknown()) }),
-  tasks: z.object({ kept: z.number(), fenced: z.array(z.unknown()), requeued: z.number() }),
-  notes: z.array(z.string()),
+const report = itemOf(splitsAnswer).shape.report.unwrap();
+const counted = z.array(z.unknown());
+const reportSchema = pickFields(
+  report,
+  'detectedMs',
+  'healedMs',
+  'durationMs',
+  'reElected',
+  'leaderBefore',
+  'leaderAfter',
+  'termBefore',
+  'termAfter',
+  'raft',
+  'gossip',
+  'tasks',
+  'notes',
+).extend({
+  raft: pickFields(report.shape.raft, 'caughtUpEntries', 'snapshots').extend({ truncated: counted }),
+  gossip: pickFields(report.shape.gossip, 'merged').extend({ conflicts: counted }),
+  tasks: pickFields(report.shape.tasks, 'kept', 'requeued').extend({ fenced: counted }),
 });
 
-const splitSchema = z.object({
-  id: z.string(),
-  startMs: z.number(),
-  detectedMs: z.number().nullable(),
-  endMs: z.number().nullable(),
-  class: z.string(),
-  sides,
-  happenings: z.array(happening),
-  report: reportSchema.nullable(),
-});
+const splitSchema = pickFields(
+  itemOf(splitsAnswer),
+  'id',
+  'startMs',
+  'detectedMs',
+  'endMs',
+  'class',
+  'sides',
+  'happenings',
+  'report',
+).extend({ happenings: z.array(happening), report: reportSchema.nullable() });
 export type SplitAnswer = z.infer<typeof splitSchema>;
 export const historySchema = z.object({ items: z.array(splitSchema) });

@@ -1,12 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { statusSchema } from '../../cli/answers.ts';
+import { drawSplit } from '../../../sim/picture/split.ts';
+import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from './answers.ts';
-import { drawSplit } from '../../../sim/picture/split.ts';
 
 /** `partition …`: shows the reachability matrix and past splits, and draws a split. */
 export function addPartitionCommands(program: Command, context: Context): void {

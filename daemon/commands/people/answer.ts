@@ -1,8 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { claimedAnswer } from '../../../src/contract/answers/claims.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { registeredSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
+import { registeredSchema } from '../../cli/answers/agents.ts';
+import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -12,7 +15,7 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { withTask } from '../../cli/short-ids.ts';
 import { taskPath } from '../task/task.ts';
 
-const claimSchema = z.object({ items: z.array(z.object({ fence: z.number() })) });
+const claimSchema = z.object({ items: z.array(pickFields(claimedAnswer, 'fence')) });
 
 /** `answer`. */
 export function addAnswerCommand(program: Command, context: Context): void {

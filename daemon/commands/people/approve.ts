@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { submittedSchema, taskSchema } from '../../cli/answers.ts';
+import { submittedSchema, taskSchema } from '../../cli/answers/tasks.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
+import { byFlag, personOf } from '../../cli/person.ts';
+import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { quoted } from '../../cli/suggestions.ts';
-import { byFlag, personOf } from '../../cli/person.ts';
-import { type Session } from '../../cli/session.ts';
 import { stateText, taskPath } from '../task/task.ts';
-import { decided, judge } from '../vote/vote.ts';
 import { castCommand, voteSchema } from '../vote/vote-text.ts';
+import { decided, judge } from '../vote/vote.ts';
 
 interface ApproveFlags {
   readonly reject?: boolean;

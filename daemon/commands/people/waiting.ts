@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { closedGateSchema } from '../../cli/answers.ts';
+import { voteAnswer } from '../../../src/contract/answers/votes.ts';
+import { waitingAnswer } from '../../../src/contract/answers/waiting.ts';
+import { itemOf, pageWith, pickFields } from '../../../src/contract/lenient.ts';
+import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { gateLines } from '../../cli/facts.ts';
@@ -10,13 +13,8 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import { castCommand } from '../vote/vote-text.ts';
 
-const itemSchema = closedGateSchema.extend({
-  queue: z.string(),
-  agent: z.string().optional(),
-  task: z.string().optional(),
-  title: z.string().optional(),
-});
-const waitingSchema = z.object({ items: z.array(itemSchema), isCut: z.boolean() });
+const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'agent', 'task', 'title').shape);
+const waitingSchema = pickFields(waitingAnswer, 'items', 'isCut').extend({ items: z.array(itemSchema) });
 
 function itemText(item: z.infer<typeof itemSchema>): string {
   const { task, queue, title } = item;
@@ -24,8 +22,8 @@ function itemText(item: z.infer<typeof itemSchema>): string {
   return [visible(heading), ...gateLines([item])].join('\n  ');
 }
 
-const voteSchema = z.object({ id: voteIdSchema, state: z.string(), kind: z.string(), subject: z.string() });
-const votesSchema = z.object({ items: z.array(voteSchema), cursor: z.string().optional() });
+const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject').extend({ id: voteIdSchema });
+const votesSchema = pageWith(voteSchema);
 type Vote = z.infer<typeof voteSchema>;
 
 const voteText = ({ id, kind, subject }: Vote): string =>

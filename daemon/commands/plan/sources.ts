@@ -1,6 +1,8 @@
-import { anySignal } from '../../../src/core/any-signal.ts';
-import { type HttpAnswer, secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import * as z from 'zod';
+import { type HttpAnswer, secureFetch } from '../../../src/client/link/secure-fetch.ts';
+import { memberAnswer } from '../../../src/contract/answers/members.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import { noteTo } from '../../cli/output.ts';
@@ -46,7 +48,7 @@ export async function fromFiles(files: readonly string[], reader: Reader): Promi
   return { scrapes: parts.flatMap(({ scrapes }) => scrapes), benched: parts.flatMap(({ benched }) => benched) };
 }
 
-const membersSchema = z.object({ members: z.array(z.object({ http: z.string(), voter: z.boolean() })) });
+const membersSchema = z.object({ members: z.array(pickFields(memberAnswer, 'http', 'voter')) });
 
 /** Reads the metrics of all members once a second, or 300 times in a longer span. A member that is down is left out. */
 export async function fromCluster(session: Session, durationMs: number): Promise<readonly Scrape[]> {

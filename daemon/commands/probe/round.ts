@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import * as z from 'zod';
+import { keyAnswer, writtenKeyAnswer } from '../../../src/contract/answers/keys.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { CliError } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
 
@@ -12,8 +13,8 @@ export type Outcome =
 
 export type Round = Outcome & { readonly endpoint: string };
 
-const written = z.object({ version: z.number() });
-const read = z.object({ version: z.number(), value: z.string() });
+const written = pickFields(writtenKeyAnswer, 'version');
+const read = pickFields(keyAnswer, 'version', 'value');
 const refusals: ReadonlySet<number> = new Set([400, 401, 403, 421]);
 
 /**

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { pageOf } from '../../cli/answers.ts';
+import { queueStatsAnswer } from '../../../src/contract/answers/queue-stats.ts';
+import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { everyItem } from '../../cli/http.ts';
@@ -8,21 +9,13 @@ import { tableText } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 
-const number = z.number();
-const durationsSchema = z.looseObject({ count: number, p50Ms: number, p99Ms: number });
-const figuresSchema = z.looseObject({
-  submitted: number,
-  waited: durationsSchema,
-  ran: durationsSchema,
-  ends: z.array(z.object({ state: z.string(), reason: z.string().optional(), count: number })),
-  breakersOpened: number,
-  outages: number,
-  mostWaiting: number,
-});
-const summarySchema = figuresSchema.extend({ queue: z.string(), since: z.string(), waiting: number, running: number });
+const durationsSchema = pickFields(queueStatsAnswer.shape.waited, 'count', 'p50Ms', 'p99Ms').loose();
+const figuresSchema = pickFields(queueStatsAnswer, 'submitted', 'waited', 'ran', 'ends', 'breakersOpened', 'outages', 'mostWaiting')
+  .extend({ waited: durationsSchema, ran: durationsSchema })
+  .loose();
+const summarySchema = figuresSchema.extend(pickFields(queueStatsAnswer, 'queue', 'since', 'waiting', 'running').shape);
 const statsSchema = summarySchema.extend({
-  breakersOpen: number,
-  ruleCache: z.object({ hits: number, misses: number }),
+  ...pickFields(queueStatsAnswer, 'breakersOpen', 'ruleCache').shape,
   minutes: z.array(figuresSchema.extend({ at: z.string() })),
 });
 type Figures = z.infer<typeof figuresSchema>;
@@ -74,7 +67,7 @@ export function addQueueStats(queue: Command, context: Context): void {
 async function showAll(session: Session, isCsv: boolean): Promise<void> {
   const items: z.infer<typeof summarySchema>[] = [];
   const { consistency } = session.settings;
-  for await (const item of everyItem(() => session.http, '/v1/queue-stats', pageOf(summarySchema), { consistency })) items.push(item);
+  for await (const item of everyItem(() => session.http, '/v1/queue-stats', pageWith(summarySchema), { consistency })) items.push(item);
   show(session, isCsv, { items }, items, [
     ['queue', ({ queue }) => queue],
     ['waiting', ({ waiting }) => waiting],

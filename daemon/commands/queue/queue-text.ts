@@ -1,45 +1,48 @@
 import * as z from 'zod';
-import { closedGateSchema } from '../../cli/answers.ts';
+import { queueAnswer } from '../../../src/contract/answers/queues.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
+import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { type Fact, factLines, gateLines, pairsText } from '../../cli/facts.ts';
 import { count } from '../explain/explanations.ts';
 
 const [text, number] = [z.string(), z.number()];
-const rateSchema = z.object({ count: number, perMs: number, burst: number }).optional();
 
-export const queueSchema = z.looseObject({
-  name: text,
-  weight: number,
-  strategy: text,
-  weights: z.record(text, number),
-  requires: z.array(text),
-  swarm: text.optional(),
-  task: z.object({
-    priority: number,
-    maxAttempts: number,
-    leaseMs: number,
-    attemptTimeoutMs: number.optional(),
-    backoff: z.object({ baseMs: number, factor: number, maxMs: number }),
-  }),
-  maxWaiting: number,
-  warnAt: number,
-  maxRunning: number.optional(),
-  rate: rateSchema,
-  intake: rateSchema,
-  budget: z.record(text, z.union([number, z.object({ limit: number, reserve: number })])).optional(),
-  breaker: z.object({ failures: number, openMs: number, trialMs: number }),
-  dead: z.object({ keep: number, forMs: number }),
-  keepMs: number.optional(),
-  agingMs: number.optional(),
-  warnings: z.array(text).optional(),
-  spent: z.record(text, number).optional(),
-  periodEndsAt: text.optional(),
-  waiting: number,
-  running: number,
-  tasks: z.record(text, number),
-  level: text,
-  closed: z.array(closedGateSchema),
-});
+export const queueSchema = pickFields(
+  queueAnswer,
+  'name',
+  'weight',
+  'strategy',
+  'weights',
+  'requires',
+  'swarm',
+  'task',
+  'maxWaiting',
+  'warnAt',
+  'maxRunning',
+  'rate',
+  'intake',
+  'budget',
+  'breaker',
+  'dead',
+  'keepMs',
+  'agingMs',
+  'warnings',
+  'spent',
+  'periodEndsAt',
+  'waiting',
+  'running',
+  'tasks',
+  'level',
+  'closed',
+)
+  .partial({ keepMs: true, agingMs: true })
+  .extend({
+    weights: z.record(text, number),
+    budget: z.record(text, z.union([number, z.object({ limit: number, reserve: number })])).optional(),
+    closed: z.array(closedGateSchema),
+  })
+  .loose();
 type Queue = z.infer<typeof queueSchema>;
 type Rate = NonNullable<Queue['rate']>;
 

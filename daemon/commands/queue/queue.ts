@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import { pageOf } from '../../cli/answers.ts';
+import { pageWith } from '../../../src/contract/lenient.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
@@ -21,7 +21,7 @@ export function addQueueCommands(program: Command, context: Context): void {
     .action(async (flags: PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/queues', { query: { ...flags, consistency: settings.consistency } });
-      const { items, cursor } = pageOf(queueSchema).parse(answer);
+      const { items, cursor } = pageWith(queueSchema).parse(answer);
       printer.rows(answer, items, queueHead, queueRow);
       for (const { warnings = [] } of items) for (const warning of warnings) printer.note(`warning: ${warning}`);
       printer.more(cursor);

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
-import { pageOf, taskSchema } from '../../cli/answers.ts';
+import { purgedAnswer } from '../../../src/contract/answers/tasks.ts';
+import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
+import { taskSchema } from '../../cli/answers/tasks.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
@@ -35,7 +36,7 @@ export function addDlqCommands(program: Command, context: Context): void {
     .action(async (flags: Filter & PageFlags, command: Command) => {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/tasks', { query: { ...flags, state: 'dead', consistency: settings.consistency } });
-      const { items, cursor } = pageOf(taskSchema).parse(answer);
+      const { items, cursor } = pageWith(taskSchema).parse(answer);
       if (items.length === 0) await checkQueue(flags, http, settings.consistency);
       printer.rows(answer, items, ['TASK', 'TYPE', 'QUEUE', 'ATTEMPTS', 'AGENT', 'ERROR'], (task) => [
         task.id,
@@ -70,7 +71,7 @@ export function addDlqCommands(program: Command, context: Context): void {
         isRepeatable: true,
         idempotencyKey: crypto.randomUUID(),
       });
-      const { purged } = z.object({ purged: z.number() }).parse(answer);
+      const { purged } = pickFields(purgedAnswer, 'purged').parse(answer);
       if (purged === 0) await checkQueue(filter, http);
       printer.value(answer, () => `deleted ${count(purged, 'dead task')}`);
       if (purged === 0) printer.note('No dead task matches, or other tasks wait for those that do; see `quorate dlq list`');
@@ -93,7 +94,7 @@ const shortened = (error: string): string => (error.length > maxErrorShown ? `${
 /** Retries the tasks that are dead now, each once. One that is rejected doesn't hold up the others. */
 async function retryAll(filter: Filter, { http, printer }: Session): Promise<void> {
   const ids: string[] = [];
-  for await (const { id } of everyItem(() => http, '/v1/tasks', pageOf(taskSchema), { ...filter, state: 'dead' })) ids.push(id);
+  for await (const { id } of everyItem(() => http, '/v1/tasks', pageWith(taskSchema), { ...filter, state: 'dead' })) ids.push(id);
   if (ids.length === 0) await checkQueue(filter, http);
   const refusals: { readonly id: string; readonly error: ApiError }[] = [];
   const failures: CliError[] = [];

@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { refusalAnswer, taskChangeAnswer } from '../../../src/contract/answers/tasks.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { failure, failureCode, isDefinite } from '../../../src/core/errors.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import type { Context } from '../../cli/context.ts';
@@ -20,7 +22,10 @@ const maxTasks = 1000;
 
 const answerSchema = z.object({
   items: z.array(
-    z.looseObject({ id: z.string(), state: z.string().optional(), code: z.string().optional(), detail: z.string().optional() }),
+    pickFields(taskChangeAnswer, 'id', 'state')
+      .extend(pickFields(refusalAnswer, 'code', 'detail').shape)
+      .partial({ state: true, code: true, detail: true })
+      .loose(),
   ),
 });
 

@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
-import * as z from 'zod';
+import type * as z from 'zod';
+import { outputAnswer } from '../../../src/contract/answers/task-output.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
-import { type Session } from '../../cli/session.ts';
+import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 
-const outputSchema = z.looseObject({ state: z.string(), fence: z.number(), offset: z.number(), end: z.number(), text: z.string() });
+const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text').loose();
 type Output = z.infer<typeof outputSchema>;
 
 /** Pause between two reads. Workers send their output once a second. */

@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import { refusalAnswer } from '../../../src/contract/answers/tasks.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import type { Item } from '../../cli/json-items.ts';
@@ -15,7 +17,12 @@ const maxBatchBytes = 900_000;
 const maxRemarks = 5;
 
 const answerSchema = z.object({
-  items: z.array(z.looseObject({ created: z.boolean().optional(), code: z.string().optional(), detail: z.string().optional() })),
+  items: z.array(
+    z
+      .looseObject({ created: z.boolean() })
+      .extend(pickFields(refusalAnswer, 'code', 'detail').shape)
+      .partial(),
+  ),
 });
 
 /** Returns for example `submitted 3 tasks, 197 existed`. */

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
-import { taskArgument } from '../../../src/core/ids.ts';
+import { pageWith } from '../../../src/contract/lenient.ts';
 import { drawnId } from '../../../src/core/cell.ts';
-import { pageOf, submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
+import { taskArgument } from '../../../src/core/ids.ts';
+import { submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import { durationFrom, formerly, keyword, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
@@ -18,7 +19,7 @@ import { few, historyOf } from '../explain/explanations.ts';
 import { addOutput } from './output.ts';
 import { againWith, submitMany } from './submit-many.ts';
 import { taskList } from './task-file.ts';
-import { type TaskFlags, taskFieldsOf, traceHeaders, withTaskFlags } from './task-flags.ts';
+import { taskFieldsOf, type TaskFlags, traceHeaders, withTaskFlags } from './task-flags.ts';
 import { treeSchema, treeText } from './tree.ts';
 
 export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
@@ -230,7 +231,7 @@ function addList(task: Command, context: Context): void {
       const { http, printer, settings } = openSession(self, context);
       const query = { ...flags, consistency: settings.consistency };
       const answer = await http.request('GET', '/v1/tasks', { query });
-      const page = pageOf(taskSchema).parse(answer);
+      const page = pageWith(taskSchema).parse(answer);
       printer.rows(answer, page.items, ['TASK', 'TYPE', 'STATE', 'ATTEMPT', 'AGENT', 'REQUIRES', 'QUEUE', 'WAITS FOR'], (item) => [
         item.id,
         item.type,

@@ -1,28 +1,22 @@
 import * as z from 'zod';
+import { treeAnswer } from '../../../src/contract/answers/trees.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import { count, few } from '../explain/explanations.ts';
 
-const nodeSchema = z.looseObject({
-  id: z.string(),
-  type: z.string(),
-  state: z.string(),
-  agent: z.string().optional(),
-  title: z.string().optional(),
-  via: z.string().optional(),
-});
+const nodeSchema = pickFields(treeAnswer.shape.task, 'id', 'type', 'state', 'agent', 'title', 'via').loose();
 type Node = z.infer<typeof nodeSchema>;
 
-const edgeSchema = z.object({ from: z.string(), to: z.string() });
+const edgeSchema = pickFields(treeAnswer.shape.edges.element, 'from', 'to');
 type Edge = z.infer<typeof edgeSchema>;
 
-export const treeSchema = z.object({
+export const treeSchema = pickFields(treeAnswer, 'task', 'after', 'blocks', 'edges', 'isCut').extend({
   task: nodeSchema,
   after: z.array(nodeSchema),
   blocks: z.array(nodeSchema),
   edges: z.array(edgeSchema).default([]),
-  isCut: z.boolean(),
 });
 
 /** Levels that are drawn. Deeper lines would be mostly indentation. */

@@ -1,13 +1,9 @@
 import * as z from 'zod';
+import { vitalsAnswer } from '../../../src/contract/answers/upgrade.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { latencyBoundOf, latencyBuckets } from '../../../src/core/latency-buckets.ts';
 
-export const vitalsSchema = z.object({
-  uptimeMs: z.number(),
-  slots: z.array(z.object({ ageMs: z.number(), requests: z.number(), failed: z.number(), writes: z.array(z.number()) })),
-  elections: z.array(z.object({ term: z.number(), ageMs: z.number(), asked: z.boolean() })),
-  crashes: z.array(z.number()),
-  repairedIndex: z.number(),
-});
+export const vitalsSchema = pickFields(vitalsAnswer, 'uptimeMs', 'slots', 'elections', 'crashes', 'repairedIndex');
 export type Vitals = z.infer<typeof vitalsSchema> & { readonly name: string };
 
 /** The requests of all nodes in a span of time. */

@@ -1,4 +1,6 @@
-import * as z from 'zod';
+import { transferAnswer } from '../../../src/contract/answers/members.ts';
+import { backAnswer } from '../../../src/contract/answers/upgrade.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { type Permit, permitKey, permitMs, roundKey } from '../../../src/core/permit.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
@@ -121,7 +123,7 @@ async function handOver(session: Session, found: Survey, node: Seen, { isBack }:
   const leader = found.members.find(({ nodeId }) => nodeId === found.leader);
   const http = leader === undefined ? session.http : session.at(leader.url);
   const answer = await http.request('POST', '/v1/leader/transfer', { body: old[0] === undefined ? {} : { to: old[0].nodeId } });
-  return z.object({ leader: z.string() }).parse(answer).leader;
+  return pickFields(transferAnswer, 'leader').parse(answer).leader;
 }
 
 const put = (http: Http, key: string, value: object, ifVersion?: number): Promise<unknown> =>
@@ -135,7 +137,7 @@ async function takeOldState(session: Session, node: Seen, old: readonly Seen[], 
   const { printer, context, settings } = session;
   const init = { body: { from: old.map(({ nodeId }) => nodeId) }, isRepeatable: true };
   const ask = async (): Promise<boolean> =>
-    z.object({ done: z.boolean() }).parse(await node.http.request('POST', '/v1/upgrade/back', init)).done;
+    pickFields(backAnswer, 'done').parse(await node.http.request('POST', '/v1/upgrade/back', init)).done;
   const endMs = performance.now() + settings.timeoutMs;
   let refusal: ApiError | undefined;
   do {

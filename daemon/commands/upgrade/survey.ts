@@ -1,19 +1,21 @@
 import * as z from 'zod';
+import { indexAnswer } from '../../../src/contract/answers/general.ts';
+import { replicationAnswer } from '../../../src/contract/answers/replication.ts';
+import { statusAnswer } from '../../../src/contract/answers/status.ts';
+import { upgradeAnswer } from '../../../src/contract/answers/upgrade.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
 import { fieldsIn, type Permit, permitIn, permitKey, roundKey, upgradedIn } from '../../../src/core/permit.ts';
-import { keySchema, statusSchema } from '../../cli/answers.ts';
+import { keySchema } from '../../cli/answers/keys.ts';
+import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError, type Http, pause } from '../../cli/http.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import { type Finding, trafficSchema, type Vitals, vitalsSchema } from './judge.ts';
 import type { Member, Picture } from './order.ts';
 
-export const upgradeSchema = z.object({
-  version: z.number(),
+export const upgradeSchema = pickFields(upgradeAnswer, 'version').extend({
   members: z.array(
-    z.object({
-      nodeId: z.string(),
-      name: z.string(),
-      knows: z.number(),
+    pickFields(upgradeAnswer.shape.members.element, 'nodeId', 'name', 'knows').extend({
       holds: z.boolean().default(false),
       hasVoted: z.boolean().default(false),
     }),
@@ -33,10 +35,8 @@ const roundSchema = z.object({
 });
 export type Round = z.infer<typeof roundSchema>;
 
-const lagSchema = z.object({ members: z.array(z.object({ nodeId: z.string(), lagMs: z.number() })) });
-const auditSchema = z.object({
-  audit: z.object({ index: z.number(), differing: z.array(z.string()), silent: z.array(z.string()) }).nullable(),
-});
+const lagSchema = z.object({ members: z.array(pickFields(replicationAnswer.shape.members.element, 'nodeId', 'lagMs')) });
+const auditSchema = z.object({ audit: pickFields(statusAnswer.shape.audit.unwrap(), 'index', 'differing', 'silent').nullable() });
 
 export interface Seen extends Member {
   readonly url: string;
@@ -164,7 +164,7 @@ export async function audit(session: Session, found: Survey, also: readonly Seen
     if (!isMissing(error)) throw error;
   });
   if (asked === undefined) return finding('not known', `the release of the leader ${leader.name} begins no audit on request`);
-  const { index } = z.object({ index: z.number() }).parse(asked);
+  const { index } = pickFields(indexAnswer, 'index').parse(asked);
   const endMs = performance.now() + session.settings.timeoutMs;
   const namesOf = (ids: readonly string[], members = found.members): string =>
     members.flatMap(({ nodeId, name }) => (ids.includes(nodeId) ? name : [])).join(', ');

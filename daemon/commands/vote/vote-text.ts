@@ -1,40 +1,37 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
+import { evidenceAnswer, voteAnswer } from '../../../src/contract/answers/votes.ts';
+import { itemOf, pickFields } from '../../../src/contract/lenient.ts';
 import { emptyDigest, meaningOf } from '../../../src/core/vote-meaning.ts';
 import { visible } from '../../cli/output.ts';
 import { quoted, voteIdSchema } from '../../cli/suggestions.ts';
 
-export const voteSchema = z.object({
-  id: voteIdSchema,
-  state: z.enum(['open', 'decided', 'no_consensus']),
-  kind: z.string(),
-  subject: z.string(),
-  outcome: z.string().optional(),
-  n: z.number(),
-  f: z.number(),
-  quorum: z.number(),
-  minSupport: z.number().optional(),
-  options: z.array(z.string()),
-  payload: z.string().optional(),
-  payloadDigest: z.string(),
-  proposer: z.string(),
-  /** Time to vote, from when a member learns of the vote. */
-  timeoutMs: z.number(),
-  leftMs: z.number().optional(),
-  /** Time after which the result has expired. */
-  notAfterMs: z.number(),
-  ballots: z.array(z.object({ node: z.string(), choice: z.string().nullable() })),
-  certificate: z.unknown().optional(),
-});
+export const voteSchema = pickFields(
+  voteAnswer,
+  'id',
+  'state',
+  'kind',
+  'subject',
+  'outcome',
+  'n',
+  'f',
+  'quorum',
+  'minSupport',
+  'options',
+  'payload',
+  'payloadDigest',
+  'proposer',
+  'timeoutMs',
+  'leftMs',
+  'notAfterMs',
+  'ballots',
+  'certificate',
+)
+  .partial({ minSupport: true })
+  .extend({ id: voteIdSchema, certificate: z.unknown().optional(), state: voteAnswer.shape.state });
 export type VoteAnswer = z.infer<typeof voteSchema>;
 
-export const evidenceSchema = z.looseObject({
-  kind: z.string(),
-  node: z.string(),
-  proposal: z.string(),
-  detail: z.string(),
-  isTransferable: z.boolean(),
-});
+export const evidenceSchema = pickFields(itemOf(evidenceAnswer), 'kind', 'node', 'proposal', 'detail', 'isTransferable').loose();
 
 export const evidenceHead = ['NODE', 'KIND', 'VOTE', 'CONVINCES OTHERS', 'WHAT'] as const;
 export const evidenceRow = ({ node, kind, proposal, isTransferable, detail }: z.infer<typeof evidenceSchema>): readonly string[] => [

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Command } from 'commander';
+import { pageWith } from '../../../src/contract/lenient.ts';
 import {
   type CertificateDocument,
   decisionText,
@@ -10,7 +11,6 @@ import {
   verifyCertificate,
   verifyEvidence,
 } from '../../../src/verify/index.ts';
-import { pageOf } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -177,7 +177,7 @@ export function addEvidence(vote: Command, context: Context): void {
       const { http, printer } = session;
       if (check === undefined) {
         const answer = await http.request('GET', '/v1/votes/evidence');
-        return printer.rows(answer, pageOf(evidenceSchema).parse(answer).items, evidenceHead, evidenceRow);
+        return printer.rows(answer, pageWith(evidenceSchema).parse(answer).items, evidenceHead, evidenceRow);
       }
       const genesis = genesisFile(flag, session);
       const [file, members] = [await readInput(check, context), await readInput(genesis, context)];

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { membersSchema, pageOf } from '../../cli/answers.ts';
+import { pageWith } from '../../../src/contract/lenient.ts';
+import { membersSchema } from '../../cli/answers/status.ts';
 import { choiceIn, durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
@@ -161,7 +162,7 @@ function addReading(vote: Command, context: Context): void {
     .action(async (query: PageFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('GET', '/v1/votes', { query: { ...query } });
-      const { items, cursor } = pageOf(voteSchema).parse(answer);
+      const { items, cursor } = pageWith(voteSchema).parse(answer);
       printer.rows(answer, items, ['ID', 'STATE', 'OUTCOME', 'KIND', 'SUBJECT'], (one) => [
         one.id,
         one.state,

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import type { Chaos, Fault, FaultRequest } from '../../../src/api/routes/chaos.ts';
+import type { Chaos, Fault, FaultRequest } from '../../../src/api/faults.ts';
 import { failure, QuorateError } from '../../../src/core/errors.ts';
 import type { Logger, Node, NodeId } from '../../../src/index.ts';
 import { type NamedFaults, noFaults } from './link-faults.ts';

@@ -1,5 +1,7 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
+import { requestParts } from '../../contract/requests/parts.ts';
+import { taskBody } from '../../contract/requests/tasks.ts';
 import { isTaskId, taskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { compact } from '../../core/object-of.ts';
@@ -8,7 +10,6 @@ import { maxNameLength } from '../../state/bounds.ts';
 import type { Scope } from '../../state/tokens.ts';
 import { ordinalOf, type Task } from '../../tasks/task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
-import { schemaParts, taskBody } from '../schemas.ts';
 import { submissionFor, withContext } from '../submitting.ts';
 import { fitting } from '../views.ts';
 import { anySkill } from './card.ts';
@@ -45,7 +46,7 @@ const states = stateNames.map((name) => `TASK_STATE_${name}`);
 const state = z.preprocess((given) => (typeof given === 'number' ? (states[given] ?? given) : given), z.enum(states));
 const historyLength = z.int().min(0).optional();
 const contextId = z.string().max(maxNameLength).default('');
-const metadata = z.object({ skill: schemaParts.tag.optional(), approval: taskBody.shape.approval }).optional();
+const metadata = z.object({ skill: requestParts.tag.optional(), approval: taskBody.shape.approval }).optional();
 
 const part = z
   .looseObject({ text: z.string().optional(), raw: z.string().optional(), url: z.string().optional() })

@@ -1,16 +1,18 @@
 import * as z from 'zod';
-import { backgroundTimers } from '../../core/system-time.ts';
-import type { Tls } from '../port/client-port.ts';
+import { cellsAnswer } from '../../contract/answers/cells.ts';
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { copiedTokenBody, tokenParams } from '../../contract/requests/tokens.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { backgroundTimers } from '../../core/system-time.ts';
 import type { CellBook } from '../../node/members/cell-book.ts';
 import type { NodeService } from '../../node/service.ts';
 import { wrongCell } from '../../state/cells.ts';
-import { indexAnswer } from '../answers.ts';
-import { byVoter } from '../by-voter.ts';
+import { byVoter } from '../votes/by-voter.ts';
+import type { Tls } from '../port/client-port.ts';
 import { fetchAs } from '../port/own-certificate.ts';
 import { problemOf } from '../problem.ts';
 import { indexHeader, parsePart, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
-import { copiedTokenBody, noQuery, tokenParams } from '../schemas.ts';
 import { CellCall, type CellRoute } from './cell-call.ts';
 import { CellError, type CellPorts, forwardedHeader, Forwarder } from './forward.ts';
 import { routingOf } from './ways.ts';
@@ -82,12 +84,6 @@ function routed(shared: CellRoute): Route {
 }
 
 const unchecked = failure('forbidden', 'a node of another cell asks for tokens, and this one does not; set auth = "token" on all nodes');
-
-const cellsAnswer = z.object({
-  number: z.int().describe('the cell of this node'),
-  of: z.int(),
-  endpoints: z.array(z.array(z.string())).describe('the URLs of the voters of each cell'),
-});
 
 const ownRoutes = (node: NodeService, book: CellBook): Route[] => [
   route({

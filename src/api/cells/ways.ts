@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import { votesBody } from '../../contract/requests/votes.ts';
 import { cellOf, cellOfKey, cellsFrom } from '../../core/cell.ts';
-import { type FailureCode, failure, QuorateError } from '../../core/errors.ts';
+import { failure, type FailureCode, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
 import { parsePart } from '../route.ts';
-import { votesBody } from '../schemas.ts';
 import { type CellCall, isOutage, type Way } from './cell-call.ts';
 import { joinAgents, joinedBy, mergedBy, summing, tasksInOrder, waiting } from './listings.ts';
 import { creatingToken, submitting, toAllCells } from './writes.ts';

@@ -1,13 +1,13 @@
 import * as z from 'zod';
+import { tasksBody } from '../../contract/requests/tasks.ts';
 import { cellOfSubmission, cellsFrom } from '../../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../../core/errors.ts';
 import { hashOf } from '../../node/client-token.ts';
 import { apartFailure } from '../../state/cells.ts';
 import { operatorId } from '../../state/tokens.ts';
 import { parsePart, type RouteAnswer } from '../route.ts';
-import { tasksBody } from '../schemas.ts';
 import { checkPayload } from '../submitting.ts';
-import { type CellCall, isOutage, jsonIn, type CellOutcome, valuesIn, type Way } from './cell-call.ts';
+import { type CellCall, type CellOutcome, isOutage, jsonIn, valuesIn, type Way } from './cell-call.ts';
 import { withSums } from './listings.ts';
 
 const object = z.looseObject({});

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { noQuery } from '../../contract/requests/general.ts';
 import { type FailureCode, QuorateError } from '../../core/errors.ts';
 import { objectOf } from '../../core/object-of.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -6,7 +7,6 @@ import { a2aVersion, agentCard } from '../a2a/card.ts';
 import { a2aMethods, noPushes } from '../a2a/methods.ts';
 import { A2aError } from '../a2a/rpc-error.ts';
 import { route, type Route } from '../route.ts';
-import { noQuery } from '../schemas.ts';
 
 const rpcId = z.union([z.string().max(256), z.number()]);
 const rpcRequest = z.object({ jsonrpc: z.literal('2.0'), id: rpcId, method: z.string().max(256), params: z.unknown().optional() });

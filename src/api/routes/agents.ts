@@ -1,45 +1,41 @@
+import {
+  agentAnswer,
+  agentChangeAnswer,
+  agentsAnswer,
+  drainedAnswer,
+  heartbeatAnswer,
+  registeredAnswer,
+} from '../../contract/answers/agents.ts';
+import { claimAnswer } from '../../contract/answers/claims.ts';
+import { broadcastAnswer, swarmsAnswer } from '../../contract/answers/swarms.ts';
+import {
+  agentBody,
+  agentsQuery,
+  claimBody,
+  deregisterQuery,
+  drainBody,
+  heartbeatBody,
+  idParams,
+  swarmDrainBody,
+} from '../../contract/requests/agents.ts';
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { broadcastBody, swarmParams, swarmsQuery } from '../../contract/requests/swarms.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId as taskIdOf } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { seatView } from '../../node/work/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
-import { heartbeatMsOf } from '../../replica/work/liveness.ts';
 import { claimed as handedOf, type HandedTask } from '../../replica/work/claims.ts';
-import { handedLength } from '../../tasks/handed-texts.ts';
+import { heartbeatMsOf } from '../../replica/work/liveness.ts';
 import type { CommandOf } from '../../state/commands.ts';
+import { handedLength } from '../../tasks/handed-texts.ts';
 import { indexOfFence, isHeld } from '../../tasks/task.ts';
-import {
-  agentAnswer,
-  agentChangeAnswer,
-  agentsAnswer,
-  broadcastAnswer,
-  claimAnswer,
-  drainedAnswer,
-  heartbeatAnswer,
-  registeredAnswer,
-  swarmsAnswer,
-} from '../answers.ts';
 import { knowRegistration } from '../callers.ts';
-import { requestDigest } from '../first-answers.ts';
-import { beginningOf } from '../first-copy.ts';
 import { removedNode } from '../problem.ts';
+import { requestDigest } from '../repeats/first-answers.ts';
+import { beginningOf } from '../repeats/first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Sent, type Submit } from '../route.ts';
-import {
-  agentBody,
-  agentsQuery,
-  broadcastBody,
-  claimBody,
-  deregisterQuery,
-  drainBody,
-  heartbeatBody,
-  idParams,
-  noQuery,
-  readQuery,
-  swarmDrainBody,
-  swarmParams,
-  swarmsQuery,
-} from '../schemas.ts';
 import { agentView, fitting, handedView } from '../views.ts';
 
 /** Members after which a page of swarms ends, because each is looked up. */

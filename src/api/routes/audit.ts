@@ -1,9 +1,9 @@
 import { toHex } from '../../byzantine/digest.ts';
+import { auditAnswer } from '../../contract/answers/audit.ts';
+import { auditQuery } from '../../contract/requests/audit.ts';
 import { isRenewal } from '../../node/disk/audited-log.ts';
 import type { NodeService } from '../../node/service.ts';
-import { auditAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
-import { auditQuery } from '../schemas.ts';
 
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 

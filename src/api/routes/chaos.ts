@@ -1,46 +1,9 @@
-import type { Socket } from 'node:net';
-import * as z from 'zod';
+import { endedFaultsAnswer } from '../../contract/answers/chaos.ts';
+import { faultBody } from '../../contract/requests/chaos.ts';
+import { noQuery } from '../../contract/requests/general.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import type { Interruption } from '../../node/service.ts';
+import type { Chaos } from '../faults.ts';
 import { route, type Route } from '../route.ts';
-import { noQuery } from '../schemas.ts';
-
-/** Long enough to watch autopilot replace a voter. */
-const forMs = z.int().min(100).max(900_000).describe('the fault ends after this time at the latest');
-const peers = z.array(z.string().max(128)).min(1).max(128).optional().describe('names of members; by default all others');
-
-const faultBody = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('kill'), forMs }),
-  z.strictObject({ kind: z.literal('pause'), forMs }),
-  z.strictObject({ kind: z.literal('cut'), forMs, peers, direction: z.enum(['both', 'in', 'out']).default('both') }),
-  z.strictObject({ kind: z.literal('delay'), forMs, peers, delayMs: z.int().min(1).max(10_000) }),
-  z.strictObject({ kind: z.literal('memory'), forMs, megabytes: z.int().min(4).max(65_536) }),
-  z.strictObject({ kind: z.literal('processor'), forMs, percent: z.int().min(1).max(95) }),
-  z.strictObject({ kind: z.literal('disk'), forMs }),
-]);
-
-export type Fault = z.infer<typeof faultBody>;
-
-/** The request that has asked for a fault. The fault ends with its connection. */
-export interface FaultRequest {
-  readonly by: string | undefined;
-  readonly socket: Socket;
-  readonly signal: Interruption;
-  /** Tells the client that the fault begins. Resolves once that is sent. */
-  readonly announce: (text: string) => Promise<void>;
-}
-
-/** The faults of a node. They need its process, so the daemon provides them. */
-export interface Chaos {
-  readonly status: {
-    readonly allowed: boolean;
-    readonly faults: readonly { readonly kind: string; readonly detail: string; readonly leftMs: number | null }[];
-  };
-  /** Resolves when the fault has ended. @throws QuorateError, before it announces anything, if it is refused. */
-  run(fault: Fault, request: FaultRequest): Promise<void>;
-  /** Takes back all faults that requests have begun. Returns their number. */
-  endAll(): number;
-}
 
 export const chaosRoutes = (chaos: Chaos | undefined): Route[] => [
   route({
@@ -77,7 +40,7 @@ export const chaosRoutes = (chaos: Chaos | undefined): Route[] => [
     needs: 'admin',
     summary: 'Take back all faults of this node',
     query: noQuery,
-    answers: { 200: z.object({ ended: z.int() }) },
+    answers: { 200: endedFaultsAnswer },
     handle: () => ({ body: { ended: chaos?.endAll() ?? 0 } }),
   }),
 ];

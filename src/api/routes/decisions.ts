@@ -1,7 +1,9 @@
+import { badGuardsAnswer, decisionsAnswer, epochAnswer } from '../../contract/answers/decisions.ts';
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { decisionBody, decisionsQuery } from '../../contract/requests/decisions.ts';
+import { noQuery, readQuery, viewQuery } from '../../contract/requests/general.ts';
 import type { NodeService } from '../../node/service.ts';
-import { badGuardsAnswer, decisionsAnswer, epochAnswer, indexAnswer } from '../answers.ts';
 import { indexHeader, route, type Route } from '../route.ts';
-import { decisionBody, decisionsQuery, noQuery, readQuery, viewQuery } from '../schemas.ts';
 
 /** Decisions that the members made by vote and the log executes. */
 export const decisionRoutes = (node: NodeService): Route[] => [

@@ -1,17 +1,17 @@
+import { eventsQuery } from '../../contract/requests/events.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { systemTimers } from '../../core/system-time.ts';
-import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room, Share } from '../../intake/room.ts';
+import { eventTurns, SendersRoom } from '../../intake/stream-room.ts';
 import type { NodeService } from '../../node/service.ts';
+import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { maySee } from '../callers.ts';
 import { type EventsText, eventsText, idLine, newEventsText, unpooled } from '../events/event-texts.ts';
 import { followInTurns, priceOfTelling } from '../events/new-events.ts';
 import { RowEvents } from '../events/row-events.ts';
+import { sourceOf } from '../port/source.ts';
 import { removedNode } from '../problem.ts';
 import { route, type Route } from '../route.ts';
-import { eventsQuery } from '../schemas.ts';
-import { sourceOf } from '../port/source.ts';
-import { eventTurns, SendersRoom } from '../../intake/stream-room.ts';
 
 /** Interval between comments, which keep proxies from closing an idle stream and detect readers that are gone. */
 const keepAliveMs = 15_000;

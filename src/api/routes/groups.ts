@@ -1,3 +1,7 @@
+import { groupAnswer, groupsAnswer } from '../../contract/answers/groups.ts';
+import { broadcastAnswer } from '../../contract/answers/swarms.ts';
+import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { checkpointBody, deltaBody, groupParams, moveBody } from '../../contract/requests/groups.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import { byText } from '../../core/text-order.ts';
@@ -5,13 +9,9 @@ import type { NodeService } from '../../node/service.ts';
 import type { Seat } from '../../registry/seats.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { indexOfFence } from '../../tasks/task.ts';
-import { broadcastAnswer } from '../answers.ts';
 import { removedNode } from '../problem.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
-import { deltaBody, noQuery, readQuery } from '../schemas.ts';
 import { pageByName } from '../views.ts';
-import { groupAnswer, groupsAnswer } from '../work-answers.ts';
-import { checkpointBody, groupParams, moveBody, pagesQuery } from '../work-schemas.ts';
 
 /** Limit of the members of one group in an answer. */
 const maxMembers = 1000;

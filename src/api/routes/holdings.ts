@@ -1,67 +1,23 @@
-import * as z from 'zod';
+import type * as z from 'zod';
+import { holdingsAnswer } from '../../contract/answers/claims.ts';
+import { holdingsQuery, idParams } from '../../contract/requests/agents.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { claimed, handedWeight } from '../../replica/work/claims.ts';
-import { closedGates } from '../../tasks/gates/all.ts';
+import { isPassedOver } from '../../tasks/avoidance.ts';
 import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
+import { closedGates } from '../../tasks/gates/all.ts';
 import { maxTakerLookups } from '../../tasks/limits.ts';
 import { ownNeedsOf, unnamed } from '../../tasks/passing.ts';
-import { isPassedOver } from '../../tasks/avoidance.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
-import { claimedAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
-import { idParams, schemaParts } from '../schemas.ts';
 import { fitting, handedView, pageByName } from '../views.ts';
-
-const { taskName, index, consistency } = schemaParts;
 
 /** Limit of the tasks in an answer. */
 const maxItems = 256;
-
-const query = z.strictObject({
-  consistency,
-  cursor: taskName.optional(),
-  task: taskName.optional().describe('asks for `fence`'),
-  ready: z.literal('true').optional().describe('asks for `ready`'),
-  after: z
-    .string()
-    .regex(/^\d{1,15}$/, 'must be a log index')
-    .transform(Number)
-    .optional()
-    .describe('a log index; asks for `news`'),
-});
-
-const news = z.object({
-  began: z.string().optional().describe('the first task that the agent began after that index, if this node still has the event'),
-  message: index.optional().describe('the number of its first message after that index, likewise'),
-  unread: z.int(),
-  mayGetWork: z.boolean().describe('false if a claim would certainly return nothing now'),
-  lastSeenMs: z.number().optional(),
-});
-
-const answer = z.object({
-  generation: index,
-  state: z.enum(['up', 'draining', 'down']),
-  capabilities: z.array(z.string()),
-  swarms: z.array(z.string()),
-  index,
-  items: z.array(
-    claimedAnswer.extend({
-      title: z.string().optional(),
-      error: z.string().optional(),
-      progress: z.number().optional(),
-      needs: z.array(z.string()).describe('what it requires, without the `to` of a release'),
-      swarm: z.string().optional(),
-    }),
-  ),
-  cursor: z.string().optional().describe('if it holds more tasks: asks for the next page'),
-  fence: index.optional().describe('of `task`, if its last assignment was to this registration'),
-  news: news.optional(),
-  ready: z.string().optional().describe('a task that a claim could get now: a pending one, or that of a silent soft agent'),
-});
 
 /** For an agent that keeps no state, or has lost the answer to a claim. It needs no right to read other tasks. */
 export const holdingsRoute = (node: NodeService, startMs = performance.now()): Route =>
@@ -71,8 +27,8 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
     needs: 'work',
     summary: `The registration of an agent, and a page of up to ${maxItems} tasks that it holds, as its claims returned them`,
     params: idParams,
-    query,
-    answers: { 200: answer },
+    query: holdingsQuery,
+    answers: { 200: holdingsAnswer },
     handle: async ({ params: { id }, query: { task: asked, after, ready: isAsked, cursor: from, ...given }, read, check }) => {
       await read(given.consistency);
       check({ agent: id });
@@ -149,7 +105,7 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
 /** Limit of the pending tasks, and of the held ones, that are looked at. */
 const maxLooked = 100;
 
-function newsOf(node: NodeService, agent: Agent, after: number): z.infer<typeof news> {
+function newsOf(node: NodeService, agent: Agent, after: number): z.infer<typeof holdingsAnswer>['news'] {
   const [{ id }, state] = [agent, node.state()];
   const { tasks, messages } = state;
   const own = node.eventsAfter(after).filter((event) => 'agent' in event && event.agent === id);

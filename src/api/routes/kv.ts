@@ -1,10 +1,12 @@
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { keyAnswer, keysAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, transactionBody } from '../../contract/requests/keys.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { indexAnswer, keyAnswer, keysAnswer, writtenKeyAnswer } from '../answers.ts';
 import { writeIfMatching } from '../legacy.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { fitting } from '../views.ts';
-import { resultOf, indexHeader, route, type Route } from '../route.ts';
-import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, noQuery, transactionBody } from '../schemas.ts';
 
 export const kvRoutes = (node: NodeService): Route[] => [
   route({

@@ -1,35 +1,12 @@
-import * as z from 'zod';
+import { layoutAnswer } from '../../contract/answers/layout.ts';
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { layoutBody } from '../../contract/requests/layout.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { guardsMembership, layoutOf } from '../../node/members/genesis.ts';
 import type { NodeService } from '../../node/service.ts';
 import { flawOfLayout } from '../../placement/layout.ts';
 import { surveyOf } from '../../placement/survey.ts';
-import { answerParts } from '../answers.ts';
-import { layoutSchema } from '../layout-schema.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { noQuery, readQuery } from '../schemas.ts';
-
-const { index, named } = answerParts;
-const count = z.int().min(0);
-
-const layoutAnswer = named(
-  'Layout',
-  z.object({
-    layout: z.object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), count), leaders: z.array(z.string()) }).nullable(),
-    version: index.describe('0 for the layout of the genesis, or none'),
-    regions: z.array(
-      z.object({
-        name: z.string().describe('empty for the members without a region'),
-        voters: count,
-        wanted: count.describe('voters by the layout'),
-        spares: count,
-        learners: count,
-        without: z.object({ voters: count, majority: z.boolean(), certificateQuorum: z.boolean() }).describe('what is left if it is lost'),
-      }),
-    ),
-    problems: z.array(z.string()).describe('how the members break the layout; empty if it is whole'),
-  }),
-);
 
 function layoutView(node: NodeService) {
   const layout = layoutOf(node.state(), node.genesis());
@@ -57,7 +34,7 @@ export const layoutRoutes = (node: NodeService): Route[] => [
     needs: 'admin',
     summary: 'Replace the layout; with `ifVersion`, only if that is still its version',
     query: noQuery,
-    body: layoutSchema.extend({ ifVersion: index.optional() }),
+    body: layoutBody,
     answers: { 200: layoutAnswer },
     handle: async ({ body: { ifVersion, ...layout }, idempotencyKey, submit }) => {
       const flaw = flawOfLayout(layout, guardsMembership(node.genesis()));

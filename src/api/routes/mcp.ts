@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { NodeService } from '../../node/service.ts';
 import type { Access } from '../callers.ts';
-import type { McpPort } from '../mcp-port.ts';
+import type { McpPort } from '../mcp/mcp-port.ts';
 import { route, type Route } from '../route.ts';
 
 const answer = z
@@ -23,7 +23,7 @@ export function mcpRoute(node: NodeService, routes: readonly Route[], access: Ac
     answers: { 200: answer, 202: 'text/plain', 400: answer, 404: answer },
     handle: async ({ query: { tools }, body, ...request }) => {
       // Loaded here, because most nodes never need it.
-      port ??= import('../mcp-port.ts').then(({ McpPort }) => new McpPort(node, routes, access));
+      port ??= import('../mcp/mcp-port.ts').then(({ McpPort }) => new McpPort(node, routes, access));
       return (await port).answer(body, tools, request);
     },
   });

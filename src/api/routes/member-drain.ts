@@ -1,22 +1,10 @@
-import * as z from 'zod';
+import { memberDrainedAnswer } from '../../contract/answers/members.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { memberDrainBody, memberParams } from '../../contract/requests/members.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { NodeDrain } from '../port/node-drain.ts';
 import { route, type Route } from '../route.ts';
-import { memberParams, noQuery } from '../schemas.ts';
-
-/** The answer comes at the end, and a connection may not be silent for much longer. */
-const maxWithinMs = 60_000;
-
-const drainBody = z
-  .strictObject({
-    withinMs: z.int().min(0).max(maxWithinMs).default(30_000).describe('after this time the node stops although it still has clients'),
-    force: z.boolean().default(false).describe('stop it even if the other voters are no majority'),
-    permit: z.boolean().default(false).describe('take the permit to restart first; 409 `change_pending` while another node has it'),
-  })
-  .prefault({});
-
-const drainedAnswer = z.object({ name: z.string(), clientsGone: z.boolean().describe('false if the time was up first') });
 
 /** @param onDrained called when this node should stop. */
 export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained: () => void): Route =>
@@ -28,8 +16,8 @@ export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained:
       "Send this node's clients to other nodes, and stop it; it remains a member. Requires the node's operator.token as bearer token",
     params: memberParams,
     query: noQuery,
-    body: drainBody,
-    answers: { 200: drainedAnswer },
+    body: memberDrainBody,
+    answers: { 200: memberDrainedAnswer },
     handle: async ({ params, body: { withinMs, force, permit } }) => {
       const { members, nodeId, name } = node.status();
       if (params.nodeId !== nodeId && params.nodeId !== name) {

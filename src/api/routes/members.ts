@@ -1,3 +1,19 @@
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { joinedAnswer, leftAnswer, membersAnswer, rosterAnswer, tokenAnswer, transferAnswer } from '../../contract/answers/members.ts';
+import { upgradeAnswer } from '../../contract/answers/upgrade.ts';
+import { noQuery, viewQuery } from '../../contract/requests/general.ts';
+import {
+  exchangeBody,
+  joinBody,
+  leaveBody,
+  memberBody,
+  memberParams,
+  removalBody,
+  rosterQuery,
+  tokenBody,
+  transferBody,
+} from '../../contract/requests/members.ts';
+import { upgradeBody } from '../../contract/requests/upgrade.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type NodeId, nodeId } from '../../core/ids.ts';
 import type { CurrentMember } from '../../node/members/genesis.ts';
@@ -6,31 +22,7 @@ import type { Interruption, NodeService } from '../../node/service.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';
 import type { MemberRecord } from '../../state/members.ts';
-import {
-  indexAnswer,
-  joinedAnswer,
-  leftAnswer,
-  membersAnswer,
-  rosterAnswer,
-  tokenAnswer,
-  transferAnswer,
-  upgradeAnswer,
-} from '../answers.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
-import {
-  exchangeBody,
-  joinBody,
-  leaveBody,
-  memberBody,
-  memberParams,
-  noQuery,
-  removalBody,
-  rosterQuery,
-  tokenBody,
-  transferBody,
-  upgradeBody,
-  viewQuery,
-} from '../schemas.ts';
 
 /**
  * @param onLeft called when this node has left the cluster and should stop.

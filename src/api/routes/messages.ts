@@ -1,32 +1,19 @@
 import * as z from 'zod';
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { mailboxAnswer, sentAnswer } from '../../contract/answers/messages.ts';
+import { idParams } from '../../contract/requests/agents.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { messageBody } from '../../contract/requests/messages.ts';
+import { requestParts } from '../../contract/requests/parts.ts';
+import { swarmParams } from '../../contract/requests/swarms.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, type LogIndex } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
-import { maxMessageLength } from '../../state/bounds.ts';
 import type { CommandOf } from '../../state/commands.ts';
-import { answerParts, indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { idParams, noQuery, schemaParts, swarmParams } from '../schemas.ts';
 import { dateOf } from '../views.ts';
 
-const { name, taskName, index, consistency, limit } = schemaParts;
-
-const messageBody = z.strictObject({
-  text: z.string().min(1).max(maxMessageLength),
-  from: name.optional().describe('the agent that speaks; with a token, one that this token has registered'),
-  task: taskName.optional().describe('the task that it is about'),
-});
-
-const sentAnswer = answerParts.named('SentMessage', z.object({ number: index, recipients: z.array(z.string()) }));
-const message = answerParts.named(
-  'Message',
-  z.object({ number: index, from: z.string(), text: z.string(), task: z.string().optional(), at: z.iso.datetime() }),
-);
-const mailboxAnswer = z.object({
-  items: z.array(message),
-  unread: z.int(),
-  dropped: z.int().describe('messages that were dropped since the agent last marked any as read'),
-});
+const { index, consistency, limit } = requestParts;
 
 /** Messages, which wait in the log until their agent has read them. */
 export const messageRoutes = (node: NodeService): Route[] => [

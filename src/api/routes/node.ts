@@ -1,13 +1,14 @@
 import { Readable } from 'node:stream';
+import { anyAnswer } from '../../contract/answers/general.ts';
+import { partitionAnswer, splitsAnswer } from '../../contract/answers/partition.ts';
+import { healthAnswer, statusAnswer } from '../../contract/answers/status.ts';
+import { historyQuery, noQuery, readyQuery, viewQuery } from '../../contract/requests/general.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { anyAnswer, healthAnswer, statusAnswer } from '../answers.ts';
-import { partitionAnswer, splitsAnswer } from '../partition-answers.ts';
+import type { Chaos } from '../faults.ts';
 import { problem } from '../problem.ts';
 import { route, type Route } from '../route.ts';
-import { historyQuery, noQuery, readyQuery, viewQuery } from '../schemas.ts';
 import { pythonSdk } from '../sdk.ts';
-import type { Chaos } from './chaos.ts';
 
 interface PortFacts {
   readonly host: string;

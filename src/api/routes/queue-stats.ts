@@ -1,49 +1,12 @@
-import * as z from 'zod';
+import type * as z from 'zod';
+import { allQueueStatsAnswer, queueStatsAnswer } from '../../contract/answers/queue-stats.ts';
+import { pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { queueParams } from '../../contract/requests/queues.ts';
 import type { NodeService } from '../../node/service.ts';
 import { boundsMs, type Durations, Figures } from '../../tasks/figures.ts';
-import { taskStates } from '../../tasks/task.ts';
-import { answerParts } from '../answers.ts';
 import { route, type Route } from '../route.ts';
-import { readQuery } from '../schemas.ts';
 import { dateOf, pageByName } from '../views.ts';
-import { pagesQuery, queueParams } from '../work-schemas.ts';
 import { queueNamed } from './queues.ts';
-
-const { named, pageOf } = answerParts;
-const [int, date] = [z.int(), z.iso.datetime()];
-
-const durations = named(
-  'Durations',
-  z.object({
-    count: int,
-    sumMs: int,
-    maxMs: int,
-    p50Ms: int.describe('at least half took no longer'),
-    p99Ms: int,
-    counts: z.array(int).describe('one for each of boundsMs, and one for all that took longer'),
-  }),
-);
-const figures = z.object({
-  submitted: int,
-  waited: durations,
-  ran: durations,
-  ends: z.array(z.object({ state: z.enum(taskStates), reason: z.string().optional(), count: int })),
-  breakersOpened: int,
-  outages: int,
-  mostWaiting: int,
-});
-const summary = figures.extend({
-  queue: z.string(),
-  since: date.describe('this node has counted everything after this time'),
-  waiting: int,
-  running: int,
-});
-const total = z.object({ at: date, succeeded: int, mostWaiting: int });
-const shared = {
-  boundsMs: z.array(int),
-  breakersOpen: int.describe('of all agents'),
-  ruleCache: z.object({ hits: int, misses: int }).describe('of all queues, since this node loaded its state'),
-};
 
 /** The numbers of work. Each node has its own, from the events that it has seen. */
 export const queueStatsRoutes = (node: NodeService): Route[] => [
@@ -53,7 +16,7 @@ export const queueStatsRoutes = (node: NodeService): Route[] => [
     needs: 'read',
     summary: 'The work of each queue in the last hour, ordered by name',
     query: pagesQuery,
-    answers: { 200: pageOf(summary).extend({ ...shared, minutes: z.array(total).describe('sums over the queues of this page') }) },
+    answers: { 200: allQueueStatsAnswer },
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const { items, cursor } = pageByName(node.state().queues.values(), ({ name }) => name, query);
@@ -67,7 +30,7 @@ export const queueStatsRoutes = (node: NodeService): Route[] => [
     summary: 'The work of a queue in the last hour, and in each minute in which it did some',
     params: queueParams,
     query: readQuery,
-    answers: { 200: summary.extend({ ...shared, minutes: z.array(figures.extend({ at: date })) }) },
+    answers: { 200: queueStatsAnswer },
     handle: async ({ params, query: { consistency }, read }) => {
       await read(consistency);
       const { name } = queueNamed(node, params.name);
@@ -88,7 +51,7 @@ function summaryOf(node: NodeService, queue: string): object {
 }
 
 /** Each minute of the last hour, the oldest first. */
-function totalsOf(node: NodeService, queues: readonly { readonly name: string }[]): z.infer<typeof total>[] {
+function totalsOf(node: NodeService, queues: readonly { readonly name: string }[]): z.infer<typeof allQueueStatsAnswer>['minutes'] {
   const ts = node.logTs();
   const totals = Array.from({ length: 60 }, (_, ago) => ({ ts: ts - (ts % 60_000) - ago * 60_000, succeeded: 0, mostWaiting: 0 }));
   for (const { name } of queues) {

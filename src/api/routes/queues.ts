@@ -1,3 +1,10 @@
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { queueAnswer, queuesAnswer } from '../../contract/answers/queues.ts';
+import { routesAnswer, routeTestAnswer } from '../../contract/answers/routes.ts';
+import { waitingAnswer } from '../../contract/answers/waiting.ts';
+import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { queueBody, queueParams } from '../../contract/requests/queues.ts';
+import { routesBody, routeTestBody } from '../../contract/requests/routes.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { waitingIn } from '../../node/work/waiting.ts';
@@ -10,12 +17,8 @@ import type { Queue } from '../../tasks/queues.ts';
 import { keepMsOf } from '../../tasks/retention.ts';
 import { excessOf } from '../../tasks/rule.ts';
 import { budgetWarnings } from '../../tasks/usage.ts';
-import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { noQuery, readQuery } from '../schemas.ts';
 import { dateOf, pageByName } from '../views.ts';
-import { queueAnswer, queuesAnswer, routesAnswer, routeTestAnswer, waitingAnswer } from '../work-answers.ts';
-import { pagesQuery, queueBody, queueParams, routesBody, routeTestBody } from '../work-schemas.ts';
 
 /** Queues, the rules that choose among them, and what waits for a person. */
 export const queueRoutes = (node: NodeService): Route[] => [

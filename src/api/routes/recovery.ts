@@ -1,25 +1,13 @@
 import * as z from 'zod';
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { copyReportFields, recoveryAnswer } from '../../contract/answers/recovery.ts';
+import { promotionSchema, standingSchema } from '../../contract/promotion.ts';
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { reportKinds } from '../../state/copies.ts';
 import { flawOfPromotion, type Promotion } from '../../verify/promotion.ts';
-import { indexAnswer } from '../answers.ts';
-import { promotionSchema, standingSchema } from '../promotion-schema.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { noQuery, readQuery } from '../schemas.ts';
-
-const count = z.int().min(0);
-const reported = { index: count, stateHash: z.string().regex(/^([\da-f]{64})?$/), tookMs: count.default(0), ageMs: count.default(0) };
-const report = z.object({ ...reported, ts: count.describe('Unix time of the report, in milliseconds') }).nullable();
-
-const recoveryAnswer = z.object({
-  clusterId: z.string(),
-  ts: count.describe("the log's time now"),
-  recovery: z.object({ keys: z.array(z.string()), quorum: count }).nullable(),
-  copy: report,
-  drill: report.describe('the last one that passed'),
-  failure: report.describe('a drill that failed since'),
-});
 
 /** The last copy and the last drill. */
 export const copyRoutes = (node: NodeService): Route[] => [
@@ -43,7 +31,7 @@ export const copyRoutes = (node: NodeService): Route[] => [
     needs: 'admin',
     summary: 'Report that a snapshot file was saved, or that a drill passed or failed',
     query: noQuery,
-    body: z.strictObject({ kind: z.enum(reportKinds), ...reported }),
+    body: z.strictObject({ kind: z.enum(reportKinds), ...copyReportFields }),
     answers: { 200: indexAnswer },
     handle: async ({ body, submit }) => {
       const { index } = resultOf(await submit({ op: 'ReportCopy', ...body }));

@@ -1,41 +1,24 @@
 import * as z from 'zod';
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { answerParts } from '../../contract/answers/parts.ts';
+import { reservationAnswer, reservedAnswer } from '../../contract/answers/reservations.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { requestParts } from '../../contract/requests/parts.ts';
+import { reserveBody } from '../../contract/requests/reservations.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
-import { maxNoteLength, reservationBounds } from '../../state/bounds.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import { reservationId } from '../../state/lapses.ts';
-import { isPattern, patternRule, type Reservation } from '../../state/reservations.ts';
-import { answerParts, indexAnswer } from '../answers.ts';
+import type { Reservation } from '../../state/reservations.ts';
 import { knowRegistration } from '../callers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { noQuery, schemaParts } from '../schemas.ts';
 import { dateOf } from '../views.ts';
 
-const { name, index, consistency, limit } = schemaParts;
-const { paths: most, pathLength, minMs, maxMs } = reservationBounds;
-const [text, date] = [z.string(), z.iso.datetime()];
+const { name, consistency, limit } = requestParts;
 
-const id = text.regex(/^r\d{1,16}$/, 'must be the id of a reservation, like r65536');
+const id = z.string().regex(/^r\d{1,16}$/, 'must be the id of a reservation, like r65536');
 const fenceIn = (given: string): number => Math.min(Number(given.slice(1)), Number.MAX_SAFE_INTEGER);
-
-const reserveBody = z.strictObject({
-  agent: name,
-  generation: index.optional().describe('the registration that asks; the present one when absent'),
-  paths: z.array(text.min(1).max(pathLength).refine(isPattern, patternRule)).min(1).max(most),
-  ttlMs: z.number().int().min(minMs).max(maxMs).default(3_600_000),
-  shared: z.boolean().default(false).describe('other agents may have shared reservations of the same files'),
-  why: text.max(maxNoteLength).optional(),
-});
-
-const reservation = answerParts.named(
-  'Reservation',
-  z.object({ id: text, path: text, fence: z.int(), agent: text, shared: z.boolean(), until: date, why: text.optional() }),
-);
-const reservedAnswer = z.object({
-  granted: z.array(reservation),
-  held: z.array(z.object({ path: text, by: text, as: text.describe("the holder's pattern"), until: date, why: text.optional() })),
-});
 
 /** How often a request goes through the log, if what was in its way ends before it is answered. */
 const maxRounds = 3;
@@ -48,7 +31,7 @@ export const reservationRoutes = (node: NodeService): Route[] => [
     needs: 'read',
     summary: 'Reservations of files, oldest first',
     query: z.strictObject({ consistency, agent: name.optional(), limit, cursor: id.optional() }),
-    answers: { 200: answerParts.pageOf(reservation) },
+    answers: { 200: answerParts.pageOf(reservationAnswer) },
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const { reservations } = node.state();

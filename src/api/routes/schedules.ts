@@ -1,3 +1,7 @@
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedules.ts';
+import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -5,14 +9,10 @@ import type { NodeService } from '../../node/service.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { hasDefault, queuedFields } from '../../state/work-fields.ts';
 import { CronDates } from '../../tasks/cron.ts';
-import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { noQuery, readQuery } from '../schemas.ts';
 import { submissionFor } from '../submitting.ts';
 import { shownJson } from '../text.ts';
 import { dateOf, fitting, pageByName } from '../views.ts';
-import { scheduleAnswer, schedulesAnswer } from '../work-answers.ts';
-import { pagesQuery, scheduleBody, scheduleParams } from '../work-schemas.ts';
 
 /** Schedules, which submit a task at each date of a cron pattern. */
 export const scheduleRoutes = (node: NodeService): Route[] => [

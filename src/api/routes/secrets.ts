@@ -1,9 +1,12 @@
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { sealKeysAnswer, secretAnswer, secretsAnswer, writtenSecretAnswer } from '../../contract/answers/secrets.ts';
+import { idParams } from '../../contract/requests/agents.ts';
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { secretBody } from '../../contract/requests/secrets.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isPlain, type PlainSecret, type SealedSecret, type Secret } from '../../state/secrets.ts';
-import { indexAnswer, sealKeysAnswer, secretAnswer, secretsAnswer, writtenSecretAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { idParams, noQuery, readQuery, secretBody } from '../schemas.ts';
 
 /** Values that the members release only after a vote. Clients encrypt them, and no node can read them. */
 export const secretRoutes = (node: NodeService): Route[] => [

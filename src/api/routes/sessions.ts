@@ -1,44 +1,15 @@
-import * as z from 'zod';
+import { deletedSessionAnswer, lifeAnswer, sessionAnswer, sessionsAnswer } from '../../contract/answers/sessions.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { keyDeleteQuery, keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
+import { sessionBody, sessionParams } from '../../contract/requests/sessions.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { weightOfJson } from '../../core/json-text.ts';
+import { checkJsonText, weightOfJson } from '../../core/json-text.ts';
 import { sessionPrefix } from '../../core/session-keys.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
-import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
 import type { KeyEntry } from '../../state/key-value.ts';
-import { answerParts } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { keyDeleteQuery, keyListQuery, keyQuery, keyTtl, noQuery, schemaParts } from '../schemas.ts';
 import { shownJson } from '../text.ts';
 import { fitting } from '../views.ts';
-import { checkJsonText } from '../../core/json-text.ts';
-
-const { index, named, pageOf } = answerParts;
-
-const params = z.strictObject({
-  id: z
-    .string()
-    .min(1)
-    .max(maxKeyLength - sessionPrefix.length)
-    .refine(isReachableKey, 'no URL can name this session'),
-});
-const data = z
-  .unknown()
-  .refine((value) => value !== undefined, 'is required')
-  .describe('any JSON value');
-const sessionBody = z.strictObject({ data, ttlMs: keyTtl, ifVersion: schemaParts.index.optional() });
-
-const expiresInMs = z.int().describe('it lasts at least this long from when the request was sent, unless it is written or deleted');
-const lifeAnswer = z.object({ id: z.string(), version: index, expiresInMs });
-const sessionAnswer = named(
-  'Session',
-  z.object({
-    id: z.string(),
-    data: z.unknown(),
-    version: index,
-    ttlMs: z.int().optional().describe('absent if its key was written without one'),
-    expiresInMs: z.int().optional().describe("time left on the leader's timer; absent in lists and local reads"),
-  }),
-);
 
 const viewOf = ({ key, value, version, ttlMs }: KeyEntry) => ({
   id: key.slice(sessionPrefix.length),
@@ -58,7 +29,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     needs: 'keys',
     summary: 'Sessions whose ids begin with a prefix, in order',
     query: keyListQuery,
-    answers: { 200: pageOf(sessionAnswer) },
+    answers: { 200: sessionsAnswer },
     handle: async ({ query: { consistency, prefix, limit, cursor }, read, check }) => {
       check({ keys: [sessionPrefix + prefix] });
       await read(consistency);
@@ -73,7 +44,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     path: '/v1/sessions/:id',
     needs: 'keys',
     summary: 'Write a session, which also renews it; ifVersion makes it conditional, 0 means only if absent',
-    params,
+    params: sessionParams,
     query: noQuery,
     body: sessionBody,
     answers: { 200: lifeAnswer },
@@ -89,7 +60,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     needs: 'keys',
     summary:
       'Read a session without renewing it; with index, blocks until its version is greater or it ends, or for the time of wait (default 30s)',
-    params,
+    params: sessionParams,
     query: keyQuery,
     answers: { 200: sessionAnswer },
     handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal, by, turn }) => {
@@ -114,7 +85,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     path: '/v1/sessions/:id/touch',
     needs: 'keys',
     summary: 'Give a session its full time again, without a write; 404 if it has ended',
-    params,
+    params: sessionParams,
     query: noQuery,
     answers: { 200: lifeAnswer },
     handle: async ({ params: { id }, check, signal, by }) => {
@@ -130,9 +101,9 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     path: '/v1/sessions/:id',
     needs: 'keys',
     summary: 'End a session',
-    params,
+    params: sessionParams,
     query: keyDeleteQuery,
-    answers: { 200: lifeAnswer.extend({ version: index.describe('index of the deletion'), expiresInMs: z.literal(0) }) },
+    answers: { 200: deletedSessionAnswer },
     handle: async ({ params: { id }, query: { ifVersion }, idempotencyKey, submit }) => {
       const result = await submit({ op: 'DeleteKey', key: sessionPrefix + id, ifVersion }, idempotencyKey);
       if (!result.ok && result.failure.code === 'not_found') throw missing(id);

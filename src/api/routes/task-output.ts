@@ -1,27 +1,11 @@
-import * as z from 'zod';
+import { outputAnswer } from '../../contract/answers/task-output.ts';
+import { outputQuery } from '../../contract/requests/task-output.ts';
+import { taskParams } from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
-import { taskStates } from '../../tasks/task.ts';
-import { offsetAfter, noOutput, textOfPiece } from '../../wire/output.ts';
+import { noOutput, offsetAfter, textOfPiece } from '../../wire/output.ts';
 import { route, type Route } from '../route.ts';
-import { taskParams, readQuery } from '../schemas.ts';
-
-const whole = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
-
-const outputQuery = readQuery.extend({
-  from: whole.default(0).describe('the `end` of an earlier answer'),
-  fence: whole.optional().describe('the `fence` of that answer; if the task has another one now, `from` is ignored'),
-});
-
-const outputAnswer = z.object({
-  id: z.string(),
-  state: z.enum(taskStates),
-  fence: z.int().describe('of the newest attempt; 0 before the first'),
-  offset: z.int().describe("bytes of the attempt's output before `text`"),
-  end: z.int().describe('the same after `text`'),
-  text: z.string(),
-});
 
 export const taskOutputRoute = (node: NodeService): Route =>
   route({

@@ -1,32 +1,38 @@
+import {
+  purgedAnswer,
+  submittedAnswer,
+  taskAnswer,
+  taskChangeAnswer,
+  taskHeartbeatAnswer,
+  tasksAnswer,
+} from '../../contract/answers/tasks.ts';
+import { emptyBody, noQuery } from '../../contract/requests/general.ts';
+import {
+  completeBody,
+  failBody,
+  gateBody,
+  purgeQuery,
+  releaseBody,
+  submitQuery,
+  taskHeartbeatBody,
+  taskParams,
+  taskQuery,
+  tasksBody,
+  tasksQuery,
+} from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
-import type { CommandResult } from '../../state/results.ts';
 import { maxResultLength } from '../../state/bounds.ts';
+import type { CommandResult } from '../../state/results.ts';
 import { awaitedBy } from '../../tasks/gates/after.ts';
 import { agentReasonOf, reasonsOf } from '../../tasks/gates/explain.ts';
-import { purgedAnswer, submittedAnswer, taskAnswer, taskChangeAnswer, taskHeartbeatAnswer, tasksAnswer } from '../answers.ts';
-import { lacksAssignment } from '../callers.ts';
-import { beginningOf } from '../first-copy.ts';
-import { resultOf, indexHeader, route, type RouteAnswer, type Route, type RouteContext } from '../route.ts';
-import {
-  completeBody,
-  failBody,
-  gateBody,
-  taskParams,
-  emptyBody,
-  noQuery,
-  purgeQuery,
-  releaseBody,
-  submitQuery,
-  taskHeartbeatBody,
-  taskQuery,
-  tasksBody,
-  tasksQuery,
-} from '../schemas.ts';
 import { isFailure, isWaiting, ordinalOf, otherTextOf, type Task } from '../../tasks/task.ts';
+import { lacksAssignment } from '../callers.ts';
+import { beginningOf } from '../repeats/first-copy.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { dateOf, fitting, taskView } from '../views.ts';
 import { taskOutputRoute } from './task-output.ts';

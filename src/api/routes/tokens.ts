@@ -1,9 +1,12 @@
 import { randomBytes } from 'node:crypto';
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { clientTokenAnswer, clientTokensAnswer } from '../../contract/answers/tokens.ts';
+import { idParams } from '../../contract/requests/agents.ts';
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { clientTokenBody } from '../../contract/requests/tokens.ts';
 import { createClientToken } from '../../node/client-token.ts';
 import type { NodeService } from '../../node/service.ts';
-import { clientTokenAnswer, clientTokensAnswer, indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { clientTokenBody, idParams, noQuery, readQuery } from '../schemas.ts';
 
 /** Tokens of clients. */
 export const tokenRoutes = (node: NodeService): Route[] => [

@@ -1,37 +1,15 @@
-import * as z from 'zod';
+import { treeAnswer, treeTitleLength } from '../../contract/answers/trees.ts';
+import { readQuery } from '../../contract/requests/general.ts';
+import { taskParams } from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
-import { byCreation, type Task, taskStates } from '../../tasks/task.ts';
-import { answerParts } from '../answers.ts';
+import { byCreation, type Task } from '../../tasks/task.ts';
 import { route, type Route } from '../route.ts';
-import { taskParams, readQuery } from '../schemas.ts';
 
 /** Limits on each side of a task: of the tasks in an answer, and of the edges that are followed for it. */
 const [maxTasks, maxEdges] = [1000, 50_000];
 const maxListedEdges = 10_000;
-/** Characters of a title in an answer. */
-const maxTitleLength = 80;
-
-const text = z.string();
-const treeTask = answerParts.named(
-  'TreeTask',
-  z.object({
-    id: text,
-    type: text,
-    state: z.enum(taskStates),
-    agent: text.optional(),
-    title: text.optional().describe(`its first ${maxTitleLength} characters`),
-    via: text.optional().describe('its neighbour on a shortest path to the task of the request'),
-  }),
-);
-const treeAnswer = z.object({
-  task: treeTask,
-  after: z.array(treeTask).describe('its predecessors and theirs, the nearest first'),
-  blocks: z.array(treeTask).describe('the tasks that still wait for it, directly or through others, the nearest first'),
-  edges: z.array(z.object({ from: text, to: text })).describe('all among these tasks: `to` runs after `from`'),
-  isCut: z.boolean().describe('there may be more'),
-});
 
 /** The graph around a task, in one request: a chain of 1,000 tasks would otherwise take 1,000, one after another. */
 export const treeRoutes = (node: NodeService): Route[] => [
@@ -66,8 +44,8 @@ const viewOf = ({ id, type, state, agent, extras }: Task, via: Task | undefined)
   agent,
   title:
     extras?.title &&
-    Array.from(extras.title.slice(0, 2 * maxTitleLength))
-      .slice(0, maxTitleLength)
+    Array.from(extras.title.slice(0, 2 * treeTitleLength))
+      .slice(0, treeTitleLength)
       .join(''),
   via: via?.id,
 });

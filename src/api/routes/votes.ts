@@ -1,15 +1,16 @@
 import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../../contract/answers/votes.ts';
+import { noQuery, viewQuery } from '../../contract/requests/general.ts';
+import { ballotBody, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../../contract/requests/votes.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
-import { byVoter } from '../by-voter.ts';
-import { refuseMisled } from '../misleading-votes.ts';
+import { byVoter } from '../votes/by-voter.ts';
+import { refuseMisled } from '../votes/misleading-votes.ts';
 import { route, type Route, type RouteContext } from '../route.ts';
-import { ballotBody, noQuery, viewQuery, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../schemas.ts';
 import { fitting } from '../views.ts';
-import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../vote-answers.ts';
 
 /** How long to wait for other nodes to report a vote that this node doesn't know. */
 const seekMs = 500;

@@ -1,5 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
+import { agentAnswer, registeredAnswer } from '../../contract/answers/agents.ts';
+import { taskAnswer } from '../../contract/answers/tasks.ts';
+import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
 import { type Asker, hasCode, unless } from '../cluster.ts';
@@ -9,21 +12,14 @@ import { noteAt } from './notes.ts';
 
 const { id, ids, limit } = toolFields;
 
-const agentsSchema = z.object({
-  items: z.array(
-    z.object({
-      id: z.string(),
-      status: z.string(),
-      capabilities: z.array(z.string()),
-      load: z.number(),
-      labels: z.object({ note: z.string().optional() }),
-      lastSeenMs: z.number().nullable(),
-    }),
-  ),
-  cursor: z.string().optional(),
-});
-const progressSchema = z.object({ id: z.string(), title: z.string().optional(), progress: z.number().optional() });
-export const generationSchema = z.object({ generation: z.number() });
+const agentsSchema = pageWith(
+  pickFields(agentAnswer, 'id', 'status', 'capabilities', 'load', 'labels', 'lastSeenMs').extend({
+    load: z.number(),
+    labels: z.object({ note: z.string().optional() }),
+  }),
+);
+const progressSchema = pickFields(taskAnswer, 'id', 'title', 'progress');
+export const generationSchema = pickFields(registeredAnswer, 'generation');
 
 /** A valid name of an agent, made of any words. */
 export function nameFrom(words: readonly string[], isUnique = false): string {

@@ -1,4 +1,7 @@
 import * as z from 'zod';
+import { agentAnswer } from '../../contract/answers/agents.ts';
+import { taskAnswer } from '../../contract/answers/tasks.ts';
+import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { type Asker, hasCode, rest, segment, unless } from '../cluster.ts';
@@ -10,7 +13,7 @@ import { recordOfWork, whyNoWork } from './work.ts';
 const { id, part, seconds, usage } = toolFields;
 const types = z.array(id).min(1).max(16).optional();
 const emptyClaim = z.object({ items: z.tuple([]) });
-const stateSchema = z.object({ state: z.string() });
+const stateSchema = pickFields(taskAnswer, 'state');
 
 /** The leader takes work from a silent holder only while a claim is open, so every claim lasts for some ticks. */
 const minClaimMs = 300;
@@ -194,7 +197,7 @@ async function targetOf(to: string, ask: Asker): Promise<string> {
   return found === undefined ? to : `agent:${to}`;
 }
 
-const heirSchema = z.object({ status: z.string(), capabilities: z.array(z.string()), swarms: z.array(z.string()) });
+const heirSchema = pickFields(agentAnswer, 'status', 'capabilities', 'swarms');
 /** Limit of the agents with a capability among which an heir is looked for. */
 const maxHeirs = 1000;
 
@@ -203,7 +206,7 @@ async function checkHeir(target: string, { needs, swarm }: HeldWork, ask: Asker)
   // People take work without being registered.
   if (target === 'person') return;
   const name = target.replace(/^agent:/, '');
-  const page = z.object({ items: z.array(heirSchema), cursor: z.string().optional() });
+  const page = pageWith(heirSchema);
   const { items, cursor } =
     name === target
       ? await ask.get(page, '/v1/agents', { all: name, limit: maxHeirs })

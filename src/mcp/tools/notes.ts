@@ -1,12 +1,12 @@
 import * as z from 'zod';
+import { keyAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
+import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type Asker, hasCode, segment, unless } from '../cluster.ts';
 import { counted, mcpTool, toolFields } from '../tool.ts';
 
 const key = z.string().min(1).max(1024);
-const noteSchema = z
-  .object({ key: z.string(), value: z.string(), version: z.number() })
-  .transform(({ value, ...note }) => ({ ...note, text: value }));
+const noteSchema = pickFields(keyAnswer, 'key', 'value', 'version').transform(({ value, ...note }) => ({ ...note, text: value }));
 
 export const notePath = (name: string): string => `/v1/kv/${segment(name)}`;
 
@@ -24,7 +24,7 @@ export const notesTool = mcpTool({
       if (note === undefined) return { text: `There is no note ${name}.`, data: { items: [] } };
       return { text: `Note ${name} has version ${note.version}.`, data: { items: [note] }, rest: 'parts' };
     }
-    const { items, cursor } = await ask.get(z.object({ items: z.array(noteSchema), cursor: z.string().optional() }), '/v1/kv', {
+    const { items, cursor } = await ask.get(pageWith(noteSchema), '/v1/kv', {
       prefix,
       limit,
     });
@@ -47,7 +47,7 @@ export const writeNoteTool = mcpTool({
   }),
   async run({ key: name, text, ifVersion }, { ask }) {
     try {
-      const { version } = await ask.write(z.object({ version: z.number() }), 'PUT', notePath(name), { value: text, ifVersion });
+      const { version } = await ask.write(pickFields(writtenKeyAnswer, 'version'), 'PUT', notePath(name), { value: text, ifVersion });
       return { text: `Note ${name} now has version ${version}.`, data: { key: name, version } };
     } catch (error) {
       if (!hasCode(error, 'version_mismatch')) throw error;

@@ -1,11 +1,14 @@
 import * as z from 'zod';
+import { sentAnswer } from '../../contract/answers/messages.ts';
+import { reservationAnswer, reservedAnswer } from '../../contract/answers/reservations.ts';
+import { pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { segment, unless } from '../cluster.ts';
 import { agentPath } from '../standing.ts';
 import { counted, mcpTool, toolFields } from '../tool.ts';
 
 const { id } = toolFields;
-const sentSchema = z.object({ number: z.number(), recipients: z.array(z.string()) });
+const sentSchema = pickFields(sentAnswer, 'number', 'recipients');
 
 export const sayTool = mcpTool({
   name: 'say',
@@ -26,8 +29,11 @@ export const sayTool = mcpTool({
   },
 });
 
-const grantedSchema = z.array(z.object({ id: z.string(), path: z.string(), fence: z.number(), until: z.string() }));
-const reservedSchema = z.object({ granted: grantedSchema, held: z.array(z.looseObject({ path: z.string(), by: z.string() })) });
+const grantedSchema = z.array(pickFields(reservationAnswer, 'id', 'path', 'fence', 'until'));
+const reservedSchema = z.object({
+  granted: grantedSchema,
+  held: z.array(pickFields(reservedAnswer.shape.held.element, 'path', 'by').loose()),
+});
 
 /** Models name files like this. Paths are compared as text, so it misses the same file in another checkout. */
 const isAbsolute = (path: string): boolean => /^(?:~|[a-z]:)?[/\\]/i.test(path);

@@ -1,5 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
+import { taskAnswer } from '../../contract/answers/tasks.ts';
+import { voteAnswer } from '../../contract/answers/votes.ts';
+import { pickFields } from '../../contract/lenient.ts';
 import { failure, failureCode, QuorateError } from '../../core/errors.ts';
 import { type Asker, unless } from '../cluster.ts';
 import { workPath } from '../standing.ts';
@@ -9,13 +12,11 @@ import { hasEnded, submitAll } from './work.ts';
 /** How long operators have for their ballots. The default of a vote, 5 s, is for policies. */
 const openMs = 600_000;
 
-const voteSchema = z.object({
-  state: z.string(),
-  outcome: z.string().optional(),
+const voteSchema = pickFields(voteAnswer, 'state', 'outcome', 'ballots', 'certificate').extend({
   ballots: z.array(z.unknown()).optional(),
   certificate: z.unknown().optional(),
 });
-const questionSchema = z.object({ state: z.string(), requires: z.array(z.string()), result: z.unknown().optional() });
+const questionSchema = pickFields(taskAnswer, 'state', 'requires', 'result');
 
 /** A vote of the members, or a question to a person in the same form. */
 export async function decisionOf(ask: Asker, id: string, waitMs = 0) {
@@ -53,7 +54,7 @@ export const askVoteTool = waitingTool({
   async run({ subject, details, options = ['approve', 'reject'], by, waitSeconds: seconds }, call) {
     if (by !== 'person') {
       const body = { subject, payload: details, options, timeoutMs: openMs };
-      return { ticket: (await call.ask.write(z.object({ id: z.string() }), 'POST', '/v1/votes', body)).id, seconds };
+      return { ticket: (await call.ask.write(pickFields(voteAnswer, 'id'), 'POST', '/v1/votes', body)).id, seconds };
     }
     const id = `question-${randomUUID().slice(0, 13)}`;
     const payload = { subject, details, options, from: call.agent?.name };

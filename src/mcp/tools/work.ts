@@ -1,22 +1,17 @@
 import * as z from 'zod';
+import { closedGateAnswer, refusalAnswer, taskAnswer, taskChangeAnswer } from '../../contract/answers/tasks.ts';
+import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
 
 const { id, ids, limit, part } = toolFields;
 
-const summarySchema = z.object({
-  id: z.string(),
-  type: z.string(),
-  title: z.string().optional(),
-  state: z.string(),
-  agent: z.string().optional(),
-  requires: z.array(z.string()),
-  swarm: z.string().optional(),
-  waitsFor: z.array(z.object({ gate: z.string(), detail: z.string(), next: z.string().optional() })).optional(),
+const summarySchema = pickFields(taskAnswer, 'id', 'type', 'title', 'state', 'agent', 'requires', 'swarm', 'waitsFor').extend({
+  waitsFor: z.array(pickFields(closedGateAnswer, 'gate', 'detail', 'next')).optional(),
 });
-const listSchema = z.object({ items: z.array(summarySchema), cursor: z.string().optional() });
-const recordSchema = summarySchema.extend({ result: z.unknown().optional(), blocks: z.array(z.string()).optional() }).loose();
+const listSchema = pageWith(summarySchema);
+const recordSchema = summarySchema.extend(pickFields(taskAnswer, 'result', 'blocks').shape).loose();
 
 export const recordOfWork = (ask: Asker, work: string): Promise<z.infer<typeof recordSchema>> => ask.get(recordSchema, workPath(work));
 
@@ -49,7 +44,11 @@ export async function whyNoWork(ask: Asker, agent: AgentStanding, types: readonl
 
 /** An item that its cell has refused may have no id. */
 const submittedSchema = z.object({
-  items: z.array(z.object({ id: z.string(), state: z.string(), code: z.string(), detail: z.string() }).partial()),
+  items: z.array(
+    pickFields(taskChangeAnswer, 'id', 'state')
+      .extend(pickFields(refusalAnswer, 'code', 'detail').shape)
+      .partial(),
+  ),
 });
 
 /** Submits tasks for any agent, or for the caller's swarm if its token is only for that. */

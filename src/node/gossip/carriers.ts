@@ -4,7 +4,7 @@ import { nodeHashes } from '../../crypto/node.ts';
 import type { SealedBatch } from '../../gossip/batch.ts';
 import type { GossipVerdict } from '../../gossip/ready.ts';
 import { type ChosenSpread, Mesh } from '../../gossip/spread.ts';
-import type { Pubsub, PubsubChanges, PubsubOptions, PubsubVerdict } from '../../transport/pubsub.ts';
+import type { PubsubOptions, PubsubVerdict, Topic } from '../../transport/topic.ts';
 import { decodeGossip, encodeBatchFrame } from '../../wire/gossip.ts';
 
 /**
@@ -64,7 +64,7 @@ export class MeshCarrier implements Carrier {
 interface PubsubCarrierParts {
   readonly clusterTag: number;
   readonly members: number;
-  readonly join: (options: PubsubOptions, changes?: PubsubChanges) => Promise<Pubsub>;
+  readonly join: (options: PubsubOptions) => Promise<Topic>;
   readonly take: TakeBatch;
   /** A peer sent bytes that can't be read as a batch. */
   readonly unread: (from: NodeId, bytes: Uint8Array) => GossipVerdict;

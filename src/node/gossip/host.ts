@@ -1,14 +1,15 @@
 import { randomInt } from 'node:crypto';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import { runLater, systemClock } from '../../core/system-time.ts';
 import { Budgets, priceOf } from '../../intake/budgets.ts';
+import { nodeKeys } from '../../replica/audit/log-head.ts';
 import { loadIdentity } from '../../transport/identity.ts';
-import { type PeerTransport, startLibp2pTransport, type TransportMember } from '../../transport/libp2p-transport.ts';
+import { type PeerTransport, startLibp2pTransport } from '../../transport/libp2p-transport.ts';
+import type { TransportMember } from '../../transport/member.ts';
 import { isGossipFrame } from '../../wire/gossip.ts';
 import { clusterTag } from '../members/genesis.ts';
-import { nodeKeys } from '../../replica/audit/log-head.ts';
 import { framedWire, GossipDriver, type GossipSettings } from './driver.ts';
-import { runLater, systemClock } from '../../core/system-time.ts';
 
 export interface GossipHostOptions {
   readonly clusterId: string;
@@ -48,10 +49,10 @@ export class GossipHost {
       clusterTag: sealing.clusterTag,
       settings,
       wire: framedWire(sealing, (to, frame) => started.transport?.send(to, frame)),
-      joinTopic: (options, changes) => {
+      joinTopic: (options) => {
         if (started.transport === undefined) throw new Error('the transport has not started');
         const { take } = options;
-        return started.transport.pubsub({ ...options, take: (from, bytes) => (isLost() ? 'ignore' : take(from, bytes)) }, changes);
+        return started.transport.pubsub({ ...options, take: (from, bytes) => (isLost() ? 'ignore' : take(from, bytes)) });
       },
       mayWrite: () => true,
       clock: systemClock,

@@ -74,10 +74,10 @@ export class NodeGossip {
       settings,
       budgets,
       wire: framedWire({ ...keys, clusterTag }, send),
-      joinTopic: async (options, changes) => {
+      joinTopic: async (options) => {
         const started = transport();
         if (started === undefined) throw new Error('the transport has not started');
-        return started.pubsub(options, changes);
+        return started.pubsub(options);
       },
       mayWrite: this.#agents.mayWrite,
       hasRoom: this.#agents.hasRoom,

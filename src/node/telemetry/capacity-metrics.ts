@@ -1,5 +1,5 @@
 import type { Replica } from '../../replica/replica.ts';
-import type { TransportStats } from '../../transport/link.ts';
+import type { TransportStats } from '../../transport/reports.ts';
 import { stateMemory } from '../disk/disk-space.ts';
 import { bucketsOf, family } from './work-metrics.ts';
 

@@ -1,14 +1,14 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { RaftStore, SaveBatch, Done } from '../../storage/store.ts';
-import { taskStates } from '../../tasks/task.ts';
 import { refusals } from '../../gossip/ready.ts';
-import type { TransportStats } from '../../transport/link.ts';
-import type { NodeGossip } from '../gossip/node-gossip.ts';
-import type { DiskSpace } from '../disk/disk-space.ts';
-import type { NodePartition } from '../partition/node-partition.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { AnsweredRequest } from '../service.ts';
+import type { Done, RaftStore, SaveBatch } from '../../storage/store.ts';
+import { taskStates } from '../../tasks/task.ts';
+import type { TransportStats } from '../../transport/reports.ts';
 import type { VoteCounters, Voting } from '../../voting/votes.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
+import type { NodeGossip } from '../gossip/node-gossip.ts';
+import type { NodePartition } from '../partition/node-partition.ts';
+import type { AnsweredRequest } from '../service.ts';
 
 const requestBuckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5, 30];
 const refusedAs = new Map([

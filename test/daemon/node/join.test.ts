@@ -1,24 +1,24 @@
-import { expect } from 'chai';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
+import { bareContext } from '../../../daemon/cli/context.ts';
 import { CliError } from '../../../daemon/cli/errors.ts';
+import { freeRange } from '../../../daemon/node/addresses.ts';
 import { mergedKeys } from '../../../daemon/node/config.ts';
 import { createKey } from '../../../daemon/node/genesis.ts';
 import { joinCluster } from '../../../daemon/node/join.ts';
 import { writeRoster } from '../../../daemon/node/roster.ts';
-import { fakeNode } from '../commands/fake-node.ts';
-import { bareContext } from '../../../daemon/cli/context.ts';
-import { joinBody } from '../../../src/api/schemas.ts';
-import { createJoinToken } from '../../../src/node/members/join-token.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
+import { joinBody } from '../../../src/contract/requests/members.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
-import type { CurrentMember } from '../../../src/node/members/genesis.ts';
-import { signRoster } from '../../../src/node/members/signed-roster.ts';
 import { type Genesis, nodeId } from '../../../src/index.ts';
-import { freeRange } from '../../../daemon/node/addresses.ts';
+import type { CurrentMember } from '../../../src/node/members/genesis.ts';
+import { createJoinToken } from '../../../src/node/members/join-token.ts';
+import { signRoster } from '../../../src/node/members/signed-roster.ts';
+import { fakeNode } from '../commands/fake-node.ts';
 
 function memberOf(number: number) {
   const { publicKey, sign } = signingKey(new Uint8Array(32).fill(number));

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { SealedBatch } from '../../../src/gossip/batch.ts';
 import { type Carrier, startPubsubCarrier } from '../../../src/node/gossip/carriers.ts';
-import type { Pubsub } from '../../../src/transport/pubsub.ts';
+import type { Topic } from '../../../src/transport/topic.ts';
 import { createSealer } from '../../../src/wire/gossip-batch.ts';
 import { Cluster, eventually, type TestNode } from '../../transport/support.ts';
 
@@ -18,7 +18,7 @@ describe('gossip: the gossipsub carrier @slow', () => {
 
   /** Joins a mesh of three, and notes the signatures that arrive. */
   async function join({ transport }: TestNode, seen: number[] = []): Promise<Carrier> {
-    let pubsub: Pubsub | undefined;
+    let pubsub: Topic | undefined;
     const carrier = await startPubsubCarrier({
       clusterTag: 1,
       members: 3,

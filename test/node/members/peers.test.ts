@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { calmPlan } from '../../../sim/plan/plan.ts';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
+import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeId } from '../../../src/core/ids.ts';
-import type { TransportMember } from '../../../src/transport/libp2p-transport.ts';
+import type { TransportMember } from '../../../src/transport/member.ts';
 
 describe('node: the link to a removed member @slow', () => {
   it('stays for a moment, and ends although a voter keeps writing addresses', () => {

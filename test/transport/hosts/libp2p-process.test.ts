@@ -1,13 +1,11 @@
-import { expect } from 'chai';
-import { fork } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { privateKeyToProtobuf } from '@libp2p/crypto/keys';
-import type { TransportMember } from '../../../src/transport/libp2p-transport.ts';
+import { privateKeyFromRaw, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { expect } from 'chai';
+import type { TransportMember } from '../../../src/transport/member.ts';
 import type { PeerCommand, PeerReport } from '../peer-process.ts';
-import { Cluster, clusterId, eventually, newSeats } from '../support.ts';
-import type { Seat, TestNode } from '../support.ts';
+import { Cluster, clusterId, eventually, newSeats, type Seat, type TestNode } from '../support.ts';
 
 const cluster = new Cluster();
 const children: ChildProcess[] = [];
@@ -15,7 +13,7 @@ const children: ChildProcess[] = [];
 async function startChild(seat: Seat, members: readonly TransportMember[], execArgv: string[] = []): Promise<ChildProcess> {
   const child = fork(fileURLToPath(new URL('../peer-process.js', import.meta.url)), { execArgv });
   children.push(child);
-  const keyHex = Buffer.from(privateKeyToProtobuf(seat.identity.privateKey)).toString('hex');
+  const keyHex = Buffer.from(privateKeyToProtobuf(privateKeyFromRaw(seat.identity.privateKey.raw))).toString('hex');
   tell(child, { kind: 'start', clusterId, keyHex, port: seat.member.port, members });
   await once(child, 'message');
   return child;

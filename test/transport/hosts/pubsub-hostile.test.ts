@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { libp2pSettings, peerProtocols, type Stream, toMultiaddr } from '../../../src/transport/libp2p-settings.ts';
-import type { Pubsub } from '../../../src/transport/pubsub.ts';
+import type { Topic } from '../../../src/transport/topic.ts';
 import { Cluster, clusterId, eventually, newSeats } from '../support.ts';
 
 const protocol = '/meshsub/1.2.0';
@@ -17,7 +17,7 @@ describe('transport: gossipsub with a lying member', () => {
     await raw?.stop();
   });
 
-  async function scene(idOf: (bytes: Uint8Array) => Uint8Array): Promise<{ pubsub: Pubsub; stream: Stream; unread: Stream[] }> {
+  async function scene(idOf: (bytes: Uint8Array) => Uint8Array): Promise<{ pubsub: Topic; stream: Stream; unread: Stream[] }> {
     const [honest, liar] = await newSeats(2);
     if (honest === undefined || liar === undefined) throw new Error('two seats');
     const node = await cluster.start(honest, [honest.member, liar.member]);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
-import type { Pubsub, PubsubVerdict } from '../../../src/transport/pubsub.ts';
+import type { PubsubVerdict, Topic } from '../../../src/transport/topic.ts';
 import { Cluster, eventually, newSeats, type TestNode } from '../support.ts';
 
 const boundMs = 60_000;
@@ -9,7 +9,7 @@ let published = 0;
 
 interface Member {
   readonly node: TestNode;
-  readonly pubsub: Pubsub;
+  readonly pubsub: Topic;
   readonly heard: { readonly from: NodeId; readonly text: string }[];
 }
 

@@ -3,6 +3,8 @@ import { ScenarioError } from '../../../../sim/plan/line-reader.ts';
 import { parsePlan } from '../../../../sim/plan/plan-text.ts';
 import { defaultTimeouts } from '../../../../sim/plan/plan.ts';
 import { type Incident, scenarioFrom } from '../../../../sim/what-if/incident.ts';
+import { memberAnswer } from '../../../../src/contract/answers/members.ts';
+import { pickFields } from '../../../../src/contract/lenient.ts';
 import { usageError } from '../../../cli/errors.ts';
 import { fitted, jsonIn } from '../../../cli/record-file.ts';
 import { historySchema, type SplitAnswer } from '../../partition/answers.ts';
@@ -20,7 +22,7 @@ const bundleSchema = z.object({
     .array(
       z.object({
         name: z.string(),
-        '/v1/status': fact(z.object({ members: z.array(z.object({ name: z.string(), voter: z.boolean() })) })),
+        '/v1/status': fact(z.object({ members: z.array(pickFields(memberAnswer, 'name', 'voter')) })),
         '/v1/debug': fact(z.object({ uptimeSeconds: z.number(), settings: z.object({ heartbeat: z.int(), 'election-timeout': z.int() }) })),
         '/v1/partition/history': fact(historySchema),
         '/metrics': fact(z.array(z.string())),

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { statusSchema } from '../../../../daemon/cli/answers.ts';
+import { statusSchema } from '../../../../daemon/cli/answers/status.ts';
 import { healthChecks } from '../../../../daemon/commands/doctor/cluster-checks.ts';
 import { run } from '../../run.ts';
 import { fakeNode } from '../fake-node.ts';

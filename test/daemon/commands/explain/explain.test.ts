@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { AgentAnswer, Status, TaskAnswer } from '../../../../daemon/cli/answers.ts';
-import type { PartitionAnswer, SplitAnswer } from '../../../../daemon/commands/partition/answers.ts';
-import { run } from '../../run.ts';
+import type { AgentAnswer } from '../../../../daemon/cli/answers/agents.ts';
+import type { Status } from '../../../../daemon/cli/answers/status.ts';
+import type { TaskAnswer } from '../../../../daemon/cli/answers/tasks.ts';
 import {
   explainAgent,
   explainLeader,
@@ -10,6 +10,8 @@ import {
   explainTask,
   explanationText,
 } from '../../../../daemon/commands/explain/explanations.ts';
+import type { PartitionAnswer, SplitAnswer } from '../../../../daemon/commands/partition/answers.ts';
+import { run } from '../../run.ts';
 
 const agent = (fields: Partial<AgentAnswer>): AgentAnswer => ({
   id: 'a',
@@ -309,18 +311,18 @@ describe('daemon: explain task', () => {
   });
 
   it('says of a dead task whether its last attempt failed or was lost', () => {
-    const verdict = (reason: string | null) =>
+    const verdict = (reason: string | undefined) =>
       explainTask(task({ state: 'dead', history: [{ index: 7, state: 'dead', agent: 'a', reason }] }), { able: [], others: [] }, 0)
         .reasons[0];
 
     expect(verdict('lease_expired')).to.contain('its last attempt was lost').and.to.contain('the lease expired');
-    expect(verdict(null)).to.contain('all attempts failed');
+    expect(verdict(undefined)).to.contain('all attempts failed');
   });
 
   it('names the agent that holds it and its fence, and says how it came to that', () => {
     const history = [
-      { index: 5, state: 'pending', agent: null, reason: 'submitted' },
-      { index: 6, state: 'running', agent: 'a', reason: null },
+      { index: 5, state: 'pending', reason: 'submitted' },
+      { index: 6, state: 'running', agent: 'a' },
     ];
 
     const { verdict, reasons } = explainTask(

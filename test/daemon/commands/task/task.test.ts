@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { registeredSchema } from '../../../../daemon/cli/answers.ts';
+import { registeredSchema } from '../../../../daemon/cli/answers/agents.ts';
 import { agentId } from '../../../../src/core/ids.ts';
 import type { Command } from '../../../../src/state/commands.ts';
 import type { Task } from '../../../../src/tasks/task.ts';

@@ -1,0 +1,54 @@
+import * as z from 'zod';
+import { closedGateAnswer, taskAnswer } from '../../../src/contract/answers/tasks.ts';
+import { pickFields } from '../../../src/contract/lenient.ts';
+import { argumentSchema, gateStepSchema } from '../suggestions.ts';
+
+export const closedGateSchema = pickFields(closedGateAnswer, 'gate', 'detail', 'next', 'or').extend({
+  next: gateStepSchema.optional(),
+  or: gateStepSchema.optional(),
+});
+export type ClosedGate = z.infer<typeof closedGateSchema>;
+
+export const taskSchema = pickFields(
+  taskAnswer,
+  'id',
+  'type',
+  'state',
+  'attempt',
+  'fence',
+  'agent',
+  'progress',
+  'note',
+  'result',
+  'error',
+  'requires',
+  'swarm',
+  'priority',
+  'stack',
+  'attemptTimeoutMs',
+  'maxAttempts',
+  'notBeforeAt',
+  'queue',
+  'title',
+  'labels',
+  'after',
+  'afterFailure',
+  'approval',
+  'approvalPayload',
+  'key',
+  'inOrder',
+  'correlation',
+  'traceparent',
+  'baggage',
+  'usage',
+  'waitsFor',
+  'blocks',
+  'behind',
+  'history',
+)
+  .partial({ maxAttempts: true, queue: true, history: true })
+  .extend({ error: z.unknown().optional(), approvalPayload: argumentSchema.optional(), waitsFor: z.array(closedGateSchema).optional() });
+export type TaskAnswer = z.infer<typeof taskSchema>;
+
+/** `type` is absent for a task that is new, or whose record was deleted. */
+export const submittedSchema = pickFields(taskAnswer, 'id', 'state', 'type').partial({ type: true });

@@ -1,0 +1,93 @@
+import * as z from 'zod';
+import { seatCheckpoint } from './groups.ts';
+import { answerParts } from './parts.ts';
+
+const { index, text, ms, node, missingCells, named, pageOf } = answerParts;
+
+const seat = named(
+  'Seat',
+  z.object({ holder: text.nullable(), fence: z.int(), isHolder: z.boolean(), checkpoint: seatCheckpoint.optional() }),
+);
+
+export const registeredAnswer = z.object({ id: text, generation: z.int(), index, heartbeatMs: ms, seat: seat.optional() });
+export const drainedAnswer = z.object({ agents: z.array(text), index });
+export const agentChangeAnswer = z.object({ id: text, index });
+
+export const agentAnswer = named(
+  'Agent',
+  z.object({
+    id: text,
+    generation: z.int(),
+    capabilities: z.array(text),
+    swarms: z.array(text),
+    status: z.enum(['available', 'busy', 'draining', 'suspect', 'down']),
+    node,
+    load: z.number().optional().describe('number of tasks that it holds; `reported.load` is from its heartbeat'),
+    lastSeenMs: ms.nullable(),
+    heardBy: node.nullable(),
+    role: z.enum(['primary', 'backup']).optional(),
+    group: text.optional(),
+    cells: z.array(z.int()).optional().describe('the cells from which it takes tasks, if there are several'),
+    missingCells,
+    concurrency: z.int(),
+    weight: z.int(),
+    labels: z.record(text, text),
+    ttlMs: ms,
+    reported: z.object({
+      status: text.optional(),
+      load: z.number().optional(),
+      latencyMs: ms.optional(),
+      successRate: z.number().optional(),
+    }),
+    reportedMs: ms.nullable(),
+    breaker: z
+      .object({ state: z.enum(['closed', 'open', 'half-open', 'ignored']), failures: z.int(), trialAt: z.iso.datetime().optional() })
+      .optional()
+      .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
+    soft: z.boolean().optional(),
+    queues: z.array(text).optional(),
+    rest: z.object({ reason: text, until: z.iso.datetime() }).optional().describe("it has said that it can't work, and gets no tasks"),
+    drainEndsAt: z.iso.datetime().optional(),
+    learned: z
+      .array(z.object({ type: text, factor: z.number(), attempts: z.number() }))
+      .optional()
+      .describe('cost of its attempts relative to the mean of their type; not in lists'),
+    evidence: z
+      .object({
+        noticedBy: node.nullable(),
+        measure: text,
+        silenceMs: ms.nullable(),
+        boundMs: ms,
+        patience: z.number().nullable(),
+        ageMs: ms,
+      })
+      .optional(),
+  }),
+);
+
+export const agentsAnswer = pageOf(agentAnswer);
+export const voteQuestion = z.object({
+  type: z.literal('vote'),
+  id: text,
+  kind: text,
+  subject: text,
+  payloadDigest: text,
+  options: z.array(text),
+});
+
+const agentCommand = named(
+  'AgentCommand',
+  z.union([
+    z.object({ type: z.literal('cancel'), taskId: text }),
+    voteQuestion,
+    z.object({ type: z.literal('message'), swarm: text, message: z.unknown() }),
+    z.object({ type: z.literal('state'), group: text, fence: z.int(), seq: z.int(), data: z.unknown() }),
+  ]),
+);
+
+export const heartbeatAnswer = z.object({
+  ttlMs: ms,
+  commands: z.array(agentCommand),
+  seat: seat.optional(),
+  drain: z.object({ withinMs: ms.optional() }).optional(),
+});

@@ -1,0 +1,16 @@
+import * as z from 'zod';
+import { answerParts } from './parts.ts';
+
+const { named, count } = answerParts;
+
+export const sentAnswer = named('SentMessage', z.object({ number: count, recipients: z.array(z.string()) }));
+const message = named(
+  'Message',
+  z.object({ number: count, from: z.string(), text: z.string(), task: z.string().optional(), at: z.iso.datetime() }),
+);
+
+export const mailboxAnswer = z.object({
+  items: z.array(message),
+  unread: z.int(),
+  dropped: z.int().describe('messages that were dropped since the agent last marked any as read'),
+});

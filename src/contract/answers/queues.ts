@@ -1,0 +1,52 @@
+import * as z from 'zod';
+import { fillLevels } from '../../tasks/queues.ts';
+import { strategyNames } from '../../tasks/strategies/all.ts';
+import { answerParts } from './parts.ts';
+
+const { text, int, number, date, named, pageOf } = answerParts;
+
+const rate = z.object({ count: int, perMs: int, burst: int });
+
+export const queueAnswer = named(
+  'Queue',
+  z.object({
+    name: text,
+    paused: z.boolean(),
+    pause: z.object({ by: text.optional(), reason: text.optional(), at: date }).optional(),
+    weight: int,
+    strategy: z.enum(strategyNames),
+    weights: z.object({ load: number, latency: number, failures: number }),
+    requires: z.array(text),
+    swarm: text.optional(),
+    task: z.object({
+      priority: int,
+      maxAttempts: int,
+      leaseMs: int,
+      attemptTimeoutMs: int.optional(),
+      backoff: z.object({ baseMs: int, factor: number, maxMs: int }),
+    }),
+    maxWaiting: int,
+    warnAt: number,
+    maxRunning: int.optional(),
+    rate: rate.optional(),
+    intake: rate.optional(),
+    budget: z
+      .object({ perMs: int.optional() })
+      .catchall(z.object({ limit: number, reserve: number }))
+      .optional(),
+    breaker: z.object({ failures: int, openMs: int, trialMs: int }),
+    dead: z.object({ keep: int, forMs: int }),
+    keepMs: int,
+    agingMs: int,
+    warnings: z.array(text).optional().describe('about settings that have no effect'),
+    spent: z.record(text, number).optional().describe('of the budget, in the present period'),
+    periodEndsAt: date.optional(),
+    waiting: int,
+    running: int.describe('tasks that agents hold'),
+    tasks: z.record(text, int).describe('by state'),
+    level: z.enum(fillLevels),
+    closed: z.array(z.object({ gate: text, detail: text, next: text.optional() })).describe('the gates that keep its tasks from starting'),
+  }),
+);
+
+export const queuesAnswer = pageOf(queueAnswer);

@@ -1,0 +1,21 @@
+import * as z from 'zod';
+import { answerParts } from './parts.ts';
+import { scheduledTask } from './tasks.ts';
+
+const { text, date, named, pageOf } = answerParts;
+
+export const scheduleAnswer = named(
+  'Schedule',
+  z.object({
+    name: text,
+    cron: text,
+    tz: text,
+    overlap: z.enum(['skip', 'queue']),
+    missed: z.enum(['last', 'all', 'none']),
+    task: scheduledTask,
+    nextAt: date.nullable(),
+    lastTask: text.optional(),
+  }),
+);
+
+export const schedulesAnswer = pageOf(scheduleAnswer);

@@ -1,0 +1,99 @@
+import * as z from 'zod';
+import { failureCodes } from '../../core/errors.ts';
+import { taskStates } from '../../tasks/task.ts';
+import { answerParts } from './parts.ts';
+
+const { index, text, ms, named, listOf, pageOf } = answerParts;
+
+const state = z.enum(taskStates);
+
+export const closedGateAnswer = named(
+  'ClosedGate',
+  z.object({
+    gate: text,
+    detail: text,
+    next: text.optional().describe('the command that opens it'),
+    or: text.optional().describe('another one'),
+  }),
+);
+
+const taskFields = {
+  id: text,
+  type: text,
+  state,
+  attempt: z.int(),
+  fence: z.int().optional(),
+  agent: text.optional(),
+  result: z.unknown().optional(),
+  error: text.optional(),
+  stack: text.optional().describe('of the error, with its causes'),
+  attemptTimeoutMs: ms.optional(),
+  requires: z.array(text),
+  swarm: text.optional(),
+  queue: text,
+  title: text.optional(),
+  labels: z.record(text, text).optional(),
+  after: z.array(text).optional(),
+  afterFailure: z.enum(['wait', 'cancel', 'run']).optional(),
+  approval: z.enum(['person', 'vote']).optional(),
+  approvalPayload: text.optional().describe('payload of the vote of the kind task-approve that approves it'),
+  key: text.optional(),
+  inOrder: z.boolean().optional(),
+  correlation: text.optional(),
+  traceparent: text.optional(),
+  baggage: text.optional(),
+  usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
+  waitsFor: z.array(closedGateAnswer).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
+  blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),
+  failedBefore: z.array(text).optional().describe('the failed predecessors that it waits for; not in lists'),
+  behind: z.int().optional().describe('ready tasks of its queue, type and requirements that are before it, up to 1000; not in lists'),
+  priority: z.int(),
+  maxAttempts: z.int(),
+  leaseMs: ms,
+  backoff: z.object({ baseMs: ms, factor: z.number(), maxMs: ms }),
+  payload: z.unknown(),
+  progress: z.number().optional(),
+  note: text.optional().describe("the agent's words about its progress; volatile, like that"),
+  createdIndex: index,
+  retriedIndex: index.optional().describe('when it was last retried after its end'),
+  position: text.optional().describe('in the list of one of several cells: the cursor after this task'),
+  createdAt: z.iso.datetime(),
+  assignedAt: z.iso.datetime().optional().describe('since when its agent holds it'),
+  endedAt: z.iso.datetime().optional(),
+  deadlineAt: z.iso.datetime().optional(),
+  notBeforeAt: z.iso.datetime().optional().describe('the next attempt waits until then, after a delay or a failure'),
+  checkpoint: z.object({ seq: z.int(), digest: text, ref: text }).optional(),
+  history: z.array(
+    z.object({
+      index,
+      state,
+      agent: text.optional(),
+      reason: text.optional(),
+      by: text.optional().describe('id of the token'),
+      note: text.optional(),
+    }),
+  ),
+};
+export const taskAnswer = named('Task', z.object(taskFields));
+
+/** The fields that a schedule gives its tasks. */
+export const scheduledTask = z
+  .object({ ...taskFields, delayMs: ms, deadlineMs: ms })
+  .omit({ id: true, state: true, attempt: true, history: true })
+  .partial()
+  .required({ type: true });
+export const tasksAnswer = pageOf(taskAnswer);
+export const taskChangeAnswer = named(
+  'TaskChange',
+  z.object({ id: text, state, index, created: z.literal(false).optional().describe('in a list: the same task was submitted before') }),
+);
+
+export const refusalAnswer = named('Refusal', z.object({ id: text.optional(), code: z.enum(failureCodes), detail: text }));
+
+export const submittedAnswer = z.union([
+  z.object({ ...taskFields, index }).describe('the same task was submitted before'),
+  taskChangeAnswer,
+  listOf(z.union([taskChangeAnswer, refusalAnswer])).describe('for an array: one item for each task, in the same order'),
+]);
+export const purgedAnswer = z.object({ purged: z.int() });
+export const taskHeartbeatAnswer = z.object({ leaseMs: ms, cancelRequested: z.boolean() });

@@ -1,0 +1,28 @@
+import * as z from 'zod';
+import { taskStates } from '../../tasks/task.ts';
+import { answerParts } from './parts.ts';
+
+const { text, named } = answerParts;
+
+/** Characters of a title in an answer. */
+export const treeTitleLength = 80;
+
+const treeTask = named(
+  'TreeTask',
+  z.object({
+    id: text,
+    type: text,
+    state: z.enum(taskStates),
+    agent: text.optional(),
+    title: text.optional().describe(`its first ${treeTitleLength} characters`),
+    via: text.optional().describe('its neighbour on a shortest path to the task of the request'),
+  }),
+);
+
+export const treeAnswer = z.object({
+  task: treeTask,
+  after: z.array(treeTask).describe('its predecessors and theirs, the nearest first'),
+  blocks: z.array(treeTask).describe('the tasks that still wait for it, directly or through others, the nearest first'),
+  edges: z.array(z.object({ from: text, to: text })).describe('all among these tasks: `to` runs after `from`'),
+  isCut: z.boolean().describe('there may be more'),
+});

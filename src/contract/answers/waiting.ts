@@ -1,0 +1,20 @@
+import * as z from 'zod';
+import { answerParts } from './parts.ts';
+
+const { text, named, listOf } = answerParts;
+
+export const waitingAnswer = listOf(
+  named(
+    'Waiting',
+    z.object({
+      gate: z.enum(['approval', 'after', 'budget', 'outage', 'paused', 'agent', 'rest']),
+      agent: text.optional().describe('the agent that rests'),
+      queue: text,
+      task: text.optional(),
+      title: text.optional(),
+      detail: text,
+      next: text.optional().describe('the command that helps'),
+      or: text.optional().describe('another one'),
+    }),
+  ),
+).extend({ isCut: z.boolean().describe('there may be more') });

@@ -1,0 +1,6 @@
+import * as z from 'zod';
+import { requestParts } from './parts.ts';
+
+const { count } = requestParts;
+
+export const auditQuery = z.strictObject({ after: count(Number.MAX_SAFE_INTEGER).default(0) });

@@ -1,0 +1,33 @@
+import * as z from 'zod';
+import { requestParts } from './parts.ts';
+
+const { count } = requestParts;
+
+export const eventsQuery = z.strictObject({
+  from: count(Number.MAX_SAFE_INTEGER).optional(),
+  kinds: z
+    .string()
+    .transform((text) => text.split(',').filter((kind) => kind !== ''))
+    .pipe(
+      z.array(
+        z.enum([
+          'task',
+          'agent',
+          'vote',
+          'partition',
+          'member',
+          'key',
+          'divergence',
+          'autopilot',
+          'decision',
+          'queue',
+          'seat',
+          'breaker',
+          'row',
+          'message',
+          'reservation',
+        ]),
+      ),
+    )
+    .default([]),
+});

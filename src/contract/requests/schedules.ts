@@ -1,0 +1,19 @@
+import * as z from 'zod';
+import { maxNameLength, maxScheduleNameLength } from '../../state/bounds.ts';
+import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
+import { requestParts } from './parts.ts';
+import { taskBody } from './tasks.ts';
+
+const { name } = requestParts;
+
+export const scheduleParams = z.strictObject({ name: name.max(maxScheduleNameLength) });
+
+export const scheduleBody = z.strictObject({
+  cron: z.string().min(1).max(maxNameLength).describe('five fields, or six with the seconds first'),
+  tz: z.string().min(1).max(maxNameLength).default('UTC'),
+  task: taskBody
+    .omit({ id: true, after: true, afterFailure: true, startAt: true })
+    .refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule }),
+  overlap: z.enum(['skip', 'queue']).default('skip'),
+  missed: z.enum(['last', 'all', 'none']).default('last'),
+});

@@ -1,0 +1,164 @@
+import * as z from 'zod';
+import { baggagePattern, maxBaggageLength } from '../../core/baggage.ts';
+import { taskId } from '../../core/ids.ts';
+import {
+  attemptTimeoutMs,
+  leaseMs,
+  maxAfter,
+  maxAmount,
+  maxAttempts,
+  maxBackoffFactor,
+  maxBackoffMs,
+  maxDelayMs,
+  maxErrorLength,
+  maxNameLength,
+  maxNoteLength,
+  maxOutputBytes,
+  maxProgress,
+  maxProgressNoteLength,
+  maxRestMs,
+  maxStackLength,
+  taskLabels,
+  traceparentPattern,
+  unitPattern,
+} from '../../state/bounds.ts';
+import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
+import { maxUnits } from '../../tasks/limits.ts';
+import { taskStates } from '../../tasks/task.ts';
+import { maxOutputOffset } from '../../wire/output.ts';
+import { recordOf, requestParts } from './parts.ts';
+
+const { name, taskName, tag, tags, index, duration, consistency, limit } = requestParts;
+
+export const taskLabelsBody = recordOf(taskLabels.most, 'labels', z.string().min(1).max(taskLabels.name), z.string().max(taskLabels.value));
+const usage = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.number().min(0).max(maxAmount))
+  .optional()
+  .describe('totals of this attempt so far, by unit');
+export const taskParams = z.strictObject({ id: taskName });
+
+export const taskBody = z.strictObject({
+  id: taskName.optional(),
+  type: tag,
+  payload: z
+    .unknown()
+    .optional()
+    .transform((payload) => payload ?? null),
+  requires: tags.default([]),
+  swarm: tag.optional(),
+  priority: z.number().int().min(0).max(9).optional().describe("highest first; by default the queue's, which is 0"),
+  maxAttempts: z.number().int().min(1).max(maxAttempts).optional().describe("by default the queue's, which is 3"),
+  leaseMs: z.number().int().min(leaseMs.min).max(leaseMs.max).optional().describe("by default the queue's, which is 10000"),
+  deadlineMs: z.number().int().min(1).max(maxDelayMs).optional(),
+  attemptTimeoutMs: z
+    .int()
+    .min(attemptTimeoutMs.min)
+    .max(attemptTimeoutMs.max)
+    .optional()
+    .describe("an attempt fails after this long; by default the queue's, which is none"),
+  delayMs: z.number().int().min(0).max(maxDelayMs).default(0),
+  startAt: z.iso.datetime({ offset: true }).optional().describe('the time of the first attempt, in place of delayMs'),
+  backoff: z
+    .strictObject({
+      baseMs: z.number().int().min(0).max(maxBackoffMs),
+      factor: z.number().min(1).max(maxBackoffFactor),
+      maxMs: z.number().int().min(0).max(maxBackoffMs),
+    })
+    .optional()
+    .describe("by default the queue's, which is 1 s, doubled up to a minute"),
+  queue: name.optional().describe('by default that of the first rule that fits, or `default`'),
+  title: z.string().min(1).max(maxNoteLength).optional(),
+  labels: taskLabelsBody.optional(),
+  after: z
+    .array(taskName.transform(taskId))
+    .max(maxAfter)
+    .optional()
+    .describe('tasks that must succeed first: existing ones, or earlier items'),
+  afterFailure: z.enum(['wait', 'cancel', 'run']).optional().describe('what to do if one of them fails; by default wait'),
+  approval: z.enum(['person', 'vote']).optional(),
+  key: z.string().min(1).max(maxNameLength).optional().describe('of the tasks of a queue with one key, one runs at a time'),
+  inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
+  correlation: z.string().min(1).max(maxNameLength).optional(),
+  traceparent: z.string().regex(traceparentPattern, 'must be in the form of W3C Trace Context').optional(),
+  baggage: z.string().max(maxBaggageLength).regex(baggagePattern, 'must be in the form of W3C Baggage: name=value,name=value').optional(),
+});
+
+const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
+export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);
+export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });
+
+export const gateBody = z.strictObject({
+  open: z.boolean().describe('false cancels the task'),
+  by: z.string().min(1).max(maxNameLength).optional().describe("the person's name, for the history"),
+  reason: z.string().min(1).max(maxNoteLength).optional(),
+});
+
+export const taskQuery = z.strictObject({ consistency, wait: duration.optional() });
+
+export const tasksQuery = z.strictObject({
+  consistency,
+  order: z.enum(['oldest', 'newest']).default('oldest').describe('which tasks come first'),
+  state: z.enum(taskStates).optional(),
+  prefix: taskName.optional().describe('the beginning of their ids'),
+  type: tag.optional(),
+  agent: name.optional(),
+  queue: name.optional(),
+  correlation: z.string().min(1).max(maxNameLength).optional(),
+  limit,
+  cursor: z
+    .string()
+    .regex(/^\d{1,16}(\.\d{1,10})?$/, 'must be the cursor of a page')
+    .transform(Number)
+    .optional(),
+});
+
+/** Only dead tasks can be deleted. */
+export const purgeQuery = z.strictObject({ state: z.literal('dead'), type: tag.optional(), queue: name.optional() });
+
+export const completeBody = z.strictObject({
+  fence: index,
+  result: z
+    .unknown()
+    .optional()
+    .transform((result) => result ?? null),
+  usage,
+});
+
+export const failBody = z.strictObject({
+  fence: index,
+  error: z.string().max(maxErrorLength),
+  stack: z.string().max(maxStackLength).optional().describe('of the error, with its causes'),
+  retryable: z.boolean().default(true),
+  usage,
+});
+
+export const releaseBody = z.strictObject({
+  fence: index,
+  usage,
+  to: tag.optional().describe('a capability that the next agent must have, or agent:NAME for one agent'),
+  begun: z.boolean().default(true).describe('false if the agent has not touched the task: then it costs no reserve of a budget'),
+  rest: z
+    .strictObject({ reason: z.string().min(1).max(maxNoteLength), forMs: z.int().min(0).max(maxRestMs).optional() })
+    .optional()
+    .describe("the agent can't work: the release costs nothing, and the agent gets no task for `forMs`, or else for a growing time"),
+});
+
+export const taskHeartbeatBody = z
+  .strictObject({
+    fence: index,
+    progress: z.number().min(-maxProgress).max(maxProgress).optional(),
+    note: z.string().max(maxProgressNoteLength).optional().describe('words about the progress; volatile, like that'),
+    output: z
+      .strictObject({
+        text: z.string().max(maxOutputBytes),
+        offset: index
+          .max(maxOutputOffset)
+          .optional()
+          .describe('bytes of UTF-8 that the attempt wrote before; with it, a repeat counts once'),
+      })
+      .optional()
+      .describe('new output of this attempt; volatile'),
+    usage,
+  })
+  .refine(({ note, progress }) => note === undefined || progress !== undefined, { path: ['note'], error: 'needs progress' });
+
+export type TaskRequest = z.infer<typeof taskBody>;

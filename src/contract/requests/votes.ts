@@ -1,0 +1,44 @@
+import * as z from 'zod';
+import { dayMs } from '../../state/bounds.ts';
+import { requestParts } from './parts.ts';
+
+const { duration, maxWaitMs, viewed, limit } = requestParts;
+
+const voteId = z
+  .string()
+  .regex(/^[0-9a-f]{64}(\.\d{1,4})?$/, 'must be a vote id: 64 hexadecimal digits, followed by .K for item K of several');
+
+const bytesUpTo = (max: number) =>
+  z
+    .string()
+    .min(1)
+    .refine((text) => Buffer.byteLength(text) <= max, `at most ${max} bytes`);
+export const voteParams = z.strictObject({ id: voteId });
+
+const voteBody = z.strictObject({
+  subject: bytesUpTo(256),
+  kind: bytesUpTo(64).default('decision'),
+  payload: z.unknown().optional(),
+  options: z
+    .array(bytesUpTo(64))
+    .min(2)
+    .max(8)
+    .refine((options) => new Set(options).size === options.length, 'options must be distinct')
+    .default(['approve', 'reject']),
+  minSupport: z.number().int().min(1).max(128).optional(),
+  timeoutMs: z.number().int().min(100).max(604_800_000).default(5000),
+  validMs: z
+    .number()
+    .int()
+    .min(1000)
+    .max(365 * dayMs)
+    .default(dayMs),
+  bundle: z.boolean().default(true),
+  wait: z.number().int().min(0).max(maxWaitMs).optional(),
+});
+
+export const votesBody = z.union([z.array(voteBody).max(1000), voteBody]);
+export const ballotBody = z.strictObject({ choice: bytesUpTo(64) });
+export const voteQuery = z.strictObject({ consistency: viewed, wait: duration.optional() });
+export const votesQuery = z.strictObject({ consistency: viewed, cursor: voteId.optional(), limit });
+export type VoteBody = z.infer<typeof voteBody>;
