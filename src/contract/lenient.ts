@@ -43,7 +43,8 @@ const absent = z.null().transform(() => undefined);
 const orAbsent = <Value>(value: z.ZodType<Value>) => z.union([value, absent]).optional();
 
 function relaxed(schema: z.core.$ZodType): z.ZodType {
-  if (schema instanceof z.core.$ZodString || schema instanceof z.ZodEnum) return text;
+  // Not `z.core.$ZodString`: a use of `z.core` at run time puts all of zod into the bundle, with every locale.
+  if (schema instanceof z.ZodString || schema instanceof z.ZodStringFormat || schema instanceof z.ZodEnum) return text;
   if (schema instanceof z.ZodNumber) return number;
   if (schema instanceof z.ZodArray) return z.array(relaxed(schema.element));
   if (schema instanceof z.ZodRecord) return z.record(text, relaxed(schema.valueType));
