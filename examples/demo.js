@@ -2,12 +2,14 @@
 // Three daemons, four workers, one task per text file; the leader and a worker are killed on the way. Ends with a check of every result, and non-zero when
 // anything is missing, doubled or wrong. Everything runs on loopback in processes of its own and is stopped at the end.
 import { execFile, spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { createClient } from 'quorate';
 import { countWords } from './count-words.js';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
@@ -17,6 +19,7 @@ const directory = mkdtempSync(join(tmpdir(), 'quorate-demo-'));
 const run = promisify(execFile);
 const quorate = (...args) => run(process.execPath, [executable, ...args]);
 const children = [];
+const clients = [];
 const startedMs = performance.now();
 const deadlineMs = startedMs + 120_000;
 
@@ -24,26 +27,10 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const say = (text) => process.stdout.write(`${text}\n`);
 const seconds = (ms) => `${(ms / 1000).toFixed(2)} s`;
 
-async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise((resolve) => {
-          const server = createServer();
-          server.listen(0, '127.0.0.1', () => resolve(server));
-        }),
-    ),
-  );
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
-
-/** A run of free ports that follow each other. */
+/** A run of free ports, below those that the system gives to outgoing connections. */
 async function portRange(size) {
   for (;;) {
-    const [first] = await freePorts(1);
+    const first = randomInt(20_000, 30_000);
     try {
       await Promise.all(
         Array.from(
@@ -128,25 +115,23 @@ async function killLeader(endpoints, nodes) {
   return { leader, survivors, detectionMs: noticedMs - killedMs, reactionMs: servingMs - noticedMs };
 }
 
-async function finished(endpoints) {
-  let count = 0;
-  let cursor;
-  do {
-    const page = await fromAny(
-      endpoints,
-      `/v1/tasks?state=succeeded&limit=500${cursor === undefined ? '' : `&cursor=${encodeURIComponent(cursor)}`}`,
-    );
-    count += page.items.length;
-    cursor = page.cursor ?? undefined;
-  } while (cursor !== undefined);
-  return count;
+/** Counts the tasks that have ended. The client goes on at another node when its own is killed. */
+function countEnds(endpoints, bodies) {
+  const client = createClient({ endpoints });
+  const ends = { count: 0 };
+  const results = bodies.map(({ id }) => client.tasks.result(id).finally(() => ends.count++));
+  // `report` judges how they ended.
+  void Promise.allSettled(results);
+  clients.push(client);
+  return ends;
 }
 
 async function main() {
   const files = readdirSync(texts)
     .filter((name) => name.endsWith('.txt'))
     .toSorted();
-  const [httpPort, peerPort] = [await portRange(3), await portRange(3)];
+  const httpPort = await portRange(6);
+  const peerPort = httpPort + 3;
   await quorate(
     'dev',
     'up',
@@ -188,10 +173,11 @@ async function main() {
   if (!submitted.ok) throw new Error(`the tasks were not taken: ${await submitted.text()}`);
   say(`${bodies.length} tasks submitted, one per file in examples/texts`);
 
+  const ends = countEnds(endpoints, bodies);
   let failover;
   let killedWorker;
   let note = '';
-  for (let done = 0; done < bodies.length; done = await finished(endpoints)) {
+  for (let done = 0; done < bodies.length; done = ends.count) {
     if (performance.now() > deadlineMs) throw new Error(`only ${done} of ${bodies.length} tasks are finished`);
     progress(done, bodies.length, note);
     if (failover === undefined && done >= bodies.length / 3) {
@@ -219,10 +205,12 @@ async function report(bodies, endpoints, failover, killedWorker) {
   let requeues = 0;
   let completions = 0;
   const faults = [];
+  const { items } = await fromAny(endpoints, `/v1/tasks?limit=${bodies.length}`);
   for (const body of bodies) {
-    const task = await fromAny(endpoints, `/v1/tasks/${body.id}`);
+    const task = items.find(({ id }) => id === body.id);
+    if (task === undefined) throw new Error(`${body.id} is missing`);
     attempts += task.attempt;
-    requeues += task.attempt - 1;
+    requeues += task.history.filter((item) => item.state === 'assigned').length - 1;
     const ends = task.history.filter((item) => item.state === 'succeeded').length;
     completions += ends;
     if (task.state !== 'succeeded' || ends !== 1) faults.push(`${body.id} is ${task.state}, completed ${ends} times`);
@@ -249,6 +237,7 @@ async function report(bodies, endpoints, failover, killedWorker) {
 }
 
 async function cleanUp() {
+  for (const client of clients) client.close();
   for (const child of children) child.kill('SIGTERM');
   const alive = children.filter((child) => child.exitCode === null && child.signalCode === null);
   await Promise.all(alive.map((child) => new Promise((resolve) => child.once('exit', resolve))));

@@ -14,7 +14,7 @@ const worker = createWorker({
 
 worker.onTask('count-words', async ({ payload }, { signal }) => {
   // Stands for slower work, so that the demo's kills interrupt running tasks.
-  await setTimeout(150, undefined, { signal });
+  await setTimeout(100, undefined, { signal });
   return countWords(await readFile(payload.file));
 });
 
