@@ -70,6 +70,12 @@ async function fromAny(endpoints, path) {
   throw new Error(`no node answered ${path}`);
 }
 
+async function startNodes() {
+  const port = await portRange(6);
+  await quorate('dev', 'up', '--nodes=3', `--dir=${directory}`, `--http-port=${port}`, `--peer-port=${port + 3}`, '--detach');
+  return JSON.parse(readFileSync(join(directory, 'dev.json'), 'utf8')).nodes;
+}
+
 function startWorker(name, capabilities, endpoints) {
   const child = spawn(process.execPath, [join(here, 'worker.js'), name, capabilities, ...endpoints], {
     stdio: ['ignore', 'ignore', 'pipe'],
@@ -130,22 +136,7 @@ async function main() {
   const files = readdirSync(texts)
     .filter((name) => name.endsWith('.txt'))
     .toSorted();
-  const httpPort = await portRange(6);
-  const peerPort = httpPort + 3;
-  await quorate(
-    'dev',
-    'up',
-    '--nodes',
-    '3',
-    '--dir',
-    directory,
-    '--http-port',
-    String(httpPort),
-    '--peer-port',
-    String(peerPort),
-    '--detach',
-  );
-  const { nodes } = JSON.parse(readFileSync(join(directory, 'dev.json'), 'utf8'));
+  const nodes = await startNodes();
   let endpoints = nodes.map((node) => node.http);
   say(`3 nodes are up: ${endpoints.join('  ')}`);
 
