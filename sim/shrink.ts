@@ -64,9 +64,14 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
 }
 
 /** The last of the people or rivals takes their manner with it. */
-function oneFewer(clients: Clients, kind: Exclude<keyof Clients, 'areLagging' | 'areImpatient'>): Clients {
-  const { areLagging, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
-  return { ...left, ...(areLagging && left.people > 0 && { areLagging }), ...(areImpatient && left.rivals !== 0 && { areImpatient }) };
+function oneFewer(clients: Clients, kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areImpatient'>): Clients {
+  const { areLagging, areSleepy, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
+  return {
+    ...left,
+    ...(areLagging && left.people > 0 && { areLagging }),
+    ...(areSleepy && left.people > 0 && { areSleepy }),
+    ...(areImpatient && left.rivals !== 0 && { areImpatient }),
+  };
 }
 
 /** The invariant that broke, or the line of the scenario that did not hold. */

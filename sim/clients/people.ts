@@ -54,6 +54,7 @@ const waitMs = 4000;
 const toldWithinMs = 1000;
 /** A worker's time to live, and how long its network is down in an outage. */
 const [ttlMs, outageMs] = [3000, 6000];
+const nightMs = 8 * 3_600_000;
 
 interface Errand {
   readonly id: TaskId;
@@ -84,6 +85,8 @@ export class People {
   #workers = 0;
   /** Of the workers' clocks. */
   #rate = 1;
+  /** How long a worker's machine sleeps during each long task. */
+  #sleepMs = 0;
   #isOpen = true;
   /** False once the faults are over: an outage would end the calm after them. */
   #hasOutages = true;
@@ -119,6 +122,7 @@ export class People {
   start(plan: Plan): void {
     this.#workers = plan.clients.people;
     this.#rate = workersRate(plan);
+    this.#sleepMs = plan.clients.areSleepy ? nightMs : 0;
     const submitter = this.#client();
     for (let number = 0; number < this.#workers; number++)
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
@@ -230,7 +234,8 @@ export class People {
     const isLocal = this.#parts.isCalm && number % 3 === 2;
     const uplink = new Uplink(this.#parts.queue);
     const nodes = isLocal ? [number % this.#parts.nodes] : this.#allNodes();
-    const client = this.#client(nodes, { rate: this.#rate, onConnect: (socket) => uplink.add(socket) });
+    let sleptMs = 0;
+    const client = this.#client(nodes, { rate: this.#rate, sleptMs: () => sleptMs, onConnect: (socket) => uplink.add(socket) });
     const id = agentId(`person-${number}`);
     const agent = { id, capabilities: ['people'], concurrency: slots, ttlMs };
     const worker = new Worker({ client, agent, onError: (error) => this.#onError(`worker ${id}`, error) });
@@ -258,6 +263,7 @@ export class People {
       this.#disturb(id, uplink);
       const isLong = this.#below(15) === 0;
       if (isLong && this.#below(2) === 0) void this.#cancel(errand, signal);
+      if (isLong && this.#sleepMs > 0) this.#sleep(errand, signal, () => (sleptMs += isThere ? this.#sleepMs : 0));
       await this.#pause(isLong ? 5000 : 10 + this.#below(800), signal);
       if (uplink.downMs > 0 && !signal.aborted) await this.#pause(uplink.downMs, signal);
       take(-1);
@@ -276,6 +282,16 @@ export class People {
     await worker.drain({ deadlineMs: 1000 + this.#below(4000) });
     client.close();
     this.#after(this.#below(2000), () => void this.#work(number));
+  }
+
+  /** The nodes sleep too, so they still hold the task afterwards. */
+  #sleep(errand: Errand, signal: AbortSignal, moveClock: () => void): void {
+    this.#after(this.#below(2000), moveClock);
+    if (!this.#parts.isCalm) return;
+    const isLost = (): boolean => signal.aborted && String(signal.reason).includes('the lease is lost');
+    this.#after(5000, () =>
+      hold(!isLost(), 'sleep-loses-no-lease', () => `the handler of ${errand.id} was stopped after its machine slept`),
+    );
   }
 
   /** Cancels a task whose handler has seconds left. Without faults it gets its signal by the next heartbeat. */

@@ -16,6 +16,8 @@ export function workersRate({ clients, steps }: Plan): number {
 export interface Computer {
   /** The rate of its clock and timers; 1 by default. */
   readonly rate?: number;
+  /** Time that its clock has counted, but no timer and no node. */
+  readonly sleptMs?: () => number;
   /** Once this is true, none of its timers fires. */
   readonly isOff?: () => boolean;
   readonly onConnect?: (socket: VirtualSocket, node: number) => void;
@@ -26,7 +28,7 @@ export function surroundingsOf(
   { queue, random }: Pick<LinesParts, 'queue' | 'random'>,
   lines: Lines,
   id: () => string,
-  { rate = 1, isOff, onConnect }: Computer,
+  { rate = 1, sleptMs, isOff, onConnect }: Computer,
 ): Surroundings {
   const after = (us: number, job: () => void): void => queue.after(us, () => (isOff?.() === true ? undefined : job()));
   return {
@@ -39,7 +41,7 @@ export function surroundingsOf(
       return socket;
     },
     fetch: (url, init) => lines.fetch(new URL(url), init),
-    now: () => (rate * queue.nowUs) / 1000,
+    now: () => (rate * queue.nowUs) / 1000 + (sleptMs?.() ?? 0),
     id,
     random: () => random.below(1000) / 1000,
   };

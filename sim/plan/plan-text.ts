@@ -128,13 +128,25 @@ export function formatPlan(plan: Plan): string {
   return `${lines.join('\n')}\n`;
 }
 
-function formatClients({ writers, readers, agents, deciders, people, areLagging, rivals, areImpatient, ...more }: Clients): string {
+function formatClients({
+  writers,
+  readers,
+  agents,
+  deciders,
+  people,
+  areLagging,
+  areSleepy,
+  rivals,
+  areImpatient,
+  ...more
+}: Clients): string {
   const count = (name: string, value: number | undefined): string => (value === undefined ? '' : ` ${name} ${value}`);
   return [
     `clients writers ${writers} readers ${readers} agents ${agents}`,
     deciders === 0 ? '' : ` deciders ${deciders}`,
     people === 0 ? '' : ` people ${people}`,
     areLagging ? ' lagging' : '',
+    areSleepy ? ' sleepy' : '',
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
     ...(['tenants', 'sessions', 'claimers', 'keys'] as const).map((name) => count(name, more[name])),
@@ -248,6 +260,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           deciders: count('deciders'),
           people: count('people'),
           ...(r.maybe('lagging') ? { areLagging: true } : {}),
+          ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
           ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
           ...(r.maybe('impatient') ? { areImpatient: true } : {}),
           ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),

@@ -255,6 +255,8 @@ export interface Clients {
   readonly people: number;
   /** The clocks of these workers are as slow as leases allow. */
   readonly areLagging?: true;
+  /** Their clocks jump while handlers run, as when a machine with workers and nodes has slept. */
+  readonly areSleepy?: true;
   /** Users of the client library that submit in bulk. With any, others compete for ids, and one reads slowly. */
   readonly rivals?: number;
   /** The rivals instead read at all nodes what they write, and give up on calls. */

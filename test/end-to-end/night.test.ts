@@ -2,12 +2,24 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient, type TaskRecord } from '../../src/client/index.ts';
 import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
 import { DevCluster, executable, inProcess, steady, until } from './dev-cluster.ts';
 
 const [minuteMs, hourMs] = [60_000, 3_600_000];
+
+const pythonWorker = `
+import os, quorate
+worker = quorate.Worker()
+@worker.on("python")
+def handle(task, ctx):
+    open("python", "w").close()
+    while not os.path.exists("go") and ctx.sleep(0.1):
+        pass
+worker.run()`;
 
 describe('end to end: a night', function () {
   this.timeout(300_000);
@@ -122,6 +134,38 @@ describe('end to end: a night', function () {
     expect(dawn).to.include({ result: 2, attempt: 1 });
     expect(Date.parse(morning.createdAt)).to.be.within(wokeAt, Date.now() + aheadMs);
   });
+
+  for (const nodes of [1, 3])
+    it(`in which ${nodes} nodes, the workers and a command are paused for 15 s costs no attempt`, async () => {
+      await start(nodes);
+      await startWorker('shell', 'echo $$ > pid; mv pid shell; until [ -e go ]; do sleep 0.1; done; echo 1', '--types', 'shell');
+      const env = {
+        ...process.env,
+        PYTHONPATH: fileURLToPath(new URL('../../../sdk', import.meta.url)),
+        QUORATE_ENDPOINTS: cluster.endpoints.join(),
+      };
+      workers.push(spawn('python3', ['-B', '-c', pythonWorker], { cwd: folder, env, stdio: logTo(folder, 'python-worker') }));
+      const ids = ['shell', 'python'];
+      for (const id of ids) await client.tasks.submit({ id, type: id, maxAttempts: 1 });
+      await until('both to begin', () => ids.every((id) => existsSync(join(folder, id))) || undefined);
+      const daemons = cluster.endpoints.map((_, at) => cluster.pid(at + 1));
+      const pids = [...daemons, ...workers.map(({ pid }) => Number(pid)), Number(readFileSync(join(folder, 'shell'), 'utf8'))];
+
+      for (const pid of pids) process.kill(pid, 'SIGSTOP');
+      await sleep(15_000);
+      for (const pid of pids) process.kill(pid, 'SIGCONT');
+      // Beyond the time in which the workers ask.
+      await sleep(4000);
+      writeFileSync(join(folder, 'go'), '');
+
+      for (const id of ids) {
+        const { history } = await client.tasks.result(id);
+        expect(
+          history.map(({ state }) => state),
+          id,
+        ).to.deep.equal(['pending', 'assigned', 'running', 'succeeded']);
+      }
+    });
 
   it('hands a handler the large results of its predecessors, and keeps the cause of its error', async () => {
     await start(1);

@@ -36,7 +36,8 @@ export function withholdEntries(network: VirtualNetwork, node: number): () => vo
 
 /** Everything around a leader's dispatch. All nodes can be reached. */
 export const dispatchParts = (given: Partial<DispatchParts> = {}): DispatchParts => ({
-  liveness: new Liveness(nodeId('n1'), 0),
+  // For its leases, this leader is never paused.
+  liveness: Object.assign(new Liveness(nodeId('n1'), 0), { listenedMs: (nowMs: number) => nowMs }),
   links: { isReachable: () => true, mayDeliver: () => true },
   pipeline: { add() {}, now: () => 0 },
   memory: new SchedulerMemory(),

@@ -39,6 +39,7 @@ interface Lease {
   /** It ends only once something could use the task. */
   readonly isSoft: boolean;
   readonly leaseMs: number;
+  /** By `Liveness.listenedMs`: a leader that was paused has heard no renewal, and its agents may have slept too. */
   expiresMs: number;
   /** The cost if the task ends with it (`movesOfEnd`). */
   readonly moves: number;
@@ -49,7 +50,7 @@ interface Lease {
 }
 
 export interface LeaseParts {
-  readonly liveness: Pick<Liveness, 'beat'>;
+  readonly liveness: Pick<Liveness, 'beat' | 'listenedMs'>;
   readonly links: { mayDeliver(via: NodeId, lease: Pick<Lease, 'fence' | 'sinceMs'>, nowMs: number): boolean };
   readonly pipeline: Pick<Proposer, 'add' | 'now'>;
   readonly progress: Pick<TaskProgress, 'hear'>;
@@ -127,7 +128,7 @@ export class TaskLeases {
       const task = state.tasks.get(id);
       if (lease?.fence !== fence || task?.agent === undefined) continue;
       this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs });
-      if (lease.phase.is !== 'ending') extend(lease, nowMs);
+      if (lease.phase.is !== 'ending') this.#extend(lease, nowMs);
     }
   }
 
@@ -151,7 +152,7 @@ export class TaskLeases {
       const detail = `task ${id} is no longer held under fence ${fence}`;
       return respond({ kind: 'failure', failure: failure('stale_fence', detail, { fence: task.fence }) });
     }
-    extend(lease, nowMs);
+    this.#extend(lease, nowMs);
     if (task.agent !== undefined) this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
     if (task.state === 'running' && progress !== undefined) this.#parts.progress.hear({ task: id, fence, progress, note });
     if (usage !== undefined && state.version >= versionWith.taskReports) this.#logUsage(id, lease, usage, nowMs);
@@ -160,6 +161,12 @@ export class TaskLeases {
     this.#parts.pipeline.add({ op: 'StartTask', task: id, fence });
     lease.waiting.push((then, thenMs) => this.renew(question, from, then, thenMs, respond));
     return undefined;
+  }
+
+  /** The agent has shown that it has the task. */
+  #extend(lease: Lease, nowMs: number): void {
+    lease.phase = held;
+    lease.expiresMs = this.#parts.liveness.listenedMs(nowMs) + leaderLeaseMs(lease.leaseMs);
   }
 
   #logUsage(task: TaskId, lease: Lease, usage: UsageReport, nowMs: number): void {
@@ -171,9 +178,10 @@ export class TaskLeases {
 
   /** Proposes to expire the leases that have run out, and to requeue the tasks whose node can't deliver them. */
   patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    const listenedMs = this.#parts.liveness.listenedMs(nowMs);
     const wanted = this.#wantedOfSoft(state, ts, nowMs);
     this.#proposeFor(
-      (lease) => nowMs >= lease.expiresMs && (!lease.isSoft || wanted.has(lease)),
+      (lease) => listenedMs >= lease.expiresMs && (!lease.isSoft || wanted.has(lease)),
       (leases) => propose({ op: 'ExpireLeases', leases }),
       ending,
     );
@@ -207,12 +215,13 @@ export class TaskLeases {
 
   /** The soft leases that have run out and must end, the longest silent first. */
   #wantedOfSoft(state: ClusterState, ts: number, nowMs: number): ReadonlySet<Lease | undefined> {
+    const listenedMs = this.#parts.liveness.listenedMs(nowMs);
     const all: TaskId[] = [];
     // Until the last ones are back in the queue, the agents that asked for them would count again.
     let isWaiting = false;
     for (const [id, { phase, expiresMs }] of this.#soft) {
       if (phase.is === 'ending') isWaiting = true;
-      else if (nowMs >= expiresMs) all.push(id);
+      else if (listenedMs >= expiresMs) all.push(id);
     }
     const overdue: StoredTask[] = [];
     const wanted = new Set<Lease | undefined>();
@@ -237,17 +246,11 @@ export class TaskLeases {
       isSoft: holder?.soft === true,
       leaseMs,
       sinceMs: nowMs,
-      expiresMs: nowMs + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
+      expiresMs: this.#parts.liveness.listenedMs(nowMs) + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
       moves: movesOfEnd(state, task),
       waiting: [],
     };
     this.#leases.set(id, lease);
     if (lease.isSoft) this.#soft.set(id, lease);
   }
-}
-
-/** The agent has shown that it has the task. */
-function extend(lease: Lease, nowMs: number): void {
-  lease.phase = held;
-  lease.expiresMs = nowMs + leaderLeaseMs(lease.leaseMs);
 }

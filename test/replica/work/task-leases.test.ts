@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { type AgentId, nodeId } from '../../../src/core/ids.ts';
+import { Liveness } from '../../../src/replica/work/liveness.ts';
 import { leaderLeaseMs, TaskLeases } from '../../../src/replica/work/task-leases.ts';
 import { a1, t1, taskIn } from '../../state/support.ts';
 import { dispatchParts } from '../support.ts';
@@ -8,10 +9,10 @@ const leaseMs = 10_000;
 const endMs = leaderLeaseMs(leaseMs);
 
 /** A new leader with one held task. The node that was to deliver it is lost. */
-function leaderWith(taskState: 'assigned' | 'running', accused: readonly AgentId[] = []) {
+function leaderWith(taskState: 'assigned' | 'running', accused: readonly AgentId[] = [], given = dispatchParts()) {
   const log = taskIn(taskState, { leaseMs });
   const holding = { task: t1, fence: log.task().fence };
-  const parts = { ...dispatchParts(), links: { mayDeliver: () => false } };
+  const parts = { ...given, links: { mayDeliver: () => false } };
   const leases = new TaskLeases(parts, new Set(accused), { takeWanted: () => [], hasSeenAllOverdue: true });
   leases.begin(log.state, 0);
   return {
@@ -39,6 +40,16 @@ describe('replica: the phases of a lease', () => {
     const proposed = [1, 2, endMs, endMs + 1].map((nowMs) => leader.patrol(nowMs));
 
     expect(proposed).to.deep.equal([['RequeueTasks'], [], ['ExpireLeases'], []]);
+  });
+
+  it('counts no time in which the leader was paused', () => {
+    const liveness = new Liveness(nodeId('n1'), 0);
+    const leader = leaderWith('running', [], dispatchParts({ liveness }));
+
+    const onWaking = leader.patrol(60_000);
+    for (let nowMs = 60_000; nowMs <= 60_000 + endMs; nowMs += 100) liveness.listen(nowMs);
+
+    expect([onWaking, leader.patrol(60_000 + endMs)]).to.deep.equal([[], ['ExpireLeases']]);
   });
 
   it('leaves a received task with its agent, for a full lease from then', () => {
