@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { generateCertificate, verifyPeerCertificate } from '@libp2p/tls/utils';
 import { anySignal } from '../core/any-signal.ts';
@@ -69,7 +68,7 @@ export class DirectConnections {
     onRefused: () => void,
     limits: Partial<typeof defaultLimits> = {},
   ): Promise<DirectConnections> {
-    const certificate = await generateCertificate(privateKeyFromRaw(privateKey.raw));
+    const certificate = await generateCertificate(privateKey);
     const context = createSecureContext({ ...certificate, minVersion: 'TLSv1.3' });
     return new DirectConnections(context, onRefused, { ...defaultLimits, ...limits });
   }

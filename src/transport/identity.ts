@@ -1,5 +1,8 @@
-import { generateKeyPair, privateKeyFromProtobuf, privateKeyFromRaw, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
+import type { CID } from 'multiformats/cid';
+import type { MultihashDigest } from 'multiformats/hashes/interface';
+import type { Uint8ArrayList } from 'uint8arraylist';
 import { emptyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import { nodeId } from '../core/ids.ts';
@@ -12,11 +15,13 @@ export interface Ed25519PrivateKey {
   readonly publicKey: {
     readonly type: 'Ed25519';
     readonly raw: Uint8Array;
-    verify(data: Uint8Array, signature: Uint8Array): boolean | Promise<boolean>;
+    verify(data: Uint8Array | Uint8ArrayList, signature: Uint8Array, options?: { signal?: AbortSignal }): boolean | Promise<boolean>;
     equals(other?: unknown): boolean;
+    toMultihash(): MultihashDigest<0x0>;
+    toCID(): CID<unknown, 0x72, 0x0, 1>;
     toString(): string;
   };
-  sign(data: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  sign(data: Uint8Array | Uint8ArrayList, options?: { signal?: AbortSignal }): Uint8Array | Promise<Uint8Array>;
   equals(other?: unknown): boolean;
 }
 
@@ -55,8 +60,7 @@ function parse(bytes: Uint8Array): ReturnType<typeof privateKeyFromProtobuf> | u
 }
 
 /** The node id that belongs to a key. */
-export const nodeIdOf = (privateKey: Ed25519PrivateKey): NodeId =>
-  nodeId(peerIdFromPrivateKey(privateKeyFromRaw(privateKey.raw)).toString());
+export const nodeIdOf = (privateKey: Ed25519PrivateKey): NodeId => nodeId(peerIdFromPrivateKey(privateKey).toString());
 
 /** True for the text of a valid peer id. Only such ids may be dialled. */
 export function isPeerId(text: string): boolean {

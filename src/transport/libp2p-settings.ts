@@ -1,5 +1,4 @@
 import { isIPv4, isIPv6, Server, type Socket } from 'node:net';
-import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { tcp } from '@libp2p/tcp';
 import { tls } from '@libp2p/tls';
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux';
@@ -68,7 +67,7 @@ export function libp2pSettings(
 ): Libp2pOptions {
   return {
     start: false,
-    privateKey: privateKeyFromRaw(privateKey.raw),
+    privateKey,
     addresses: { listen: [toMultiaddr(listen).toString()] },
     transports: [sharedTcp(doorkeeper)],
     connectionEncrypters: [briefTls],

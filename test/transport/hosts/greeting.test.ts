@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
-import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { generateCertificate } from '@libp2p/tls/utils';
 import { expect } from 'chai';
 import { Cluster, eventually, newIdentity } from '../support.ts';
@@ -31,7 +30,7 @@ describe('transport: the first bytes of a connection', () => {
 
   it('reads no identity from a handshake with far more bytes than a certificate needs', async () => {
     const [node] = await cluster.startLinked(1);
-    const { cert, key } = await generateCertificate(privateKeyFromRaw((await newIdentity()).privateKey.raw));
+    const { cert, key } = await generateCertificate((await newIdentity()).privateKey);
     const identifiedAfter = async (copies: number): Promise<number | undefined> => {
       const socket = connect(node?.transport.port ?? 0, '127.0.0.1').on('error', () => {});
       socket.write('\x13/multistream/1.0.0\n\x0b/tls/1.0.0\n');

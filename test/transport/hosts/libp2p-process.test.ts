@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { privateKeyFromRaw, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { expect } from 'chai';
 import type { TransportMember } from '../../../src/transport/member.ts';
 import type { PeerCommand, PeerReport } from '../peer-process.ts';
@@ -13,7 +13,7 @@ const children: ChildProcess[] = [];
 async function startChild(seat: Seat, members: readonly TransportMember[], execArgv: string[] = []): Promise<ChildProcess> {
   const child = fork(fileURLToPath(new URL('../peer-process.js', import.meta.url)), { execArgv });
   children.push(child);
-  const keyHex = Buffer.from(privateKeyToProtobuf(privateKeyFromRaw(seat.identity.privateKey.raw))).toString('hex');
+  const keyHex = Buffer.from(privateKeyToProtobuf(seat.identity.privateKey)).toString('hex');
   tell(child, { kind: 'start', clusterId, keyHex, port: seat.member.port, members });
   await once(child, 'message');
   return child;
