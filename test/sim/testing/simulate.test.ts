@@ -43,7 +43,8 @@ describe('quorate/testing', () => {
       ['during job-1 wait 2 for 0.1s crash worker', 'begin effect begin effect end'],
       ['after job-1 for 0.1s kill worker', 'begin effect end begin effect end'],
       ['after job-1 for 2s disconnect worker', 'begin effect end begin effect end'],
-      ['during job-1 for 2s pause worker', 'begin aborted end begin effect end'],
+      // The handler goes on while its worker asks the cluster.
+      ['during job-1 for 2s pause worker', 'begin effect end begin effect end'],
       ['at 100ms for 0.1s kill worker-1', 'begin begin effect end'],
       ['after job after 500 ms for 0.1 s kill worker', 'begin effect end'],
       ['during job after 199ms for 0.1s kill worker', 'begin begin effect end'],
@@ -51,6 +52,19 @@ describe('quorate/testing', () => {
       ['during job after 1s for 0.1s kill worker', 'begin effect end begin effect end'],
     ] as const)
       it(`${fault}: ${steps}`, async () => expect(await stepsWith(fault)).to.equal(steps));
+
+    it('aborts the signal of a paused handler once the cluster has said that its task is gone', async () => {
+      const aborted: boolean[] = [];
+      const test = oneTask(({ sleep }) => async (_task, { signal }) => {
+        await sleep(200);
+        await sleep(100);
+        aborted.push(signal.aborted);
+      });
+
+      await simulate({ ...small, faults: 'during job-1 for 2s pause worker' }, test);
+
+      expect(aborted).to.deep.equal([true, false]);
+    });
 
     it('stops a killed handler that uses a part of the client which the test took', async () => {
       let ends = 0;
