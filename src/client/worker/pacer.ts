@@ -15,10 +15,11 @@ export interface PacerParts {
  * Shares the event loop between a worker's handlers and its own work. It has the one timer for all attempts.
  *
  * Handlers that only compute follow each other without a turn of the loop, so no timer fires and nothing is sent. The
- * pacer therefore calls a *break*, in which no handler begins until all reports and renewals have left:
+ * pacer therefore calls a *break*, in which no handler begins until the loop has turned and sent what is ready:
  *
  * - when the loop has been blocked for longer than a tick;
  * - before a task with a longer lease than the last one, because its handler may block for longer than that lasts.
+ *   This break also waits for the reports that queue for the link.
  */
 export class Pacer {
   readonly #parts: PacerParts;
@@ -26,7 +27,7 @@ export class Pacer {
   #timer: { readonly dueMs: number; readonly cancel: () => void } | undefined;
   /** When the loop was last seen to turn freely. */
   #turnedMs = 0;
-  /** The lease of the task that began last, unless a break has followed. */
+  /** The lease of the task that began last, unless all reports have left since. */
   #lastLeaseMs: number | undefined;
   /** The tasks that wait for the end of a break. There is a break while there are any. */
   readonly #waiting: { readonly leaseMs: number; readonly resume: () => void }[] = [];
@@ -46,7 +47,7 @@ export class Pacer {
   admit(leaseMs: number): Promise<void> | undefined {
     if (this.#waiting.length === 0) {
       const isBlocked = this.#parts.surroundings.now() > this.#turnedMs + 2 * tickMs;
-      if (!isBlocked && leaseMs <= (this.#lastLeaseMs ?? leaseMs)) return undefined;
+      if (!isBlocked && !this.#isLonger(leaseMs)) return undefined;
       void this.#takeBreak();
     }
     return new Promise((resume) => this.#waiting.push({ leaseMs, resume }));
@@ -56,14 +57,20 @@ export class Pacer {
     this.#lastLeaseMs = leaseMs;
   }
 
+  #isLonger(leaseMs: number): boolean {
+    return this.#lastLeaseMs !== undefined && leaseMs > this.#lastLeaseMs;
+  }
+
   async #takeBreak(): Promise<void> {
     const { surroundings, allSent } = this.#parts;
     await afterSending(surroundings);
     if (this.#timer !== undefined && surroundings.now() >= this.#timer.dueMs) this.#tick(this.#timer.dueMs);
-    await allSent();
+    if (this.#waiting.some(({ leaseMs }) => this.#isLonger(leaseMs))) {
+      await allSent();
+      this.#lastLeaseMs = undefined;
+    }
     await afterSending(surroundings);
     this.#turnedMs = surroundings.now();
-    this.#lastLeaseMs = undefined;
     // The longest lease first, so that none needs another break.
     for (const { resume } of this.#waiting.splice(0).toSorted((a, b) => b.leaseMs - a.leaseMs)) resume();
   }
