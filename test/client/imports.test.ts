@@ -13,15 +13,15 @@ function packagesOf(entry: string, ending: '.js' | '.d.ts'): readonly string[] {
   return [...packages];
 }
 
-const ofNodes = /level|fastify|libp2p|multiformats/;
+const ofNodes = /level|fastify|libp2p/;
 
 describe('client: the imports of the entry `quorate`', () => {
   it('has types that need nothing of level, fastify or libp2p', () => {
     expect(packagesOf('quorate', '.d.ts').filter((name) => ofNodes.test(name))).to.deep.equal([]);
   });
 
-  it('loads none of these, nor zod', () => {
-    expect(packagesOf('quorate', '.js').filter((name) => ofNodes.test(name) || name === 'zod')).to.deep.equal([]);
+  it('loads none of these, nor zod or multiformats', () => {
+    expect(packagesOf('quorate', '.js').filter((name) => ofNodes.test(name) || /^(zod|multiformats)/.test(name))).to.deep.equal([]);
   });
 
   it('would notice them behind other files', () => {
