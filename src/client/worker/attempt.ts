@@ -124,9 +124,9 @@ export class Attempt {
       case 'stopping':
         return this.#stepStopping(phase, event, nowMs);
       case 'reporting':
-        return this.#stepReporting(event);
+        return this.#stepReporting(event, nowMs);
       case 'done':
-        return this.#stepWithoutHandler(event);
+        return this.#stepWithoutHandler(event, nowMs);
     }
   }
 
@@ -157,13 +157,13 @@ export class Attempt {
   }
 
   /** Ignores stops and lapses. The cluster may still hold the task, or may have the report already. */
-  #stepReporting(event: AttemptEvent): Actions {
-    return event.is === 'reported' || event.is === 'worker-ended' ? this.#finish() : this.#stepWithoutHandler(event);
+  #stepReporting(event: AttemptEvent, nowMs: number): Actions {
+    return event.is === 'reported' || event.is === 'worker-ended' ? this.#finish() : this.#stepWithoutHandler(event, nowMs);
   }
 
-  /** A handler that has outlasted its attempt takes up its slot until it ends. */
-  #stepWithoutHandler(event: AttemptEvent): Actions {
-    return event.is === 'handler-ended' ? [{ is: 'vacate' }] : [];
+  /** A handler that has outlasted its attempt takes up its slot until it ends, or until the attempt's timeout. */
+  #stepWithoutHandler(event: AttemptEvent, nowMs: number): Actions {
+    return event.is === 'handler-ended' || this.#isTimedOut(nowMs - overtimeMs) ? [{ is: 'vacate' }] : [];
   }
 
   #isTimedOut(atMs: number): boolean {

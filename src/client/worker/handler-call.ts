@@ -6,20 +6,54 @@ import type { Attempt } from './attempt.ts';
 import type { TaskContext, TaskHandler, WorkerTask } from './handler.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
 
-/** Calls the user's handler with the task and its context. Never rejects. */
-export async function callHandler(
-  handler: TaskHandler | undefined,
-  attempt: Attempt,
-  abort: AbortController,
-  client: QuorateClient,
-): Promise<HandlerOutcome> {
-  try {
-    if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${attempt.task.type}`);
-    const given = workerTask(attempt);
-    const whole = given.after.some(({ omitted }) => omitted) ? await withOmittedResults(given, client, abort.signal) : given;
-    return outcomeOfResult(await handler(whole, taskContext(attempt, abort)));
-  } catch (thrown) {
-    return outcomeOfThrown(thrown, client.surroundings);
+/** The task as the handler will get it. Only one with large predecessors needs more than its claim. */
+type Input =
+  | { readonly is: 'claimed' | 'fetching' }
+  | { readonly is: 'fetched'; readonly task: WorkerTask }
+  | { readonly is: 'failed'; readonly error: unknown };
+
+/** One call of the user's handler: its task, its context and its signal. */
+export class HandlerCall {
+  readonly abort = new AbortController();
+  readonly #attempt: Attempt;
+  readonly #client: QuorateClient;
+  #input: Input = { is: 'claimed' };
+
+  constructor(attempt: Attempt, client: QuorateClient) {
+    this.#attempt = attempt;
+    this.#client = client;
+  }
+
+  /** Undefined if the input is ready. Otherwise resolves once the results that the claim has omitted are read. */
+  prepare(): Promise<void> | undefined {
+    const isPartial = this.#attempt.task.after?.some(({ state, result }) => isOmitted(state, result)) === true;
+    return isPartial && this.#input.is === 'claimed' ? this.#fetch() : undefined;
+  }
+
+  /** Ends a `prepare` that is under way. */
+  discard(): void {
+    if (this.#input.is === 'fetching') this.abort.abort();
+  }
+
+  /** Begins the handler at once. Never rejects. */
+  async run(handler: TaskHandler | undefined): Promise<HandlerOutcome> {
+    try {
+      if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${this.#attempt.task.type}`);
+      if (this.#input.is === 'failed') throw this.#input.error;
+      const task = this.#input.is === 'fetched' ? this.#input.task : workerTask(this.#attempt);
+      return outcomeOfResult(await handler(task, taskContext(this.#attempt, this.abort)));
+    } catch (thrown) {
+      return outcomeOfThrown(thrown, this.#client.surroundings);
+    }
+  }
+
+  async #fetch(): Promise<void> {
+    this.#input = { is: 'fetching' };
+    try {
+      this.#input = { is: 'fetched', task: await withOmittedResults(workerTask(this.#attempt), this.#client, this.abort.signal) };
+    } catch (error) {
+      this.#input = { is: 'failed', error };
+    }
   }
 }
 

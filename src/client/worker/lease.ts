@@ -59,16 +59,16 @@ export class WorkerLease {
   /** Whether a handler may begin without a renewal. `mustBegin`: the log has to know, so that a crash counts. */
   allowsStart(mustBegin: boolean, nowMs: number): boolean {
     const { by } = this.#proof;
-    return (by === 'renewal' || (by === 'receipt' && !mustBegin)) && nowMs < this.#freshUntilMs;
+    return (by === 'renewal' || (by === 'receipt' && !mustBegin)) && nowMs < this.#renewAtMs;
   }
 
   isDue(phase: AttemptPhase, hasNews: boolean, nowMs: number): boolean {
     if (this.#renewal.is === 'in-flight') return false;
     if (this.#renewal.is === 'extra') return nowMs >= this.#renewal.atMs;
     // A report usually arrives long before, and renewals would only compete with it.
-    if (phase.is === 'reporting') return nowMs >= Math.max(this.#freshUntilMs, this.#endsMs - this.#proof.leaseMs / 2);
+    if (phase.is === 'reporting') return nowMs >= Math.max(this.#renewAtMs, this.#endsMs - this.#proof.leaseMs / 2);
     if (phase.is === 'running' && this.#proof.by === 'receipt' && nowMs >= phase.sinceMs + quickMs) return true;
-    return nowMs >= this.#freshUntilMs || (hasNews && nowMs >= this.#proof.answeredMs + newsMs);
+    return nowMs >= this.#renewAtMs || (hasNews && nowMs >= this.#proof.answeredMs + newsMs);
   }
 
   /** Makes a renewal due, unless one is in flight or about to be retried. */
@@ -95,7 +95,7 @@ export class WorkerLease {
   onRenewed(leaseMs: number, sentMs: number, nowMs: number): void {
     this.#proof = { by: 'renewal', sentMs, answeredMs: nowMs, leaseMs };
     this.#renewal = { is: 'regular' };
-    if (nowMs < this.#freshUntilMs) this.#wokeMs = undefined;
+    if (nowMs < this.#renewAtMs) this.#wokeMs = undefined;
   }
 
   /** After a lapse no handler depends on the retry, and a thousand results may be waiting out an outage. */
@@ -103,6 +103,7 @@ export class WorkerLease {
     this.#renewal = { is: 'extra', atMs: nowMs + (this.lapseAt(nowMs) === undefined ? retryMs : this.intervalMs) };
   }
 
+  /** When the lease itself is over. With a shorter time to live, the worker's certainty ends before that. */
   get #endsMs(): number {
     const { by, sentMs, leaseMs } = this.#proof;
     if (by === 'claim') return sentMs + leaseMs;
@@ -110,7 +111,7 @@ export class WorkerLease {
   }
 
   /** When the next regular renewal is due. That is at once after an answer that has used up most of its time. */
-  get #freshUntilMs(): number {
+  get #renewAtMs(): number {
     const { sentMs, answeredMs } = this.#proof;
     return Math.min(answeredMs + this.intervalMs, sentMs + this.certainMs - this.intervalMs);
   }

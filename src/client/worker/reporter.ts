@@ -21,8 +21,8 @@ const minOutputMs = 1000;
  * The only owner of a worker's uploads: the report that ends each attempt, and the output of running handlers.
  *
  * Renewals share the link with them, so uploads take turns in the client's `SendWindow`. No handler begins while that
- * has more to send than a drain could wait for. A report carries its task's fence, and so is repeated until the cluster
- * answers, whatever has become of the lease meanwhile.
+ * has more to send than a drain could wait for. A report carries its task's fence, and so is repeated whatever has
+ * become of the lease: until the cluster accepts or refuses it, or until it has failed for `minPatienceMs`.
  */
 export class Reporter {
   readonly #client: QuorateClient;
@@ -94,7 +94,7 @@ export class Reporter {
     const pendingBytes = (): number => (attempt.phase.is === 'reporting' || attempt.phase.is === 'done' ? 0 : news.untaken);
     if (pendingBytes() === 0 || this.#window.has(news)) return;
     await this.#window.enter(news, pendingBytes);
-    if (pendingBytes() > 0 && !this.#isCutOff(attempt)) {
+    if (pendingBytes() > 0 && !this.#isCellSilent(attempt)) {
       const { progress, note, output, onTaken } = news.tell();
       const [sent] = await Promise.allSettled([this.#client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output })]);
       if (sent.status === 'fulfilled') {
@@ -122,14 +122,14 @@ export class Reporter {
     this.#refused.delete(attempt);
   }
 
-  /** Repeats the report until the cluster accepts or refuses it. */
+  /** Repeats the report until the cluster accepts or refuses it, or the patience is used up. */
   async #deliver(attempt: Attempt, report: AttemptReport, bytes: number): Promise<void> {
     const { surroundings, closed } = this.#client;
     const patienceMs = Math.max(minPatienceMs, attempt.task.leaseMs);
     let failingSinceMs: number | undefined;
     let mayHaveArrived = false;
     for (let failures = 1; ; failures++) {
-      if (isOutcome(report) && !this.#mayLeave(attempt, bytes)) await this.#prepare(attempt, bytes);
+      if (isOutcome(report) && !this.#takeTurn(attempt, bytes)) await this.#prepare(attempt, bytes);
       if (this.#isOver(attempt)) return;
       try {
         await this.#send(attempt, report);
@@ -151,8 +151,8 @@ export class Reporter {
   }
 
   /** Takes a place in the window. True in the usual case, in which the report has nothing to wait for. */
-  #mayLeave(attempt: Attempt, bytes: number): boolean {
-    return !this.#isCutOff(attempt) && this.#window.enter(attempt, () => bytes) === undefined && attempt.news.untaken === 0;
+  #takeTurn(attempt: Attempt, bytes: number): boolean {
+    return !this.#isCellSilent(attempt) && this.#window.enter(attempt, () => bytes) === undefined && attempt.news.untaken === 0;
   }
 
   /** Waits for the task's cell and for a turn, and sends the last output. */
@@ -160,7 +160,7 @@ export class Reporter {
     const { surroundings, closed } = this.#client;
     this.#unsent.add(attempt);
     while (!this.#isOver(attempt)) {
-      const wait = this.#isCutOff(attempt) ? pause(surroundings, retries.firstMs, closed) : this.#window.enter(attempt, () => bytes);
+      const wait = this.#isCellSilent(attempt) ? pause(surroundings, retries.firstMs, closed) : this.#window.enter(attempt, () => bytes);
       if (wait === undefined) break;
       await wait;
     }
@@ -206,7 +206,7 @@ export class Reporter {
     if (this.#unsent.delete(attempt)) this.#whenSent.notify();
   }
 
-  #isCutOff({ task }: Attempt): boolean {
+  #isCellSilent({ task }: Attempt): boolean {
     return this.#client.isCutOffFrom(task.taskId);
   }
 

@@ -13,7 +13,7 @@ import {
   type StopReason,
 } from './attempt.ts';
 import type { TaskHandler } from './handler.ts';
-import { callHandler } from './handler-call.ts';
+import { HandlerCall } from './handler-call.ts';
 import { Leases } from './leases.ts';
 import type { HandlerOutcome } from './outcome.ts';
 import { Pacer } from './pacer.ts';
@@ -39,7 +39,7 @@ export interface TaskRunnerParts {
 
 interface Slot {
   readonly sinceMs: number;
-  readonly abort: AbortController;
+  readonly call: HandlerCall;
 }
 
 const release: AttemptEvent = { is: 'stop', reason: 'released' };
@@ -209,7 +209,7 @@ export class TaskRunner {
       case 'call-handler':
         return this.#call(attempt);
       case 'abort-handler':
-        return this.#slots.get(attempt)?.abort.abort(new Error(stopMessages[action.reason]));
+        return this.#slots.get(attempt)?.call.abort.abort(new Error(stopMessages[action.reason]));
       case 'vacate':
         return this.#vacate(attempt, nowMs);
       case 'report':
@@ -230,19 +230,23 @@ export class TaskRunner {
       if (attempt.phase.is !== 'waiting') continue;
       const nowMs = this.#nowMs;
       this.#line.delete(attempt);
-      this.#slots.set(attempt, { sinceMs: nowMs, abort: new AbortController() });
+      this.#slots.set(attempt, { sinceMs: nowMs, call: new HandlerCall(attempt, this.#parts.client) });
       this.#step(attempt, { is: 'slot-taken' }, nowMs);
     }
     this.#parts.onChange();
   }
 
   /**
-   * Begins the handler once the link has room for its report, the event loop needs no break, and the lease is fresh.
-   * After each wait all three are asked again, because another handler may have blocked the process meanwhile.
+   * Begins the handler once its input is whole, the link has room for its report, the event loop needs no break, and
+   * the lease is fresh. After each wait all is asked again, because the process may have been blocked meanwhile.
    */
   #start(attempt: Attempt): void {
     if (this.#parts.isLeaving()) return this.#step(attempt, release);
-    const wait = this.#reporter.admit(attempt) ?? this.#pacer.admit(attempt.task.leaseMs) ?? this.#leases.admit(attempt);
+    const wait =
+      this.#callOf(attempt).prepare() ??
+      this.#reporter.admit(attempt) ??
+      this.#pacer.admit(attempt.task.leaseMs) ??
+      this.#leases.admit(attempt);
     if (wait === undefined) this.#step(attempt, { is: 'ready' });
     else void wait.then(() => this.#resume(attempt));
   }
@@ -252,11 +256,14 @@ export class TaskRunner {
     this.#fillSlots();
   }
 
+  #callOf(attempt: Attempt): HandlerCall {
+    return defined(this.#slots.get(attempt), 'an attempt that starts has a slot').call;
+  }
+
   #call(attempt: Attempt): void {
-    const { client, handlerOf } = this.#parts;
-    const { abort } = defined(this.#slots.get(attempt), 'a running attempt has a slot');
     this.#pacer.onBegin(attempt.task.leaseMs);
-    void callHandler(handlerOf(attempt.task.type), attempt, abort, client).then((outcome) => this.#onHandlerEnded(attempt, outcome));
+    const ended = this.#callOf(attempt).run(this.#parts.handlerOf(attempt.task.type));
+    void ended.then((outcome) => this.#onHandlerEnded(attempt, outcome));
   }
 
   #onHandlerEnded(attempt: Attempt, outcome: HandlerOutcome): void {
@@ -273,6 +280,7 @@ export class TaskRunner {
   #vacate(attempt: Attempt, nowMs: number): void {
     const slot = this.#slots.get(attempt);
     if (slot !== undefined) this.#prefetch.onSlotFreed(nowMs - slot.sinceMs);
+    slot?.call.discard();
     this.#slots.delete(attempt);
     this.#line.delete(attempt);
   }
@@ -288,7 +296,7 @@ export class TaskRunner {
   }
 
   #tick(nowMs: number, lateMs: number): boolean {
-    const { client, onBehind, onChange } = this.#parts;
+    const { client, isLeaving, onBehind, onChange } = this.#parts;
     const [waiting, busy] = [this.#line.size, this.#slots.size];
     this.#leases.tick(nowMs, lateMs);
     for (const attempt of this.#attempts.values()) {
@@ -300,10 +308,11 @@ export class TaskRunner {
       this.#reporter.setAside(attempt);
       onChange();
     }
+    for (const stuck of this.#slots.keys()) if (stuck.phase.is === 'done') this.#step(stuck, { is: 'tick' }, nowMs);
     // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
     if (this.#line.size < waiting || this.room <= 0) onBehind();
     if (this.#slots.size < busy) this.#fillSlots();
-    return this.#attempts.size > 0;
+    return this.#attempts.size > 0 || (this.#slots.size > 0 && !isLeaving());
   }
 
   /** Names the task, and why its lease may have ended before the report. */
@@ -318,7 +327,7 @@ export class TaskRunner {
 
   #stuckError(attempt: Attempt): Error {
     const why = `still runs ${stopPatienceMs / 1000} s after its signal aborted, and takes up 1 of ${this.#parts.concurrency} slots`;
-    return new Error(`the handler of task ${attempt.task.taskId} ${why}`, { cause: this.#slots.get(attempt)?.abort.signal.reason });
+    return new Error(`the handler of task ${attempt.task.taskId} ${why}`, { cause: this.#slots.get(attempt)?.call.abort.signal.reason });
   }
 }
 

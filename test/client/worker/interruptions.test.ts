@@ -65,6 +65,24 @@ describe('client: a worker that is interrupted for longer than a lease', () => {
     expect(aborted()).to.deep.equal([true]);
   });
 
+  it('begins no handler whose task was taken while its large inputs were read', async () => {
+    await begin();
+    const begun: string[] = [];
+    const other = createWorker({ client, agent: { id: 'other', capabilities: [] } });
+    await cluster.outcome(other.onTask('large', async ({ id }) => (begun.push(id), 'x'.repeat(100_000))).start());
+    cluster.fetch = async () => {
+      pauseProcess(15_000);
+      cluster.apply({ op: 'ExpireLeases', leases: [{ task: taskId('c'), fence: cluster.state.tasks.get(taskId('c'))?.fence ?? 0 }] });
+      return { ok: true, status: 200, body: null, text: async () => '{"state":"succeeded","result":1}' };
+    };
+
+    await cluster.outcome(client.tasks.submit({ id: 'b', type: 'large' }));
+    await cluster.outcome(client.tasks.submit({ id: 'c', type: 'large', after: ['b'] }));
+    await cluster.run(1000);
+
+    expect(begun).to.deep.equal(['b']);
+  });
+
   for (const isHeld of [true, false])
     it(`keeps a result through an outage, and ${isHeld ? 'completes the task' : 'says so if it comes too late'}`, async () => {
       await begin();

@@ -299,6 +299,19 @@ describe('client: worker', () => {
     expect(await cluster.timersIn(60_000), 'nothing keeps the process running').to.equal(0);
   });
 
+  it("frees the slot of a cancelled handler that hangs at the attempt's timeout", async () => {
+    const running = worker().onTask('t', ({ id }) => (id === 'a' ? new Promise(() => {}) : Promise.resolve()));
+    await cluster.outcome(running.start());
+    await submit('a', { attemptTimeoutMs: 15_000 });
+    await submit('b');
+    await cluster.run(500);
+
+    await cluster.outcome(client.tasks.cancel('a'));
+    await cluster.run(19_000);
+
+    expect([task('a')?.state, task('b')?.state]).to.deep.equal(['cancelled', 'succeeded']);
+  });
+
   it('ends each of two drains as soon as the tasks have ended', async () => {
     const running = worker().onTask('t', work(1000));
     await cluster.outcome(running.start());
