@@ -6,6 +6,13 @@ const appendKey = `export const appendKey = command({
     number: 1000,
     since: ${newestVersion + 1},
     fields: { key: text(1, 100), value: text(1, 100) },
+    growth: 'little',
+    subject: 'none',
+    cell: 'any',
+    sender: 'member',
+    streamScope: 'never',
+    steps: 'usual',
+    check: 'none',
     apply({ keys, index }, { key, value }) {
         keys.put(key, (keys.get(key)?.value ?? '') + value, index);
         return accepted({ kind: 'key', version: index });

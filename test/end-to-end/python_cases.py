@@ -379,7 +379,16 @@ def test_a_bulk_submission_waits_for_a_queue_that_is_full_from_the_start():
 def test_a_full_queue_refuses_the_rest_of_an_ordered_bulk_submission_at_once():
     client.request("PUT", "/v1/queues/narrow", {"maxWaiting": 1})
     task = {"type": "narrow", "queue": "narrow", "key": "narrow", "in_order": True}
-    items = Client(timeout=600).submit_all([task] * 2, idempotency_key="narrow")
+    patient, asked = Client(timeout=600), []
+
+    # After a lost answer, `submit_all` rightly keeps trying. `request` gives it the node's answer in any case.
+    def ask(method, path, body, *_):
+        asked.append(path)
+        equal(len(asked), 1)
+        return client.request(method, path, body)
+
+    patient._nodes.ask = ask
+    items = patient.submit_all([task] * 2, idempotency_key="narrow")
     equal([item.get("code") for item in items], [None, "overloaded"])
 
 
