@@ -6,7 +6,7 @@ import { Budgets } from '../intake/budgets.ts';
 import { hashOf, tokenIdIn } from '../node/client-token.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
-import { type Command, inputRefusal, subjectOf } from '../state/commands.ts';
+import { type Command, commandsIn, inputRefusal, subjectOf } from '../state/commands.ts';
 import { refusalBeyond } from '../state/rights.ts';
 import type { Subject } from '../state/subject.ts';
 import { operatorId, type Scope, type Token } from '../state/tokens.ts';
@@ -177,7 +177,7 @@ export function rightsOf(
     refusal,
     check: (subject: Subject = {}, scope?: Scope) => check(() => subject, scope),
     submit: async (command: Command, own?: string) => {
-      check(() => subjectOf(command));
+      for (const each of commandsIn(command)) check(() => subjectOf(each));
       const flawed = inputRefusal(command);
       if (flawed !== undefined) throw new QuorateError(flawed);
       return await node.submit(command, { signal, idempotencyKey: own, by: id });

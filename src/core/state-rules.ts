@@ -134,6 +134,8 @@ export const versionWith = {
   /** The change that leaves too few voters for the guard ends all join tokens and promotions. */
   lapseEndsJoins: 5,
 
+  /** A `Batch` carries many commands of one kind. */
+  batches: 6,
   /** Ended tasks stay as long as their queue says, and while a failed successor is kept. */
   retentionByQueue: 6,
   /** A removed predecessor is told from an unknown one. A retry needs none that was passed over. */

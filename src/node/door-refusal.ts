@@ -11,6 +11,8 @@ export function doorRefusal(
   raft: { readonly configuration: Configuration },
   cell: Cell | undefined,
 ): Failure | undefined {
+  // No task in a batch needs an approval.
+  if (command.op === 'Batch') return cell && command.commands.map((each) => cellRefusal(each, cell)).find((why) => why !== undefined);
   if (submissionsIn(command).some(({ options }) => options?.approval === 'vote') && faultTolerance(raft.configuration.voters.length) === 0)
     return failure('byzantine_unavailable', 'an approval by vote needs at least 4 voters; use the approval person');
   return cell && cellRefusal(command, cell);

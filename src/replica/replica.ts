@@ -41,6 +41,8 @@ import { StateRepair } from './snapshots/state-repair.ts';
 import { Pulse } from './work/pulse.ts';
 import { TaskProgress } from './work/task-progress.ts';
 import { Turns } from './turns.ts';
+import { countRejected } from '../state/batch-results.ts';
+import { firstIn } from '../state/commands.ts';
 
 /**
  * One node's part in the cluster, without its sockets, files and clocks: Raft, the replicated state machine, and the
@@ -444,9 +446,10 @@ export class Replica {
         this.leadership.onCommand(command);
         if (command.op === 'PutSecret' && this.state.version < versionWith.sealedSecrets) this.divergence.withhold();
         if (command.op === 'AuditState' && result.ok) this.divergence.audit.begin(this.state);
-        if (result.ok || result.failure.code !== 'stale_fence') return;
-        if ('task' in command) this.counters.staleFences++;
-        if (command.op === 'CompleteTask') this.counters.lateResults++;
+        const stale = countRejected(result, 'stale_fence');
+        if (stale === 0) return;
+        if ('task' in firstIn(command)) this.counters.staleFences += stale;
+        if (firstIn(command).op === 'CompleteTask') this.counters.lateResults += stale;
       },
       onGuarded: (entry, result) => {
         this.#context.onGuarded?.(entry, result);

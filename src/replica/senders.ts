@@ -50,9 +50,13 @@ export function withoutEvicted<T extends { readonly from: NodeId; readonly sent:
 
 const noVoter = failure('unavailable', 'this node is not a voter; use another node');
 
-/** The keys of an upgrade stop autopilot and the repair of states, and let nodes restart. So only voters write them. */
+/**
+ * The keys of an upgrade stop autopilot and the repair of states, and let nodes restart. So only voters write them. No
+ * batch has one.
+ */
 export function refusalOfWriter(view: View, from: NodeId, command: Command): Failure | undefined {
-  if (!writesUpgrade(subjectOf(command)) || view.applier.state.version < versionWith.protectedNames) return undefined;
+  if (command.op === 'Batch' || !writesUpgrade(subjectOf(command)) || view.applier.state.version < versionWith.protectedNames)
+    return undefined;
   return mayAdminister(view, from) || endsOwnPermit(view, from, command) ? undefined : noVoter;
 }
 

@@ -31,11 +31,13 @@ export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { read
 export function admit(machine: Machine, submissions: readonly Submission[]): CommandOutcome | readonly StoredTask[] {
   const { tasks } = machine;
   const added = new Map<TaskId, StoredTask>();
+  const [last] = tasks.list({ state: undefined, type: undefined, agent: undefined, isReversed: true }, 0, 1).items;
+  const firstPlace = last?.createdIndex === machine.index ? (last.extras?.place ?? 0) + 1 : 0;
   const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
   for (const submission of submissions) {
     const known = find(submission.task) ?? tasks.purged(submission.task);
     if (known === undefined) {
-      const task = planned(machine, submission, added.size, find);
+      const task = planned(machine, submission, firstPlace + added.size, find);
       if ('ok' in task) return task;
       added.set(task.id, task);
     } else if (known.digest !== submission.digest) {

@@ -1,11 +1,11 @@
 import { type Cell, cellOf, cellOfKey, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { versionWith } from '../core/state-rules.ts';
-import { cellNamesOf, type Command } from './commands.ts';
+import { cellNamesOf, type Command, firstIn, type SingleCommand } from './commands.ts';
 import type { CellNames } from './facts.ts';
 
 /** The cell that a command belongs to; undefined if it is for the cell that it is sent to, like a registration. */
-export const cellOfCommand = (command: Command, own: Cell): number | undefined => cellOfFirst(cellNamesOf(command), own);
+export const cellOfCommand = (command: Command, own: Cell): number | undefined => cellOfFirst(cellNamesOf(firstIn(command)), own);
 
 function cellOfFirst(names: CellNames, own: Cell): number | undefined {
   if ('keys' in names) return cellOfKey(names.keys[0] ?? '', own);
@@ -30,7 +30,7 @@ export const wrongCell = (cell: number, own: Cell): Failure =>
   });
 
 /** Why a node of this cell doesn't propose a command: an id is accepted by one cell only. */
-export function cellRefusal(command: Command, own: Cell): Failure | undefined {
+export function cellRefusal(command: SingleCommand, own: Cell): Failure | undefined {
   const names = cellNamesOf(command);
   const cell = cellOfFirst(names, own);
   if (cell !== undefined && cell !== own.number) return wrongCell(cell, own);

@@ -1,6 +1,7 @@
 import type { AgentId } from '../core/ids.ts';
 import { textHash } from '../tasks/text-hash.ts';
-import type { CellNames, CommandFacts, Growth, JsonInput } from './facts.ts';
+import { type Columns, columnsOf } from './columns.ts';
+import type { BatchFacts, CellNames, CommandFacts, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import { constant, type Field, type Fields, Flaw, group, type ValuesOf } from './field.ts';
 import type { StepTables } from './steps.ts';
@@ -28,11 +29,14 @@ interface Description<Op extends string, F extends Fields> extends CommandFacts<
    * arguments.
    */
   apply(machine: Machine, command: ValuesOf<Named<Op, F>>): CommandOutcome;
+  /** Executes the commands of a batch, with the same effect and outcomes as `apply` for one after the other. */
+  applyRun?(machine: Machine, commands: readonly ValuesOf<Named<Op, F>>[]): readonly CommandOutcome[];
 }
 
 /** The `CommandFacts` in one form, whether the description has a word, a function or nothing. */
 interface Facts<Command> extends Pick<CommandFacts<object>, 'sender' | 'streamScope'> {
   readonly isQuick: boolean;
+  readonly batch: BatchFacts<Command> | undefined;
   growth(command: Command): Growth;
   subject(command: Command): Subject;
   cell(command: Command): CellNames;
@@ -45,8 +49,8 @@ interface Facts<Command> extends Pick<CommandFacts<object>, 'sender' | 'streamSc
   audited(command: Command): object;
 }
 
-/** A kind of command, as the log, the interfaces and the state machine use it. */
-export interface CommandType<Op extends string = string, Command extends object = object> extends Facts<Command> {
+/** The layout of a kind of command in the log. */
+export interface CommandCodec<Op extends string = string, Command extends object = object> {
   readonly op: Op;
   readonly number: number;
   /** The lowest state version that knows the command with all the fields that it has. */
@@ -59,15 +63,25 @@ export interface CommandType<Op extends string = string, Command extends object 
   read(values: readonly unknown[], at: number): Command | Flaw;
   /** Appends the number and the fields. */
   write(command: Command, to: unknown[]): void;
+}
+
+/** A kind of command, as the log, the interfaces and the state machine use it. */
+export interface CommandType<Op extends string = string, Command extends object = object>
+  extends CommandCodec<Op, Command>,
+    Facts<Command> {
+  /** Its layout in a batch. */
+  readonly columns: Columns<Command>;
   /** Equal for two copies of the same request. */
   fingerprint(command: Command): string;
   apply(machine: Machine, command: Command): CommandOutcome;
+  applyRun(machine: Machine, commands: readonly Command[]): readonly CommandOutcome[];
 }
 
 /** Describes a command in one place. Its codec, limits, rights, cost and effect follow from the description. */
 export function command<Op extends string, F extends Fields>(description: Description<Op, F>): CommandType<Op, ValuesOf<Named<Op, F>>> {
   const { op, number, since = 1 } = description;
-  const body = group<Named<Op, F>>({ op: constant(op), ...description.fields });
+  const fields: Named<Op, F> = { op: constant(op), ...description.fields };
+  const body = group(fields);
   const oldSize = body.size - (body.later ?? 0);
   const write = (given: ValuesOf<Named<Op, F>>, to: unknown[]): unknown[] => {
     const least = to.length + oldSize;
@@ -81,6 +95,7 @@ export function command<Op extends string, F extends Fields>(description: Descri
     number,
     ...factsOf(description),
     size: body.size,
+    columns: columnsOf(fields),
     versionOf: (given) => Math.max(since, body.versionOf?.(given) ?? 1),
     versionOfSize: (size) => body.added?.[size - oldSize - 1] ?? since,
     read(values, at) {
@@ -99,6 +114,7 @@ export function command<Op extends string, F extends Fields>(description: Descri
       return `${op}:${textHash(JSON.stringify(essence))}`;
     },
     apply: (machine, given) => description.apply(machine, given),
+    applyRun: (machine, run) => description.applyRun?.(machine, run) ?? run.map((given) => description.apply(machine, given)),
   };
 }
 
@@ -107,6 +123,7 @@ function factsOf<Command extends object>(facts: CommandFacts<Command>): Facts<Co
   return {
     sender,
     streamScope,
+    batch: facts.batch,
     isQuick: steps === 'quick',
     growth: typeof growth === 'function' ? growth : () => growth,
     subject: subject === 'none' ? () => ({}) : subject,

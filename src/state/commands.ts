@@ -3,7 +3,8 @@ import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
 import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
-import type { CommandType } from './command.ts';
+import { batchCodec, type BatchOf } from './batch.ts';
+import type { CommandCodec, CommandType } from './command.ts';
 import { agentsDown } from './commands/agents-down.ts';
 import { askChange } from './commands/ask-change.ts';
 import { askDecision } from './commands/ask-decision.ts';
@@ -72,12 +73,12 @@ import { takeTask } from './commands/take-task.ts';
 import { tick } from './commands/tick.ts';
 import { transactKeys } from './commands/transact-keys.ts';
 import { described, Flaw } from './field.ts';
-import type { StepTables } from './steps.ts';
+import { type StepTables, taskSteps } from './steps.ts';
 import type { Subject } from './subject.ts';
 import { newestVersion, upgradeNeeded } from './versions.ts';
 import type { Submission } from './work-fields.ts';
 
-/** All that the log can hold. A new command is a file and a line here. */
+/** All that the log can hold, singly or in a batch. A new command is a file and a line here. */
 const types = [
   openSession,
   putKey,
@@ -149,7 +150,9 @@ const types = [
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;
-export type Command = In<(typeof types)[number]>;
+export type SingleCommand = In<(typeof types)[number]>;
+export type Batch = BatchOf<SingleCommand>;
+export type Command = SingleCommand | Batch;
 /** The command with this name. */
 export type CommandOf<Op extends Command['op']> = Extract<Command, { readonly op: Op }>;
 
@@ -174,33 +177,59 @@ export interface SessionCommand {
   readonly checksum?: number;
 }
 
-export const commandNames: readonly Command['op'][] = types.map(({ op }) => op);
+const batch = batchCodec<SingleCommand>(types);
+const codecs = [...types, batch];
+
+export const commandNames: readonly Command['op'][] = codecs.map(({ op }) => op);
 
 const byOp = new Map<string, CommandType>(types.map((type) => [type.op, type]));
-const byNumber = new Map<unknown, CommandType<string, Command>>(types.map((type) => [type.number, type]));
-assert(byNumber.size === types.length, 'every command has a number of its own');
+const byNumber = new Map<unknown, CommandCodec<string, Command>>(codecs.map((codec) => [codec.number, codec]));
+assert(byNumber.size === codecs.length, 'every command has a number of its own');
 
-const typeOf = ({ op }: Pick<Command, 'op'>): CommandType => defined(byOp.get(op), 'every command is in the list');
+const typeOf = ({ op }: Pick<SingleCommand, 'op'>): CommandType => defined(byOp.get(op), 'every command is in the list');
+const codecOf = (command: Command): CommandCodec => (command.op === 'Batch' ? batch : typeOf(command));
 
-// The facts of a command. `facts.ts` says what each means.
+/** The commands of a batch, or else the command itself. */
+export const commandsIn = (command: Command): readonly SingleCommand[] => (command.op === 'Batch' ? command.commands : [command]);
 
-export const growthOf = (command: Command): Growth => typeOf(command).growth(command);
-export const subjectOf = (command: Command): Subject => typeOf(command).subject(command);
-export const cellNamesOf = (command: Command): CellNames => typeOf(command).cell(command);
-export const senderOf = (command: Command): CommandSender => typeOf(command).sender;
-export const streamScopeOf = (command: Pick<Command, 'op'>): CommandType['streamScope'] => typeOf(command).streamScope;
-export const isQuick = (command: Command): boolean => typeOf(command).isQuick;
-export const stepsToApply = (command: Command, state: StepTables): number => typeOf(command).steps(command, state);
-export const jsonOfCommand = (command: Command): JsonInput | undefined => typeOf(command).json(command);
-export const submissionsIn = (command: Command): readonly Submission[] => typeOf(command).submissions(command);
-export const auditedOf = (command: Command): object => typeOf(command).audited(command);
+/** The first of those. All have its kind. */
+export const firstIn = (command: Command): SingleCommand =>
+  command.op === 'Batch' ? defined(command.commands[0], 'no batch is empty') : command;
+
+// The facts of a command. `facts.ts` says what each means. A batch has none of its own.
+
+export const subjectOf = (command: SingleCommand): Subject => typeOf(command).subject(command);
+export const cellNamesOf = (command: SingleCommand): CellNames => typeOf(command).cell(command);
+export const streamScopeOf = (command: Pick<SingleCommand, 'op'>): CommandType['streamScope'] => typeOf(command).streamScope;
+export const jsonOfCommand = (command: SingleCommand): JsonInput | undefined => typeOf(command).json(command);
+export const submissionsIn = (command: SingleCommand): readonly Submission[] => typeOf(command).submissions(command);
+export const auditedOf = (command: SingleCommand): object => typeOf(command).audited(command);
+export const batchTargetOf = (command: SingleCommand): string | undefined => typeOf(command).batch?.target(command);
+export const senderOf = (command: Command): CommandSender => typeOf(firstIn(command)).sender;
+export const isQuick = (command: Command): boolean => command.op !== 'Batch' && typeOf(command).isQuick;
+export const growthOf = (command: Command): Growth =>
+  command.op === 'Batch' ? growthOf(firstIn(command)) : typeOf(command).growth(command);
+
+/** No batch frees a seat, because the next holder's fence needs an index of its own. */
 export const unseatedBy = (command: Command, state: Pick<StepTables, 'tasks'>): readonly (AgentId | undefined)[] =>
-  typeOf(command).unseats(command, state);
+  command.op === 'Batch' ? [] : typeOf(command).unseats(command, state);
 
-/** The refusal of a client's command that fails its `check`. */
+export function stepsToApply(command: Command, state: StepTables): number {
+  if (command.op !== 'Batch') return typeOf(command).steps(command, state);
+  const type = typeOf(firstIn(command));
+  let steps = 0;
+  for (const each of command.commands) steps += taskSteps + type.steps(each, state);
+  return steps;
+}
+
+/** The refusal of a client's command that fails its `check`, or of a batch with such a command. */
 export function inputRefusal(command: Command): Failure | undefined {
-  const flaw = typeOf(command).check(command);
-  return flaw === undefined ? undefined : failure('invalid_argument', flaw);
+  const type = typeOf(firstIn(command));
+  for (const each of commandsIn(command)) {
+    const flaw = type.check(each);
+    if (flaw !== undefined) return failure('invalid_argument', flaw);
+  }
+  return undefined;
 }
 
 /** True for the leader's own decisions, which no other node and no client may propose at this state version. */
@@ -210,14 +239,18 @@ export function isLeadersCommand(command: Command, version: number): boolean {
 }
 
 /** Executes one command. Every command has a result; a rejected one changes nothing but the list of orphans. */
-export const execute = (machine: Machine, command: Command): CommandOutcome => typeOf(command).apply(machine, command);
+export const execute = (machine: Machine, command: SingleCommand): CommandOutcome => typeOf(command).apply(machine, command);
+
+/** Executes commands of one kind, one after the other. */
+export const executeRun = (machine: Machine, run: readonly SingleCommand[]): readonly CommandOutcome[] =>
+  run[0] === undefined ? [] : typeOf(run[0]).applyRun(machine, run);
 
 /** Equal for two copies of the same request. */
-export const fingerprint = (command: Command): string => typeOf(command).fingerprint(command);
+export const fingerprint = (command: SingleCommand): string => typeOf(command).fingerprint(command);
 
 /** Appends the command's number and fields in the log's layout. */
 export function writeCommand(command: Command, to: unknown[] = []): readonly unknown[] {
-  typeOf(command).write(command, to);
+  codecOf(command).write(command, to);
   return to;
 }
 
@@ -248,7 +281,7 @@ export function refusalOf(command: Command, version: number): Failure | undefine
  */
 export function notYetKnown(command: Command, version: number, size?: number): Failure | undefined {
   if (version >= newestVersion) return undefined;
-  const type = typeOf(command);
+  const type = codecOf(command);
   const needed = Math.max(type.versionOf(command), size === undefined ? 1 : type.versionOfSize(size));
   return needed > version ? upgradeNeeded(command.op, needed, version) : undefined;
 }

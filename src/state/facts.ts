@@ -64,6 +64,13 @@ export interface CommandFacts<Command> {
   readonly unseats?: (command: Command, state: Pick<StepTables, 'tasks'>) => readonly (AgentId | undefined)[];
   /** The fields from which the audit picks names, if they are not the command's own. */
   readonly audited?: (command: Command) => object;
+  /** Lets a batch carry commands of this kind. Nothing that `apply` makes may then need an index of its own. */
+  readonly batch?: BatchFacts<Command>;
+}
+
+export interface BatchFacts<Command> {
+  /** The key or task that it changes. Undefined if this command must be sent singly. */
+  target(command: Command): string | undefined;
 }
 
 export interface JsonInput {

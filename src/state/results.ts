@@ -20,13 +20,29 @@ export type ResultValue =
     }
   /** Index of the entry that carried it out; a repeat gets the first one. */
   | { readonly kind: 'decision'; readonly index: LogIndex }
+  /** The results of its commands, in their order. `resultsIn` gives one for each. */
+  | { readonly kind: 'batch'; readonly spans: readonly ResultSpan[] }
   | { readonly kind: 'none' };
+
+/** Neighbours in a batch that have the same result, each for its own task. `result` is that of the first. */
+export interface ResultSpan {
+  readonly count: number;
+  readonly result: CommandResult;
+}
+
+/** As how many results it counts towards the limits of sessions. */
+export const weightOfResult = (result: CommandResult): number =>
+  result.ok && result.value.kind === 'batch' ? result.value.spans.length : 1;
 
 const maxFailureText = 200;
 
 /** The result for a repeat of the command. A failure may quote a key of 1,024 characters twice. */
 export function shortened(result: CommandResult): CommandResult {
-  if (result.ok) return result;
+  if (result.ok) {
+    if (result.value.kind !== 'batch') return result;
+    const spans = result.value.spans.map((span) => ({ count: span.count, result: shortened(span.result) }));
+    return { ...result, value: { kind: 'batch', spans } };
+  }
   const { code, detail, data = {} } = result.failure;
   const text = Object.values(data).reduce((sum: number, value) => sum + (typeof value === 'string' ? value.length : 0), detail.length);
   if (text <= maxFailureText) return result;

@@ -4,7 +4,7 @@ import { type AgentId, agentId, isName } from '../core/ids.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { indexOfFence } from '../tasks/task.ts';
-import { type Command, subjectOf } from './commands.ts';
+import { type SingleCommand, subjectOf } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
 import { scheduleOfTask } from './schedules.ts';
@@ -20,7 +20,7 @@ function holderOf(held: Holding, tasks: Tables['tasks']): AgentId | undefined {
 }
 
 /** A rejection as its token may see it. Without `read`, a worker learns the state of its own tasks only. */
-export function shownTo(token: Token, command: Command, why: Failure, { tasks, registry, version }: Tables): Failure {
+export function shownTo(token: Token, command: SingleCommand, why: Failure, { tasks, registry, version }: Tables): Failure {
   const state = why.data?.['state'];
   if (version < versionWith.hiddenTasks || state === undefined || mayRead(token)) return why;
   // The agent is told which gates keep it from a pending task.

@@ -4,7 +4,7 @@ import { versionWith } from '../core/state-rules.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { earlierMaxResults, type StateLimits } from '../tasks/limits.ts';
-import { type CommandResult, shortened } from './results.ts';
+import { type CommandResult, shortened, weightOfResult } from './results.ts';
 import { Heap } from '../tasks/heap.ts';
 
 /** A session moves to the end of the order of use at most once per interval, so that a busy session costs nothing. */
@@ -39,6 +39,8 @@ export interface Session {
   acked: number;
   /** Results above `acked`, by number, in order of execution. */
   readonly results: TransientMap<number, Answered>;
+  /** The sum of their weights. */
+  weight: number;
 }
 
 /**
@@ -67,7 +69,7 @@ export class Sessions {
     return this.#sessions.size;
   }
 
-  /** Number of results remembered for all sessions. */
+  /** Number of results remembered for all sessions. Each span of a batch counts. */
   get results(): number {
     return this.#results;
   }
@@ -125,7 +127,7 @@ export class Sessions {
       return known.id;
     }
     if (this.#sessions.size >= this.#limits.maxSessions) this.#dropOldest(undefined);
-    this.restore({ id: index, nonce, by, lastTs: ts, acked: 0, results: new TransientMap() });
+    this.restore({ id: index, nonce, by, lastTs: ts, acked: 0, results: new TransientMap(), weight: 0 });
     return index;
   }
 
@@ -148,7 +150,7 @@ export class Sessions {
     if (entry.seq <= session.acked) return expired(index, `the client has acknowledged the result of command ${entry.seq}`);
     const known = session.results.get(entry.seq);
     if (known === undefined)
-      return session.results.size < this.#limits.maxSessionResults ? undefined : this.#refuse(session, entry, index, version);
+      return session.weight < this.#limits.maxSessionResults ? undefined : this.#refuse(session, entry, index, version);
     // Any member can give commands in a client's session, and would have its writes answered without being made.
     return known.checksum === undefined || known.checksum === entry.checksum
       ? known.result
@@ -160,7 +162,7 @@ export class Sessions {
     if (session === undefined) return;
     const isCrowded = version >= versionWith.boundedResults && this.#results >= maxWholeResults;
     this.#add(session, seq, { result: isCrowded ? shortened(result) : result, checksum });
-    if (version >= versionWith.boundedResults) this.#boundResults(session);
+    if (version >= versionWith.boundedResults) for (let added = weightOfResult(result); added > 0; added--) this.#boundResults(session);
     else if (this.#results > earlierMaxResults) this.#dropOldest(session);
   }
 
@@ -176,7 +178,7 @@ export class Sessions {
   restore(session: Session): void {
     this.#sessions.set(session.id, session);
     this.#byNonce.set(openingOf(session.nonce, session.by), session);
-    this.#results += session.results.size;
+    this.#results += session.weight;
   }
 
   /**
@@ -214,7 +216,19 @@ export class Sessions {
   #add(session: Session, seq: number, answered: Answered): void {
     session.results.set(seq, answered);
     this.#numbers.get(session)?.push(seq);
-    this.#results += 1;
+    const weight = weightOfResult(answered.result);
+    session.weight += weight;
+    this.#results += weight;
+  }
+
+  /** False if the session has no such result. */
+  #forget(session: Session, seq: number): boolean {
+    const answered = session.results.get(seq);
+    if (answered === undefined) return false;
+    const weight = weightOfResult(answered.result);
+    session.weight -= weight;
+    this.#results -= weight;
+    return session.results.delete(seq);
   }
 
   #keep(session: Session): void {
@@ -230,12 +244,10 @@ export class Sessions {
 
   #acknowledge(session: Session, acked: number): void {
     if (!Number.isSafeInteger(acked) || acked <= session.acked) return;
-    const before = session.results.size;
     let seq = session.acked + 1;
-    while (seq <= acked && session.results.delete(seq)) seq++;
+    while (seq <= acked && this.#forget(session, seq)) seq++;
     if (seq <= acked || this.#numbers.has(session)) this.#forgetUpTo(session, acked);
     session.acked = acked;
-    this.#results -= before - session.results.size;
   }
 
   /** A client may leave a gap of any length with each command, so this visits neither it nor the results that stay. */
@@ -244,7 +256,7 @@ export class Sessions {
     const numbers = known ?? new Heap<number>((a, b) => a < b);
     if (known === undefined) for (const seq of session.results.keys()) numbers.push(seq);
     for (let seq = numbers.first; seq !== undefined && seq <= acked; seq = numbers.first) {
-      session.results.delete(seq);
+      this.#forget(session, seq);
       numbers.pop();
     }
     if (numbers.first === undefined) this.#numbers.delete(session);
@@ -262,7 +274,7 @@ export class Sessions {
   #drop(session: Session): void {
     this.#sessions.delete(session.id);
     this.#byNonce.delete(openingOf(session.nonce, session.by));
-    this.#results -= session.results.size;
+    this.#results -= session.weight;
   }
 }
 

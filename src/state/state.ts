@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
-import { assert } from '../core/assert.ts';
+import { assert, defined } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
@@ -14,7 +14,20 @@ import { nextForgotten, nextRemovalTs, tooMany } from '../tasks/retention.ts';
 import { RuleTable } from '../tasks/routing.ts';
 import { TaskTable } from '../tasks/task-table.ts';
 import { passOnEnds } from '../tasks/unblocking.ts';
-import { type Command, execute, fingerprint, isLeadersCommand, notYetKnown, type SessionCommand, subjectOf } from './commands.ts';
+import { batchValueOf } from './batch-results.ts';
+import { maxRuleSteps } from './bounds.ts';
+import {
+  type Batch,
+  execute,
+  executeRun,
+  fingerprint,
+  isLeadersCommand,
+  notYetKnown,
+  type SessionCommand,
+  type SingleCommand,
+  stepsToApply,
+  subjectOf,
+} from './commands.ts';
 import type { CommandResult } from './results.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
 import type { Copies } from './copies.ts';
@@ -32,7 +45,7 @@ import type { Schedule } from './schedules.ts';
 import { Secrets } from './secrets.ts';
 import { Sessions } from './sessions.ts';
 import { freezeRecords, type FrozenState, lineOf, RecordReader, writeRecords } from './snapshot/snapshot.ts';
-import { operatorId, Tokens } from './tokens.ts';
+import { operatorId, type Token, Tokens } from './tokens.ts';
 import { LaterState, newestVersion, upgradeThis } from './versions.ts';
 
 /** A state that is being restored from the records of a snapshot. */
@@ -44,6 +57,15 @@ export interface Restoring {
   /** @throws RangeError if records are missing. */
   finish(): ClusterState;
 }
+
+/** A command with an idempotency key. */
+interface KeyedRequest {
+  readonly key: string;
+  readonly fingerprint: string;
+}
+
+/** Successors that a batch moves, after its last command. The others follow with the next `Tick`. */
+const maxMovesPerBatch = 10 * maxMovesPerCommand;
 
 /** Expired sessions, ids and other remembered data are removed in steps of this length, to save entries in the log. */
 const housekeepingMs = 10_000;
@@ -133,7 +155,9 @@ export class ClusterState {
     this.#advance(index, ts);
     const machine = this.#machine(events);
     const moves = this.#movesOfNext;
-    return this.#resultOf(machine, enact(machine, command), moves);
+    const outcome = enact(machine, command);
+    if (outcome.ok) passOnEnds(machine, moves);
+    return this.#resultOf(outcome);
   }
 
   /** For a new cluster, whose log begins at `index`. The file of a snapshot has no other index than its state's. */
@@ -226,47 +250,109 @@ export class ClusterState {
     const { command, idempotencyKey } = entry;
     const owner = entry.by === undefined ? this.sessions.ownerOf(entry.session) : undefined;
     const by = entry.by ?? owner;
-    // Keys of different tokens never meet. Those of HTTP clients begin with the token's id already.
-    const key = owner === undefined || idempotencyKey === undefined ? idempotencyKey : `${owner}/${idempotencyKey}`;
-    const index = this.#index;
-    if (entry.session !== 0 && isLeadersCommand(command, this.#version)) {
-      return { ok: false, index, failure: failure('invalid_argument', `${command.op} is the leader's`) };
-    }
+    if (entry.session !== 0 && isLeadersCommand(command, this.#version))
+      return this.#rejection(failure('invalid_argument', `${command.op} is the leader's`));
     const refused = notYetKnown(command, this.#version);
-    if (refused !== undefined) return { ok: false, index, failure: refused };
-    if (key === undefined) return this.#execute(command, by, events);
-    if (idempotencyKey === '') return { ok: false, index, failure: failure('invalid_argument', 'the idempotency key is empty') };
-    // The first date of a schedule is not the client's: a node computes it again for each copy of the request.
-    const request = fingerprint(
-      command.op === 'PutSchedule' && this.#version >= versionWith.repeatableRequests ? { ...command, nextTs: 0 } : command,
-    );
-    const first = this.idempotency.admit(key, request, index);
-    if (first !== undefined) return first;
-    const result = this.#execute(command, by, events);
-    // `overloaded` is temporary, so it is not remembered: the client may repeat the same request.
-    if (!result.ok && result.failure.code === 'overloaded') return result;
-    const token = by === undefined || this.#version < versionWith.fairIdempotencyKeys ? undefined : this.tokens.get(by);
-    this.idempotency.remember(key, { fingerprint: request, ts: this.#ts, result, by: token?.id }, this.#version);
-    return result;
-  }
-
-  #execute(command: Command, by: string | undefined, events: StateEvent[]): CommandResult {
+    if (refused !== undefined) return this.#rejection(refused);
+    if (idempotencyKey === '') return this.#rejection(failure('invalid_argument', 'the idempotency key is empty'));
     const before = events.length;
-    const forbidden = by === undefined || by === operatorId ? undefined : this.#refusalOf(by, command);
-    if (forbidden !== undefined) return { ok: false, index: this.#index, failure: forbidden };
     const token = by === undefined ? undefined : this.tokens.get(by);
     // The token's own id, because histories keep it, and a decoded one may keep its whole command in memory.
     const machine = this.#machine(events, token?.id ?? by);
-    const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
-    const result = this.#resultOf(machine, execute(machine, command), moves);
+    const result =
+      command.op === 'Batch'
+        ? (this.#rejectionOfBatch(command, idempotencyKey) ?? this.#executeBatch(machine, command, token, owner))
+        : this.#execute(machine, command, token, this.#requestOf(command, idempotencyKey, owner));
     if (by !== undefined) for (const event of events.splice(before)) events.push(merged(event, { by }));
-    return result.ok || token === undefined ? result : { ...result, failure: shownTo(token, command, result.failure, this) };
+    return result;
   }
 
-  #refusalOf(by: string, command: Command): Failure | undefined {
-    const token = this.tokens.get(by);
-    if (token === undefined) return failure('unauthorized', `token ${by} has expired or was revoked`);
-    return refusalBeyond(token, () => subjectOf(command), this);
+  #execute(machine: Machine, command: SingleCommand, token: Token | undefined, request: KeyedRequest | undefined): CommandResult {
+    const known = this.#screen(machine, command, token, request);
+    if (known !== undefined) return known;
+    const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
+    const outcome = execute(machine, command);
+    // The successors of a task go on in the command that ends it.
+    if (outcome.ok) passOnEnds(machine, moves);
+    return this.#conclude(machine, command, token, request, outcome);
+  }
+
+  /**
+   * The same steps, each for all commands. They may be screened first, because each has its own target and idempotency
+   * key, and none changes who may give another.
+   */
+  #executeBatch(
+    machine: Machine,
+    { commands, idempotencyKeys }: Batch,
+    token: Token | undefined,
+    owner: string | undefined,
+  ): CommandResult {
+    const requests = idempotencyKeys && commands.map((command, at) => this.#requestOf(command, idempotencyKeys[at], owner));
+    const known = commands.map((command, at) => this.#screen(machine, command, token, requests?.[at]));
+    const moves = Math.min(commands.length * this.#movesOfNext, maxMovesPerBatch);
+    const outcomes = executeRun(
+      machine,
+      commands.filter((_, at) => known[at] === undefined),
+    );
+    if (outcomes.some(({ ok }) => ok)) passOnEnds(machine, moves);
+    let next = 0;
+    const results = commands.map(
+      (command, at) =>
+        known[at] ?? this.#conclude(machine, command, token, requests?.[at], defined(outcomes[next++], 'each has an outcome')),
+    );
+    return { ok: true, index: this.#index, value: batchValueOf(commands, results) };
+  }
+
+  #rejectionOfBatch(batch: Batch, idempotencyKey: string | undefined): CommandResult | undefined {
+    if (idempotencyKey !== undefined)
+      return this.#rejection(failure('invalid_argument', 'a batch has no idempotency key; give one to each of its commands'));
+    if (stepsToApply(batch, this) <= maxRuleSteps) return undefined;
+    return this.#rejection(failure('too_large', `the rules would take too long for ${batch.commands.length} tasks; send them singly`));
+  }
+
+  /** `owner`: the token of the client's session. */
+  #requestOf(command: SingleCommand, idempotencyKey: string | undefined, owner: string | undefined): KeyedRequest | undefined {
+    if (idempotencyKey === undefined) return undefined;
+    // Keys of different tokens never meet. Those of HTTP clients begin with the token's id already.
+    const key = owner === undefined ? idempotencyKey : `${owner}/${idempotencyKey}`;
+    // The first date of a schedule is not the client's: a node computes it again for each copy of the request.
+    const isDated = command.op === 'PutSchedule' && this.#version >= versionWith.repeatableRequests;
+    return { key, fingerprint: fingerprint(isDated ? { ...command, nextTs: 0 } : command) };
+  }
+
+  /** The result of a command that must not be executed, because it is a repeat or beyond its token. */
+  #screen(
+    machine: Machine,
+    command: SingleCommand,
+    token: Token | undefined,
+    request: KeyedRequest | undefined,
+  ): CommandResult | undefined {
+    const { by } = machine;
+    const first = request && this.idempotency.admit(request.key, request.fingerprint, this.#index);
+    if (first !== undefined || by === undefined || by === operatorId) return first;
+    const forbidden =
+      token === undefined
+        ? failure('unauthorized', `token ${by} has expired or was revoked`)
+        : refusalBeyond(token, () => subjectOf(command), this);
+    return forbidden && this.#conclude(machine, command, token, request, { ok: false, failure: forbidden });
+  }
+
+  /** The result as the token may see it, which is remembered under the idempotency key. */
+  #conclude(
+    { by }: Machine,
+    command: SingleCommand,
+    token: Token | undefined,
+    request: KeyedRequest | undefined,
+    outcome: CommandOutcome,
+  ): CommandResult {
+    const result =
+      outcome.ok || token === undefined ? this.#resultOf(outcome) : this.#rejection(shownTo(token, command, outcome.failure, this));
+    // `overloaded` is temporary, so it is not remembered: the client may repeat the same request.
+    if (request === undefined || (!result.ok && result.failure.code === 'overloaded')) return result;
+    // The command may have revoked its own token.
+    const owner = by === undefined || this.#version < versionWith.fairIdempotencyKeys ? undefined : this.tokens.get(by);
+    this.idempotency.remember(request.key, { fingerprint: request.fingerprint, ts: this.#ts, result, by: owner?.id }, this.#version);
+    return result;
   }
 
   #advance(index: LogIndex, ts: number): void {
@@ -320,11 +406,12 @@ export class ClusterState {
     return this.#version >= versionWith.backlogForTicks && this.tasks.graph.due !== undefined ? 0 : maxMovesPerCommand;
   }
 
-  /** The successors of a task go on in the command that ends it. */
-  #resultOf(machine: Machine, outcome: CommandOutcome, moves: number): CommandResult {
-    if (outcome.ok) passOnEnds(machine, moves);
-    const index = this.#index;
-    return outcome.ok ? { ok: true, index, value: outcome.value } : { ok: false, index, failure: outcome.failure };
+  #resultOf(outcome: CommandOutcome): CommandResult {
+    return outcome.ok ? { ok: true, index: this.#index, value: outcome.value } : this.#rejection(outcome.failure);
+  }
+
+  #rejection(why: Failure): CommandResult {
+    return { ok: false, index: this.#index, failure: why };
   }
 }
 

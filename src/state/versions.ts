@@ -28,7 +28,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * - 5: `ExpireKeys`, `PutLayout`, `PutAutopilot`, `RecordExchange`, `ReportCopy`, `NameHeirs`, `BeginRequest`,
  *   `BeginTerm`, `RevokeJoinTokens` and `RevokeAllTokens`. Fences lie closer together from index 2^36 on.
  * - 6: `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of tasks, and
- *   `keepMs` and `agingMs` of queues.
+ *   `keepMs` and `agingMs` of queues. `Batch`.
  */
 export const newestVersion = 6;
 

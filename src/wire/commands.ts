@@ -3,9 +3,9 @@ import { unreachable } from '../core/assert.ts';
 import { asBuffer } from '../core/bytes.ts';
 import { type Failure, failure, failureCode } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
-import { maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
+import { batchBounds, maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
-import type { CommandResult, ResultValue } from '../state/results.ts';
+import type { CommandResult, ResultSpan, ResultValue } from '../state/results.ts';
 import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
@@ -193,6 +193,8 @@ function valueFields(value: ResultValue): readonly unknown[] {
       return ['task', value.task, value.state, value.created];
     case 'decision':
       return ['decision', value.index];
+    case 'batch':
+      return ['batch', value.spans.map(({ count, result }) => [count, resultFields(result)])];
     case 'none':
       return ['none'];
     default:
@@ -217,7 +219,7 @@ export function readResult(fields: unknown): CommandResult | undefined {
 }
 
 function readValue(reader: FieldReader): ResultValue | undefined {
-  const kind = reader.oneOf(['session', 'key', 'agent', 'task', 'decision', 'none']);
+  const kind = reader.oneOf(['session', 'key', 'agent', 'task', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: reader.int() };
@@ -229,6 +231,10 @@ function readValue(reader: FieldReader): ResultValue | undefined {
       return { kind, task: taskNameIn(reader), state: reader.oneOf(taskStates) ?? 'pending', created: reader.boolean() };
     case 'decision':
       return { kind, index: reader.int() };
+    case 'batch': {
+      const spans = reader.list(batchBounds.commands, readSpan);
+      return spans.every((span) => span !== undefined) ? { kind, spans } : undefined;
+    }
     case 'none':
       return { kind };
     case undefined:
@@ -236,4 +242,9 @@ function readValue(reader: FieldReader): ResultValue | undefined {
     default:
       return unreachable(kind);
   }
+}
+
+function readSpan(reader: FieldReader): ResultSpan | undefined {
+  const [count, result] = [reader.int(1, batchBounds.commands), readResult(reader.any())];
+  return result && { count, result };
 }

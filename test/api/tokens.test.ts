@@ -451,7 +451,7 @@ describe('api: tokens', function () {
     const callers = new Map(await Promise.all(scopes.map(async (scope) => [scope, await callerFor(scope)] as const)));
     const without = (need: string): Caller => callers.get(scopes.find((scope) => scope === need) ?? 'admin') ?? expect.fail(need);
 
-    for (const op of commandNames) {
+    for (const op of commandNames.filter((name) => name !== 'Batch')) {
       const need = streamScopeOf({ op });
       if (need !== 'never') expect(streamRefusal({ op } as Command, without(need))?.detail, op).to.contain(`needs the scope ${need}`);
     }

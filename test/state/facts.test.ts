@@ -35,7 +35,7 @@ describe('state: the facts of commands', () => {
   });
 
   it('keep the scopes with which released clients write over a stream', () => {
-    const permitted = (scope: string) => commandNames.filter((op) => streamScopeOf({ op }) === scope);
+    const permitted = (scope: string) => commandNames.filter((op) => op !== 'Batch' && streamScopeOf({ op }) === scope);
 
     expect(permitted('keys')).to.include.members(['PutKey', 'DeleteKey', 'TransactKeys']);
     expect(permitted('submit')).to.include.members(['SubmitTask', 'CancelTask', 'RetryTask']);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
 import { restoreForeign } from '../../src/replica/liars/contradictions.ts';
-import type { Command, SessionCommand } from '../../src/state/commands.ts';
+import type { Command, SessionCommand, SingleCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
@@ -39,7 +39,7 @@ const limits: Partial<StateLimits> = {
  * A step of a random history. Names and numbers are resolved against the current state, so that many steps make sense.
  */
 interface Step {
-  readonly op: Command['op'] | 'Schedule';
+  readonly op: SingleCommand['op'] | 'Schedule';
   readonly task: number;
   readonly agent: number;
   /** Difference from the task's current fence: mostly 0. */

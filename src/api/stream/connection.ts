@@ -9,7 +9,7 @@ import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
 import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
-import { jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
+import { commandsIn, jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
@@ -318,7 +318,7 @@ export class ClientConnection {
       return;
     }
     // It is parsed to check it. Eight bytes of the result take as long as a value of msgpack.
-    this.#room.values.charge(parsedBytesOf(jsonOfCommand(command.command)?.text ?? '') >> 3);
+    for (const each of commandsIn(command.command)) this.#room.values.charge(parsedBytesOf(jsonOfCommand(each)?.text ?? '') >> 3);
     // Copies the command, which would otherwise keep the whole message in memory while it waits.
     if (this.#sessions.size === 0 && command.session !== 0) this.#resume(id, command, Buffer.from(bytes));
     else this.#submit(id, command, Buffer.from(bytes), this.#sessions.has(command.session));

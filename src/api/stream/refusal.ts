@@ -1,6 +1,16 @@
 import { hash } from 'node:crypto';
 import { type Failure, failure } from '../../core/errors.ts';
-import { type Command, type CommandOf, inputRefusal, jsonOfCommand, streamScopeOf, subjectOf } from '../../state/commands.ts';
+import {
+  type Command,
+  type CommandOf,
+  commandsIn,
+  firstIn,
+  inputRefusal,
+  jsonOfCommand,
+  type SingleCommand,
+  streamScopeOf,
+  subjectOf,
+} from '../../state/commands.ts';
 import { protoRule } from '../../state/input-rules.ts';
 import { digestsOfReleases } from '../../state/legacy.ts';
 import { submissionOf } from '../../state/submission.ts';
@@ -9,15 +19,20 @@ import { parseJson } from '../text.ts';
 
 const refuse = (detail: string): Failure => failure('invalid_argument', detail);
 
-/** Why a node doesn't propose a command that has arrived over a stream. */
+/**
+ * Why a node doesn't propose a command that has arrived over a stream. For a batch, the token's limits are left to
+ * `apply`, which rejects only the commands beyond them.
+ */
 export function streamRefusal(command: Command, caller: Caller): Failure | undefined {
-  const scope = streamScopeOf(command);
+  const scope = streamScopeOf(firstIn(command));
   if (scope === 'never') return refuse(`${command.op} is not possible over a stream; use HTTP`);
-  return caller.refusalOf(scope, () => subjectOf(command)) ?? inputRefusal(command) ?? encodingRefusal(command, caller);
+  let refused = caller.refusalOf(scope, command.op === 'Batch' ? undefined : () => subjectOf(command)) ?? inputRefusal(command);
+  for (const each of commandsIn(command)) refused ??= encodingRefusal(each, caller);
+  return refused;
 }
 
 /** Checks the parts that a node makes itself for a request over HTTP: the msgpack, JSON texts and a task's digest. */
-function encodingRefusal(command: Command, caller: Caller): Failure | undefined {
+function encodingRefusal(command: SingleCommand, caller: Caller): Failure | undefined {
   // msgpackr decodes `__proto__` as `__proto_`.
   if (command.op === 'RegisterAgent' && Object.hasOwn(command.labels, '__proto_')) return refuse(protoRule);
   const json = jsonOfCommand(command);

@@ -6,7 +6,7 @@ import type { Entry } from '../../raft/messages.ts';
 import { nodeKeys } from '../../replica/audit/log-head.ts';
 import type { ChainHead } from '../../replica/audit/log-chain.ts';
 import { TrailCheck } from '../../replica/audit/trail.ts';
-import { auditedOf, isLeadersCommand, type SessionCommand } from '../../state/commands.ts';
+import { auditedOf, commandsIn, isLeadersCommand, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { newestVersion } from '../../state/versions.ts';
@@ -64,14 +64,15 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
   if (changes.length > 0) return changes.map((change) => ({ index, at: undefined, by: 'leader', what: kind, about: { ...change } }));
   if (kind !== 'command') return [{ index, at: undefined, by: 'leader', what: kind, about: {} }];
   const { ts, commands = [] } = decodeEntry(data) ?? {};
-  return commands.map((each, i) => {
+  return commands.flatMap((each, i): Deed | Deed[] => {
     const place = { index: index - count + 1 + i, at: timeOf(ts) };
     if (each instanceof Flaw) return { ...place, by: 'unknown', what: 'malformed', about: {} };
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;
-    const about = Object.fromEntries(
-      Object.entries(auditedOf(command)).filter(([name, value]) => subjects.includes(name) && value !== undefined),
-    );
-    return { ...place, by: by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`), what: command.op, about };
+    const giver = by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`);
+    return commandsIn(command).map((one) => {
+      const about = Object.entries(auditedOf(one)).filter(([name, value]) => subjects.includes(name) && value !== undefined);
+      return { ...place, by: giver, what: one.op, about: Object.fromEntries(about) };
+    });
   });
 }
 

@@ -22,6 +22,7 @@ export const completeTask = command({
   sender: 'member',
   streamScope: 'work',
   steps: 'usual',
+  batch: { target: ({ task }) => task },
   check: 'none',
   json: ({ result }) => ({ field: 'result', text: result }),
   apply(machine, { task: id, fence, result, usage }) {

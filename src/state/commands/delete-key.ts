@@ -2,7 +2,7 @@ import { done, refused } from '../machine.ts';
 import { maxKeyLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, text, whole } from '../field.ts';
-import { versionMismatch } from './put-key.ts';
+import { byKey, versionMismatch } from './put-key.ts';
 
 export const deleteKey = command({
   op: 'DeleteKey',
@@ -15,6 +15,7 @@ export const deleteKey = command({
   streamScope: 'keys',
   steps: 'usual',
   check: 'none',
+  batch: byKey,
   apply({ keys, index, ts, events }, { key, ifVersion }) {
     const before = keys.get(key);
     if (ifVersion !== undefined && ifVersion !== (before?.version ?? 0)) return versionMismatch(before?.version ?? 0);

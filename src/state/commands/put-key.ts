@@ -1,8 +1,12 @@
 import type { LogIndex } from '../../core/ids.ts';
+import { upgradeKeys } from '../../core/permit.ts';
 import { accepted, type CommandOutcome, lackOfKeyRoom, refused } from '../machine.ts';
 import { keyTtlMs, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, since, text, whole } from '../field.ts';
+
+/** The keys of an upgrade are written singly, because only voters may pass them on. */
+export const byKey = { target: ({ key }: { readonly key: string }) => (key.startsWith(upgradeKeys) ? undefined : key) };
 
 /** Writes a key. If `ifVersion` is 0, the key must not exist. Without `ttlMs` it stays, even if it had one before. */
 export const putKey = command({
@@ -21,6 +25,7 @@ export const putKey = command({
   streamScope: 'keys',
   steps: 'quick',
   check: 'none',
+  batch: byKey,
   apply(machine, { key, value, ifVersion, ttlMs }) {
     const { keys, index, ts, events } = machine;
     const before = keys.get(key);

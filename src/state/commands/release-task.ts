@@ -50,6 +50,7 @@ export const releaseTask = command({
   sender: 'member',
   streamScope: 'work',
   steps: 'usual',
+  batch: { target: ({ task }) => task },
   check: ({ to, unsent }) => flawOfTags([to]) ?? (unsent === undefined ? undefined : 'only a node can say that a task was not sent'),
   apply(machine, release) {
     const task = heldTask(machine, release);

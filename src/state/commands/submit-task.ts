@@ -18,6 +18,8 @@ export const submitTask = command({
   steps: (task, { rules }) => rules.stepsForOne(task),
   check: (task) => flawOfTasks([task]),
   json: ({ payload }) => ({ field: 'payload', text: payload }),
+  // A task with a gate is sent singly: it depends on other tasks or on the voters, and may take long to add.
+  batch: { target: ({ task, options }) => ((options?.after ?? options?.approval ?? options?.key) === undefined ? task : undefined) },
   submissions: (task) => [task],
   // Only the digest, because a node generates the id of a task that has none.
   essence: ({ digest }) => digest,

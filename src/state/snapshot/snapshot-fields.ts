@@ -157,6 +157,8 @@ function writeValue(value: ResultValue): readonly SnapshotValue[] {
       return [value.kind, value.task, value.state, value.created];
     case 'decision':
       return [value.kind, value.index];
+    case 'batch':
+      return [value.kind, value.spans.map(({ count, result }) => [count, writeResult(result)])];
     case 'none':
       return [value.kind];
   }
@@ -169,7 +171,7 @@ export function readStoredResult(fields: RecordFields): CommandResult {
 }
 
 function readValue(fields: RecordFields): ResultValue {
-  const kind = fields.word(['session', 'key', 'agent', 'task', 'decision', 'none']);
+  const kind = fields.word(['session', 'key', 'agent', 'task', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: fields.number() };
@@ -181,6 +183,8 @@ function readValue(fields: RecordFields): ResultValue {
       return { kind, task: taskId(fields.text()), state: fields.taskState(), created: fields.boolean() };
     case 'decision':
       return { kind, index: fields.number() };
+    case 'batch':
+      return { kind, spans: fields.each((span) => ({ count: span.number(), result: readStoredResult(new RecordFields(span.list())) })) };
     case 'none':
       return { kind };
   }

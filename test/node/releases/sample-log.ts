@@ -284,6 +284,7 @@ export function sampleLog(): readonly Entry[] {
   log.add({ op: 'Tick' });
   for (const add of [addKeys, addTokens, addTasks, addQueues, addTeamwork, addMembers, addEpoch, addPlainSecrets, addSealedSecret])
     add(log);
+  log.add({ op: 'Batch', commands: [work('batched-1'), work('batched-2')] });
   log.ts += 600;
   log.add({ op: 'Tick' });
   return log.entries;
