@@ -13,6 +13,7 @@ import { lanes } from '../daemon/commands/bench/measuring.ts';
 import { freeRange } from '../daemon/node/addresses.ts';
 import { initCluster } from '../daemon/node/genesis.ts';
 import { createClient } from '../src/client/client.ts';
+import { metricsAt } from './metrics.ts';
 
 const [nodes, writes, keys, inFlight] = [3, 200_000, 100_000, 256];
 /** After a start, code is still compiled and memory freed. */
@@ -141,7 +142,6 @@ async function measure(subject: Subject, endpoints: readonly string[], { interru
 }
 
 export async function useOf(url: string): Promise<{ readonly cpuMs: number; readonly bytes: number }> {
-  const text = await (await fetch(`${url}/metrics`)).text();
-  const valueOf = (name: string): number => Number(new RegExp(`^${name}(?:\\{.*\\})? (.*)$`, 'm').exec(text)?.[1]);
+  const valueOf = await metricsAt(url);
   return { cpuMs: 1000 * valueOf('process_cpu_seconds_total'), bytes: valueOf('process_resident_memory_bytes') };
 }

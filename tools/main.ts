@@ -5,6 +5,7 @@ import type { Context } from '../daemon/cli/context.ts';
 import { warnOfMemoryFolder } from '../daemon/commands/bench/bench-folder.ts';
 import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
+import { addCountsBench } from './counts.ts';
 import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
@@ -67,6 +68,7 @@ function createTools(main: Context): Command {
         print(json ? JSON.stringify(figures) : text);
       });
     });
+  addCountsBench(bench, context, isJson);
   addFootprintBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addMcpBench(bench, context, isJson);

@@ -1,0 +1,5 @@
+/** Fetches a node's metrics, and returns the function that reads one of them. */
+export async function metricsAt(url: string): Promise<(name: string) => number> {
+  const text = await (await fetch(`${url}/metrics`)).text();
+  return (name) => Number(new RegExp(`^${name}(?:\\{.*\\})? (.*)$`, 'm').exec(text)?.[1]);
+}
