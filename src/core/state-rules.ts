@@ -154,4 +154,6 @@ export const versionWith = {
   exactPathOverlap: 6,
   /** The progress of a task may exceed `earlierMaxProgress`. */
   wideProgress: 6,
+  /** A snapshot has the shared fields of a run once. */
+  runsInSnapshots: 6,
 } as const;

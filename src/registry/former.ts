@@ -28,6 +28,11 @@ export class Former<K, V> {
     };
   }
 
+  /** False if `keep` would do nothing. */
+  get isViewed(): boolean {
+    return this.#views.size > 0;
+  }
+
   /** Must be called before a record changes. `copy` makes the version that open views show. */
   keep(key: K, copy: () => V): void {
     if (this.#views.size === 0) return;

@@ -240,7 +240,7 @@ export class Registry {
     this.#link(agent);
   }
 
-  changeLoad(id: AgentId, by: 1 | -1): void {
+  changeLoad(id: AgentId, by: number): void {
     const agent = this.#record(id);
     agent.load += by;
     assert(agent.load >= 0, 'no agent has a negative load');

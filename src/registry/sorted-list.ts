@@ -36,6 +36,17 @@ export class SortedList<T> {
     return this.#chunks[0]?.[0];
   }
 
+  last(): T | undefined {
+    return this.#chunks.at(-1)?.at(-1);
+  }
+
+  /** The first items, at most so many. */
+  leading(count: number): T[] {
+    const items: T[] = [];
+    for (const chunk of this.#chunks) if (items.push(...chunk.slice(0, count - items.length)) >= count) break;
+    return items;
+  }
+
   add(item: T): void {
     this.#size += 1;
     if (this.#chunks.length === 0) {
@@ -52,6 +63,54 @@ export class SortedList<T> {
     if (position === chunk.length) chunk.push(item);
     else chunk.splice(position, 0, item);
     if (chunk.length > maxChunk) this.#split(at, chunk, position === chunk.length - 1);
+  }
+
+  /** Adds items that are in order. Those between which the list has no other item cost one search together. */
+  addAll(items: readonly T[]): void {
+    for (let from = 0; from < items.length; ) {
+      const item = defined(items[from], 'an item within bounds');
+      if (this.#size === 0 || from === items.length - 1) {
+        this.add(item);
+        from++;
+      } else from += this.#addNeighbours(item, items, from);
+    }
+  }
+
+  /** Adds the item at `from`, and those after it that belong into the same gap. Returns their number. */
+  #addNeighbours(item: T, items: readonly T[], from: number): number {
+    const last = this.#chunks.length - 1;
+    const isLast = this.#compare(this.#endOf(last), item) < 0;
+    const at = isLast ? last : this.#chunkOf(item);
+    const chunk = this.#owned(at);
+    const position = isLast ? chunk.length : this.#positionIn(chunk, item);
+    const most = Math.min(items.length - from, maxChunk + 1 - chunk.length);
+    const isBeyondGap = (k: number): boolean =>
+      this.#compare(defined(items[from + k], 'an item within bounds'), this.#item(at, position)) >= 0;
+    const count = isLast ? most : firstIndex(most, isBeyondGap);
+    assert(count > 0, 'an item is in a sorted list once');
+    chunk.splice(position, 0, ...items.slice(from, from + count));
+    this.#size += count;
+    if (chunk.length > maxChunk) this.#split(at, chunk, isLast);
+    return count;
+  }
+
+  /** Deletes these very items, which must be in the list. Neighbours cost one search together. */
+  deleteAll(items: readonly T[]): void {
+    for (let from = 0; from < items.length; ) {
+      const item = defined(items[from], 'an item within bounds');
+      const isFirst = this.first() === item;
+      const at = isFirst ? 0 : this.#chunkOf(item);
+      const chunk = this.#owned(at);
+      const position = isFirst ? 0 : this.#positionIn(chunk, item);
+      const most = Math.min(items.length - from, chunk.length - position);
+      let count = 0;
+      while (count < most && chunk[position + count] === items[from + count]) count++;
+      assert(count > 0, 'only an item of a sorted list is deleted from it');
+      if (count === chunk.length) this.#chunks.splice(at, 1);
+      else chunk.splice(position, count);
+      this.#size -= count;
+      from += count;
+    }
   }
 
   /** Returns true if the item was in the list. */

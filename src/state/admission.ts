@@ -1,15 +1,19 @@
-import type { LogIndex, TaskId } from '../core/ids.ts';
+import { defined } from '../core/assert.ts';
+import type { TaskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
+import { stretchesOf } from '../core/stretches.ts';
 import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bucket.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { isDecidedBy } from '../tasks/graph.ts';
-import { defaultSettings, type Queue } from '../tasks/queues.ts';
+import type { Queue } from '../tasks/queues.ts';
 import { type Routed, targetFor } from '../tasks/rule.ts';
-import { signatureOf } from '../tasks/signature.ts';
-import { defaultQueue, historyItem, type StoredTask, type Task, type TaskExtras } from '../tasks/task.ts';
-import { emitTask, noteFill } from '../tasks/transitions.ts';
-import { type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
-import { hasDefault, type queuedFields, type Submission } from './work-fields.ts';
+import { areSiblings, type Run } from '../tasks/runs.ts';
+import type { StoredTask } from '../tasks/stored-task.ts';
+import { defaultQueue, historyItem, type Task } from '../tasks/task.ts';
+import { enqueue } from '../tasks/transitions.ts';
+import { accepted, type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
+import { TaskMaker } from './task-maker.ts';
+import type { Submission } from './work-fields.ts';
 
 type Routing = Pick<Machine, 'queues' | 'rules' | 'tasks'>;
 
@@ -29,15 +33,37 @@ export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { read
  * can't be reused for another body while the task, or its purged id, is remembered.
  */
 export function admit(machine: Machine, submissions: readonly Submission[]): CommandOutcome | readonly StoredTask[] {
+  const runs = plan(machine, submissions);
+  return 'ok' in runs ? runs : add(machine, runs);
+}
+
+/** Gives each submission its own outcome. Usually all are welcome, and enter as runs. */
+export function admitEach(machine: Machine, submissions: readonly Submission[]): readonly CommandOutcome[] {
+  const runs = plan(machine, submissions);
+  // Only tasks that are tied to each other may exceed the burst of an intake.
+  const isMetered = ([task]: Run): boolean => machine.queues.of(task).settings.intake !== undefined;
+  if (submissions.length > 1 && ('ok' in runs || runs.some(isMetered))) return submissions.flatMap((one) => admitEach(machine, [one]));
+  if ('ok' in runs) return [runs];
   const { tasks } = machine;
+  const added = add(machine, runs);
+  let next = 0;
+  return submissions.map(({ task }) => {
+    const created = added[next]?.id === task;
+    const { state } = defined(created ? added[next++] : (tasks.get(task) ?? tasks.purged(task)), 'a submitted task is known');
+    return accepted({ kind: 'task', task, state, created });
+  });
+}
+
+/** The new tasks among the submitted ones, or why not all can be added. Changes nothing. */
+function plan(machine: Machine, submissions: readonly Submission[]): CommandOutcome | readonly Run[] {
+  const { tasks } = machine;
+  const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
   const added = new Map<TaskId, StoredTask>();
-  const [last] = tasks.list({ state: undefined, type: undefined, agent: undefined, isReversed: true }, 0, 1).items;
-  const firstPlace = last?.createdIndex === machine.index ? (last.extras?.place ?? 0) + 1 : 0;
   const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
   for (const submission of submissions) {
     const known = find(submission.task) ?? tasks.purged(submission.task);
     if (known === undefined) {
-      const task = planned(machine, submission, firstPlace + added.size, find);
+      const task = planned(machine, submission, maker, find);
       if ('ok' in task) return task;
       added.set(task.id, task);
     } else if (known.digest !== submission.digest) {
@@ -45,17 +71,21 @@ export function admit(machine: Machine, submissions: readonly Submission[]): Com
       return refused('id_conflict', `${which} stands for another task`, { state: known.state });
     }
   }
-  const all = [...added.values()];
-  const lack = all.length === 0 ? undefined : (lackOfRoom(machine, all) ?? lackInQueues(machine, all));
-  if (lack !== undefined) return lack;
-  for (const task of all) {
-    const queue = machine.queues.of(task);
-    if (queue.settings.intake !== undefined) queue.intakeUs = afterTaking(queue.settings.intake, queue.intakeUs, machine.ts);
-    tasks.add(task);
-    emitTask(machine, task, undefined);
-    noteFill(machine, task.queue);
+  const runs = stretchesOf(added.values(), areSiblings);
+  return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
+}
+
+function add(machine: Machine, runs: readonly Run[]): readonly StoredTask[] {
+  const added: StoredTask[] = [];
+  for (const run of runs) {
+    const queue = machine.queues.of(run[0]);
+    for (const task of run) {
+      if (queue.settings.intake !== undefined) queue.intakeUs = afterTaking(queue.settings.intake, queue.intakeUs, machine.ts);
+      added.push(task);
+    }
+    enqueue(machine, run);
   }
-  return all;
+  return added;
 }
 
 /** The rejection of a task that is for another swarm than its queue. */
@@ -75,7 +105,7 @@ export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infin
 function planned(
   machine: Machine,
   submission: Submission,
-  place: number,
+  maker: TaskMaker,
   find: (id: TaskId) => Task | undefined,
 ): StoredTask | CommandOutcome {
   const name = submission.queue ?? routeOf(machine, submission).queue;
@@ -83,7 +113,7 @@ function planned(
   if (queue === undefined) return unknownQueue(name);
   const conflict = swarmConflict(queue, submission) ?? timeConflict(machine, submission);
   if (conflict !== undefined) return conflict;
-  const task = newTask(machine, submission, queue, place);
+  const task = maker.make(submission, queue);
   const after = task.extras?.after;
   if (after === undefined) return task;
   const waitsFor: TaskId[] = [];
@@ -94,7 +124,7 @@ function planned(
     if (!isDecidedBy(task, before) || (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel')) waitsFor.push(id);
   }
   const state = waitsFor.length > 0 ? 'blocked' : task.state;
-  return { ...task, extras: { ...task.extras, waitsFor }, state, history: [historyItem(machine, state, undefined, undefined)] };
+  return task.with({ extras: { ...task.extras, waitsFor }, state, history: [historyItem(machine, state, undefined, undefined)] });
 }
 
 /** A removed task can't be submitted again while its id is remembered. */
@@ -106,16 +136,15 @@ function absenceOf({ version, tasks }: Machine, id: TaskId): string {
 }
 
 /** Why a queue can't take its part of the tasks now, or why they name too many others. */
-function lackInQueues(machine: Machine, added: readonly StoredTask[]): CommandOutcome | undefined {
+function lackInQueues(machine: Machine, runs: readonly Run[]): CommandOutcome | undefined {
   const { version, tasks, limits } = machine;
   if (version < versionWith.queues) return undefined;
-  const [first] = added;
-  if (added.length === 1 && first !== undefined && first.extras === undefined) return lackInQueue(machine, machine.queues.of(first), 1);
   const counts = new Map<Queue, number>();
   let edges = 0;
-  for (const task of added) {
+  for (const run of runs) {
+    const [task] = run;
     const queue = machine.queues.of(task);
-    counts.set(queue, (counts.get(queue) ?? 0) + 1);
+    counts.set(queue, (counts.get(queue) ?? 0) + run.length);
     edges += task.extras?.after?.length ?? 0;
   }
   if (edges > 0 && tasks.graph.size + edges > limits.maxEdges)
@@ -140,59 +169,4 @@ export function lackInQueue({ tasks, ts }: Pick<Machine, 'tasks' | 'ts'>, queue:
   if (intake === undefined || tokensIn(intake, intakeUs, ts) >= needed(intake)) return undefined;
   const retryAfterMs = refillMs(intake, intakeUs, ts, needed(intake));
   return refused('overloaded', `queue ${name} takes ${intake.count} tasks in ${intake.perMs} ms`, { queue: name, count, retryAfterMs });
-}
-
-/** The task as it is added to a queue, but for its predecessors. `place`: its position among the command's tasks. */
-export function newTask(
-  { index, ts, by }: { readonly index: LogIndex; readonly ts: number; readonly by?: string | undefined },
-  submission: Submission,
-  { name: queue, settings }: Queue,
-  place = 0,
-): StoredTask {
-  const { type, own = [] } = submission;
-  const attemptTimeoutMs = submission.options?.attemptTimeoutMs ?? settings.task.attemptTimeoutMs;
-  const options = attemptTimeoutMs === undefined ? submission.options : { ...submission.options, attemptTimeoutMs };
-  const sourceOf = (field: (typeof queuedFields)[number]) =>
-    settings.task === defaultSettings.task || own.includes(field) || !hasDefault(submission, field) ? submission : settings.task;
-  const asked = options?.approval === undefined ? undefined : { index, ts };
-  const extras: TaskExtras | undefined = options === undefined && place === 0 ? undefined : { ...options, place, asked };
-  const requires = settings.requires.length === 0 ? submission.requires : [...new Set([...submission.requires, ...settings.requires])];
-  const swarm = submission.swarm ?? settings.swarm;
-  const state = asked === undefined ? 'pending' : 'blocked';
-  return {
-    id: submission.task,
-    queue,
-    extras,
-    type,
-    payload: submission.payload,
-    digest: submission.digest,
-    requires,
-    swarm,
-    priority: sourceOf('priority').priority,
-    maxAttempts: sourceOf('maxAttempts').maxAttempts,
-    leaseMs: sourceOf('leaseMs').leaseMs,
-    deadlineTs: submission.deadlineMs === undefined ? undefined : ts + submission.deadlineMs,
-    backoff: sourceOf('backoff').backoff,
-    state,
-    attempt: 0,
-    releases: 0,
-    fence: 0,
-    agent: undefined,
-    generation: 0,
-    via: undefined,
-    checkpoint: undefined,
-    result: undefined,
-    error: undefined,
-    createdIndex: index,
-    createdTs: ts,
-    notBeforeTs: ts + submission.delayMs,
-    assignedTs: undefined,
-    endedTs: undefined,
-    cancelReason: undefined,
-    excluded: [],
-    history: [historyItem({ index, by }, state, undefined, undefined)],
-    deadlineMs: submission.deadlineMs,
-    exclusionEndsTs: 0,
-    signature: signatureOf({ queue, type, requires, swarm, extras }),
-  };
 }

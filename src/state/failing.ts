@@ -1,7 +1,8 @@
 import { versionWith } from '../core/state-rules.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { sparesAttempts } from '../tasks/gates/outage.ts';
-import { backoffMs, type StoredTask, withError } from '../tasks/task.ts';
+import type { StoredTask } from '../tasks/stored-task.ts';
+import { backoffMs, withError } from '../tasks/task.ts';
 import { become, end, endCancelling, remembered } from '../tasks/transitions.ts';
 import { hasRoomFor, type Machine, mayEndWith } from './machine.ts';
 

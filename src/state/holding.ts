@@ -1,6 +1,7 @@
 import type { TaskId } from '../core/ids.ts';
 import { type CommandOutcome, type Machine, refused, unknownTask } from './machine.ts';
-import { isWaiting, type StoredTask } from '../tasks/task.ts';
+import type { StoredTask } from '../tasks/stored-task.ts';
+import { isWaiting } from '../tasks/task.ts';
 import { taskName, whole } from './field.ts';
 
 // Commands of a task's holder. They take effect only with the fence of the newest assignment, so two agents can't hold

@@ -3,8 +3,10 @@ import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Seat } from '../registry/seats.ts';
 import type { RuleTable } from '../tasks/routing.ts';
+import { type Run, sumOver, textOf } from '../tasks/runs.ts';
 import type { TaskMachine } from '../tasks/task-machine.ts';
-import { needsLength, type StoredTask, type Task } from '../tasks/task.ts';
+import type { StoredTask } from '../tasks/stored-task.ts';
+import { needsLength, type Task } from '../tasks/task.ts';
 import type { Copies } from './copies.ts';
 import type { Decisions } from './decisions.ts';
 import type { IdempotencyKeys } from './idempotency.ts';
@@ -89,11 +91,11 @@ export const taskAccepted = (task: StoredTask): CommandOutcome =>
   accepted({ kind: 'task', task: task.id, state: task.state, created: false });
 
 /** Reason why there is no room for more unfinished tasks. */
-export function lackOfRoom(machine: Machine, added: readonly Task[]): CommandOutcome | undefined {
+export function lackOfRoom(machine: Machine, added: readonly Run[]): CommandOutcome | undefined {
   const { tasks, limits, version } = machine;
-  if (tasks.live + added.length > limits.maxTasks)
+  if (added.reduce((live, run) => live + run.length, tasks.live) > limits.maxTasks)
     return refused('overloaded', 'there are as many tasks as this cluster keeps', { maxTasks: limits.maxTasks });
-  const length = added.reduce((sum, task) => sum + task.payload.length + (version < versionWith.allTextCounted ? 0 : needsLength(task)), 0);
+  const length = added.reduce((sum, run) => sum + textOf(run) + (version < versionWith.allTextCounted ? 0 : sumOver(run, needsLength)), 0);
   return hasRoomFor(machine, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
 }
 

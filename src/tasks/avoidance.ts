@@ -1,7 +1,8 @@
 import type { AgentId } from '../core/ids.ts';
 import { type Agent, restAt } from '../registry/agent.ts';
 import { isBroken } from './seating.ts';
-import { namedAgentOf, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { namedAgentOf, type Task } from './task.ts';
 import type { RoundFacts } from './workers.ts';
 
 // A task avoids the agents that lost or failed it, so that one broken agent can't use up its attempts. `takers` are the

@@ -1,10 +1,14 @@
 import { defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
-import { otherTextOf, type StoredTask } from './task.ts';
+import { type Run, sumOver, textOf } from './runs.ts';
+import type { StoredTask } from './stored-task.ts';
+import { otherTextOf } from './task.ts';
+
+const byId = (a: StoredTask, b: StoredTask): number => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
 
 /** Finished tasks that are kept for queries, in the order in which they ended. `retention.ts` limits them. */
 export class EndedTasks {
-  readonly #tasks = new SortedList<StoredTask>((a, b) => endOf(a) - endOf(b) || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
+  readonly #tasks = new SortedList<StoredTask>((a, b) => endOf(a) - endOf(b) || byId(a, b));
   #text = 0;
   #otherText = 0;
 
@@ -30,19 +34,22 @@ export class EndedTasks {
     return this.#tasks.backwards(() => true);
   }
 
-  add(task: StoredTask): void {
-    this.#tasks.add(task);
-    this.#text += textOf(task);
-    this.#otherText += otherTextOf(task);
+  oldest(count: number): readonly StoredTask[] {
+    return this.#tasks.leading(count);
   }
 
-  delete(task: StoredTask): void {
-    this.#tasks.delete(task);
-    this.#text -= textOf(task);
-    this.#otherText -= otherTextOf(task);
+  /** Adds a run to each of the lists, or takes it out of them. */
+  static change(lists: readonly EndedTasks[], run: Run, change: 1 | -1): void {
+    const sorted = run.length === 1 ? run : run.toSorted(byId);
+    const text = textOf(run);
+    const otherText = sumOver(run, otherTextOf);
+    for (const list of lists) {
+      if (change > 0) list.#tasks.addAll(sorted);
+      else list.#tasks.deleteAll(sorted);
+      list.#text += change * text;
+      list.#otherText += change * otherText;
+    }
   }
 }
 
 export const endOf = (task: StoredTask): number => defined(task.endedTs, 'an ended task has its time');
-
-const textOf = (task: StoredTask): number => task.payload.length + (task.result?.length ?? 0);

@@ -1,6 +1,7 @@
 import type { TaskId } from '../core/ids.ts';
 import { SortedList } from '../registry/sorted-list.ts';
-import { byCreation, isTerminal, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { byCreation, isTerminal, type Task } from './task.ts';
 
 /** `task` waits for `before`. */
 export interface Edge {

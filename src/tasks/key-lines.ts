@@ -3,7 +3,8 @@ import { addToCount } from '../core/counts.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
-import { byCreation, byTurn, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { byCreation, byTurn, type Task } from './task.ts';
 
 /** Limit of the kinds of tasks of one key that the scheduler sees at a time. Each start of the key looks at them. */
 const maxKinds = 64;

@@ -1,6 +1,7 @@
 import { versionWith } from '../core/state-rules.ts';
 import { signatureOf, signatureWith } from './signature.ts';
-import { namedAgentOf, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { namedAgentOf, type Task } from './task.ts';
 
 const agentPrefix = 'agent:';
 
@@ -22,7 +23,7 @@ export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredT
   const extras = (passedTo ?? before) === undefined ? task.extras : { ...task.extras, passedTo };
   const changed = { requires: passedTo?.capability === undefined ? own : [...own, passedTo.capability], extras };
   const isSame = own.length === task.requires.length && passedTo?.capability === undefined;
-  return { ...changed, signature: isSame ? signatureWith(task, extras) : signatureOf({ ...task, ...changed }) };
+  return { ...changed, signature: isSame ? signatureWith(task, extras) : signatureOf(task.with(changed)) };
 }
 
 /** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */

@@ -1,10 +1,12 @@
 import { BoundedMap } from '../core/bounded-map.ts';
-import { assert, defined } from '../core/assert.ts';
+import { defined } from '../core/assert.ts';
 import { addToCount } from '../core/counts.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';
+import type { Run } from './runs.ts';
 import { signatureOf } from './signature.ts';
-import { byTurn, namedAgentOf, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { byTurn, namedAgentOf, type Task } from './task.ts';
 
 /**
  * Limit of delayed tasks that one entry makes ready, so that many tasks due at once don't hold up the log. The next
@@ -47,7 +49,7 @@ interface Group extends PendingGroup {
  * in no snapshot, and `apply` doesn't use the lanes for decisions.
  */
 export class PendingTasks {
-  readonly keys = new KeyLines({ add: (task) => this.#addToLane(task), remove: (task) => this.#removeFromLane(task) });
+  readonly keys = new KeyLines({ add: (task) => this.#addToLane([task]), remove: (task) => this.#removeFromLane([task]) });
   readonly #groups = new Map<string, Group>();
   /**
    * The groups that are examined next. It also reaches those that are added meanwhile. While it isn't read, as on a
@@ -137,27 +139,36 @@ export class PendingTasks {
     return this.#delayed.first()?.notBeforeTs;
   }
 
-  add(task: StoredTask, nowTs: number): void {
+  add(run: Run, nowTs: number): void {
+    const [task] = run;
     this.#countPassed(task, 1);
     if (task.extras?.key !== undefined) this.keys.countPending(task, 1);
-    if (task.requires.includes('person')) this.#questions.add(task);
-    if (task.notBeforeTs > nowTs) this.#delayed.add(task);
-    else this.#addReady(task);
+    if (task.requires.includes('person')) for (const each of run) this.#questions.add(each);
+    if (task.notBeforeTs > nowTs) this.#delayed.addAll(run);
+    else this.#addReady(run);
   }
 
-  remove(task: StoredTask): void {
+  remove(run: Run): void {
+    const [task] = run;
     this.#countPassed(task, -1);
     if (task.extras?.key !== undefined) this.keys.countPending(task, -1);
-    if (this.#questions.size > 0) this.#questions.delete(task);
-    if (this.#delayed.size > 0 && this.#delayed.delete(task)) return;
-    if (task.extras?.key === undefined) this.#removeFromLane(task);
+    if (this.#questions.size > 0) for (const each of run) this.#questions.delete(each);
+    // `advance` may have made only a part of the run ready.
+    if (task.notBeforeTs < (this.nextDueTs() ?? Infinity)) this.#removeReady(run);
+    else for (const each of run) if (!this.#delayed.delete(each)) this.#removeReady([each]);
+  }
+
+  #removeReady(run: Run): void {
+    const [task] = run;
+    if (task.extras?.key === undefined) this.#removeFromLane(run);
     else this.keys.setReady(task, false);
   }
 
-  #removeFromLane(task: StoredTask): void {
+  #removeFromLane(run: Run): void {
+    const [task] = run;
     const group = defined(this.#groups.get(task.signature), 'a pending task is in the queue');
-    assert(group.lanes.get(task.priority)?.delete(task) === true, 'a pending task is in the queue');
-    group.size -= 1;
+    defined(group.lanes.get(task.priority), 'a pending task is in the queue').deleteAll(run);
+    group.size -= run.length;
     if (group.size > 0) return;
     this.#groups.delete(task.signature);
     this.#lanes -= group.lanes.size;
@@ -172,16 +183,18 @@ export class PendingTasks {
       const task = this.#delayed.first();
       if (task === undefined || task.notBeforeTs > nowTs) return;
       this.#delayed.delete(task);
-      this.#addReady(task);
+      this.#addReady([task]);
     }
   }
 
-  #addReady(task: StoredTask): void {
-    if (task.extras?.key === undefined) this.#addToLane(task);
+  #addReady(run: Run): void {
+    const [task] = run;
+    if (task.extras?.key === undefined) this.#addToLane(run);
     else this.keys.setReady(task, true);
   }
 
-  #addToLane(task: StoredTask): void {
+  #addToLane(run: Run): void {
+    const [task] = run;
     let group = this.#groups.get(task.signature);
     if (group === undefined) {
       const { signature, queue, type, requires, swarm } = task;
@@ -194,7 +207,7 @@ export class PendingTasks {
       group.lanes.set(task.priority, lane);
       this.#lanes++;
     }
-    lane.add(task);
-    group.size += 1;
+    lane.addAll(run);
+    group.size += run.length;
   }
 }

@@ -14,7 +14,7 @@ export class QueueTally {
     return true;
   }
 
-  count(state: TaskState, change: 1 | -1): void {
+  count(state: TaskState, change: number): void {
     this.byState.set(state, (this.byState.get(state) ?? 0) + change);
     if (isWaiting(state)) this.waiting += change;
     else if (isHeld(state)) this.held += change;

@@ -5,7 +5,8 @@ import { earlierMaxDead, earlierRetentionMs } from './limits.ts';
 import type { QueueTally } from './queue-tally.ts';
 import { defaultSettings } from './queues.ts';
 import type { TaskMachine } from './task-machine.ts';
-import { defaultQueue, type StoredTask } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { defaultQueue } from './task.ts';
 
 // When ended tasks are removed. Dead ones have limits of their own, so that a flood of successes displaces none.
 
@@ -90,4 +91,14 @@ export function tooMany(kept: Kept): StoredTask | undefined {
     2 * needed.size <= limits.maxTerminal &&
     2 * neededText <= limits.maxTerminalText;
   return areSpared ? ended.first : earlier(removalOf(ended, 0), removalOf(needed, 0))?.task;
+}
+
+/** The tasks that `tooMany` would name one after the other, as far as that is known before any is removed. */
+export function excess(kept: Kept, limit: number): readonly StoredTask[] {
+  const first = tooMany(kept);
+  if (first === undefined) return [];
+  const { ended, needed } = kept.tasks;
+  const isOneList = kept.version >= versionWith.deadTasksApart && first === ended.first && needed.size === 0;
+  const count = Math.min(limit, ended.size - Math.max(1, kept.limits.maxTerminal));
+  return isOneList && count > 1 ? ended.oldest(count) : [first];
 }

@@ -3,6 +3,7 @@ import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import { isPassedOver, waitsForOther } from './avoidance.ts';
+import { roomAt } from './gates/agent.ts';
 import { closedGates, roomIn } from './gates/all.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasOutage } from './gates/outage.ts';
@@ -16,7 +17,8 @@ import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
-import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { byTurn, isSuspect, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, type RoundFacts, Workers } from './workers.ts';
 
@@ -350,3 +352,10 @@ export function mayAssign(machine: GateTables & { readonly ts: number }, task: S
     (version >= versionWith.leaderAvoidsAgents || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))
   );
 }
+
+/**
+ * How many tasks like this one may be assigned together, if `mayAssign` holds for it. A queue with a limit counts each
+ * start before it allows the next.
+ */
+export const assignableOf = (machine: GateTables & { readonly ts: number }, task: Task, agent: Agent): number =>
+  roomIn(machine, machine.queues.of(task), machine.ts) < Infinity ? 1 : roomAt(machine, agent, machine.ts, true);

@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { defaultQueue, isSuspect, namedAgentOf, type StoredTask, type Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
 
 /**
  * Longer needs stand in a signature as their digest. V8 hashes a text of more than 16,383 characters by its length

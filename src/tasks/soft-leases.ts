@@ -6,7 +6,8 @@ import { runningGate } from './gates/running.ts';
 import { unnamed } from './passing.ts';
 import { defaultSettings } from './queues.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
-import type { StoredTask, Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import type { Task } from './task.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import type { Demand } from './workers.ts';
@@ -57,7 +58,7 @@ export function wantedOf(
 
   const isAskedFor = (task: StoredTask, at: number): boolean => {
     if (demand.size === 0 || tables.queues.of(task).pause !== undefined || !mayLookAt(at)) return false;
-    const lost = { ...task, ...unnamed(task, tables.version) };
+    const lost = task.with(unnamed(task, tables.version));
     const { signature } = lost;
     if (unwanted.has(signature)) return false;
     let isHolderAsking = false;

@@ -3,6 +3,7 @@ import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { AgingMap } from '../core/aging-map.ts';
+import { stretchesOf } from '../core/stretches.ts';
 import { byText } from '../core/text-order.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
@@ -12,23 +13,10 @@ import type { KeyLines } from './key-lines.ts';
 import type { StateLimits } from './limits.ts';
 import { PendingTasks, type PendingView } from './pending-tasks.ts';
 import { QueueTally } from './queue-tally.ts';
-import { taskMemory } from './task-memory.ts';
-import {
-  byCreation,
-  errorLength,
-  isFailure,
-  isHeld,
-  isSuspect,
-  isTerminal,
-  type JsonText,
-  ordinalOf,
-  otherTextOf,
-  type StoredTask,
-  type Task,
-  type TaskState,
-  taskStates,
-  timeoutTsOf,
-} from './task.ts';
+import { areSiblings, type Run, sumOver, textOf } from './runs.ts';
+import { runMemory } from './task-memory.ts';
+import { StoredTask, type TaskChanges } from './stored-task.ts';
+import { byCreation, errorLength, isFailure, isHeld, isSuspect, isTerminal, type JsonText, ordinalOf, otherTextOf, type Task, type TaskState, taskStates, timeoutTsOf } from './task.ts';
 
 /**
  * Limit of tasks examined for one page of a listing, so that a filter that few tasks match can't stall the node. The
@@ -63,6 +51,14 @@ export interface Orphan {
   readonly result: JsonText;
 }
 
+/** New values for fields in which the tasks of a run differ. */
+export interface OwnChanges {
+  /** The fence of the first task. Those of the others follow it. */
+  readonly firstFence?: number;
+  /** One for each task. */
+  readonly results?: readonly JsonText[];
+}
+
 /** The part of a purged task that is remembered. */
 export interface PurgedTask {
   readonly digest: string;
@@ -72,8 +68,8 @@ export interface PurgedTask {
 
 /**
  * The tasks, indexed by id, state, agent and time. Every task is in exactly one state's list. The table knows no rules:
- * `apply` decides, and changes a task only through `move`, which keeps the indexes consistent. A `Task` read from here
- * is live, so later changes show in it. `apply` limits the number of tasks.
+ * `apply` decides, and changes tasks only through `moveRun`, which keeps the indexes consistent. A `Task` read from
+ * here is live, so later changes show in it. `apply` limits the number of tasks.
  */
 export class TaskTable {
   readonly #deadlineGraceMs: number;
@@ -148,6 +144,34 @@ export class TaskTable {
   predecessor(task: Task, id: TaskId): StoredTask | undefined {
     const before = this.#tasks.get(id);
     return before !== undefined && byCreation(before, task) < 0 ? before : undefined;
+  }
+
+  /** Whether the second task may follow the first in a run. A task that another one names has rules of its own. */
+  readonly areAlike = (before: StoredTask, task: StoredTask): boolean =>
+    areSiblings(before, task) && (this.graph.size + this.#failedNames.size === 0 || !(this.#isNamed(before) || this.#isNamed(task)));
+
+  #isNamed(task: Task): boolean {
+    return this.graph.isNamed(task) || this.#failedNames.has(task.id);
+  }
+
+  /** The run that begins with this task. `offer` names the task after so many, for as long as they are alike. */
+  runFrom(first: StoredTask, offer: (count: number) => StoredTask | undefined): Run {
+    const run: [StoredTask, ...StoredTask[]] = [first];
+    for (let last = first, next = offer(1); next !== undefined && this.areAlike(last, next); next = offer(run.length)) {
+      run.push(next);
+      last = next;
+    }
+    return run;
+  }
+
+  get newest(): StoredTask | undefined {
+    return this.#all.last();
+  }
+
+  /** The place of the next task that is created at this index. */
+  nextPlace(index: LogIndex): number {
+    const { newest } = this;
+    return newest?.createdIndex === index ? newest.place + 1 : 0;
   }
 
   counts(): Record<TaskState, number> {
@@ -289,46 +313,80 @@ export class TaskTable {
     return this.#tasks.get(id);
   }
 
-  add(task: StoredTask): void {
-    assert(!this.#tasks.has(task.id), 'a task is added once');
-    this.#tasks.set(task.id, task);
-    this.#all.add(task);
-    if (task.extras?.correlation !== undefined) this.#correlated.add(task);
-    if (!this.#byQueue.has(task.queue)) this.#byQueue.set(task.queue, new QueueTally());
-    this.#link(task);
-    if (!isTerminal(task.state)) this.#setLive(task, true);
+  add(run: Run): void {
+    const [first] = run;
+    const size = this.#tasks.size + run.length;
+    for (const task of run) {
+      this.#tasks.set(task.id, task);
+      if (task.extras?.correlation !== undefined) this.#correlated.add(task);
+    }
+    assert(this.#tasks.size === size, 'a task is added once');
+    this.#all.addAll(run);
+    if (!this.#byQueue.has(first.queue)) this.#byQueue.set(first.queue, new QueueTally());
+    this.#link(run);
+    if (!isTerminal(first.state)) this.#setLive(run, true);
   }
 
-  /** The only way to change a task. */
-  move(task: StoredTask, changes: Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue'>>): void {
+  move(task: StoredTask, changes: TaskChanges): void {
+    this.moveRun([task], changes);
+  }
+
+  /** Changes all tasks of the run. Only a run of one may get other extras. */
+  moveRun(run: Run, changes: TaskChanges, own: OwnChanges = {}): void {
+    const [task] = run;
     const wasLive = !isTerminal(task.state);
-    this.#former.keep(task, () => ({ ...task }));
-    this.#unlink(task, isHeld(changes.state ?? task.state));
-    Object.assign(task, changes);
-    this.#link(task);
-    if (wasLive === isTerminal(task.state)) this.#setLive(task, !wasLive);
+    this.#unlink(run, isHeld(changes.state ?? task.state));
+    this.#rewrite(run, changes, own);
+    this.#link(run);
+    if (wasLive === isTerminal(task.state)) this.#setLive(run, !wasLive);
     if (this.graph.isNamed(task)) this.graph.review(task);
+  }
+
+  /** The tasks have reached their agent. No index depends on that. */
+  receive(run: Run): void {
+    this.#rewrite(run, { via: undefined }, {});
+  }
+
+  #rewrite(run: Run, changes: TaskChanges, { firstFence, results }: OwnChanges): void {
+    const [first] = run;
+    if (this.#former.isViewed) for (const task of run) this.#former.keep(task, () => new StoredTask(task, task.shared));
+    const { shared, extras } = first.with(changes);
+    assert(run.length === 1 || extras === first.extras, 'extras change task by task');
+    first.extras = extras;
+    let at = 0;
+    for (const task of run) {
+      task.shared = shared;
+      if (firstFence !== undefined) task.fence = firstFence + at;
+      if (results !== undefined) task.result = results[at];
+      at++;
+    }
   }
 
   /** A blocked task no longer waits for this predecessor. */
   open(edge: Edge): void {
     const { task, before } = edge;
     this.graph.delete(edge);
-    this.#former.keep(task, () => ({ ...task }));
-    task.extras = { ...task.extras, waitsFor: task.extras?.waitsFor?.filter((id) => id !== before.id) };
+    this.#rewrite([task], { extras: { ...task.extras, waitsFor: task.extras?.waitsFor?.filter((id) => id !== before.id) } }, {});
   }
 
-  /** Removes an ended task, and remembers its id. */
-  purge(task: StoredTask, ts: number): void {
-    assert(isTerminal(task.state), 'only ended tasks are purged');
-    this.#unlink(task);
-    this.#all.delete(task);
-    this.#tasks.delete(task.id);
-    this.graph.forget(task);
-    this.#failedNames.delete(task.id);
-    if (task.extras?.correlation !== undefined) this.#correlated.delete(task);
-    if (this.of(task.queue).isEmpty) this.#byQueue.delete(task.queue);
-    this.restorePurged(task.id, { digest: task.digest, state: task.state, ts });
+  /** Removes ended tasks, and remembers their ids in this order. */
+  purge(tasks: readonly StoredTask[], ts: number): void {
+    for (const run of stretchesOf(tasks.toSorted(byCreation), this.areAlike)) this.#remove(run);
+    for (const { id, digest, state } of tasks) this.#purged.set(id, { digest, state, ts });
+  }
+
+  #remove(run: Run): void {
+    const [{ state, queue }] = run;
+    assert(isTerminal(state), 'only ended tasks are purged');
+    this.#unlink(run);
+    this.#all.deleteAll(run);
+    for (const task of run) {
+      this.#tasks.delete(task.id);
+      this.graph.forget(task);
+      if (this.#failedNames.size > 0) this.#failedNames.delete(task.id);
+      if (task.extras?.correlation !== undefined) this.#correlated.delete(task);
+    }
+    if (this.of(queue).isEmpty) this.#byQueue.delete(queue);
   }
 
   restorePurged(id: TaskId, purged: PurgedTask): void {
@@ -361,9 +419,10 @@ export class TaskTable {
     return task !== undefined && this.#timerOf(task) <= ts ? task : undefined;
   }
 
-  /** Adds a task to the indexes that hold it for as long as it is unfinished, or removes it from them. */
-  #setLive(task: StoredTask, isLive: boolean): void {
-    this.#live += isLive ? 1 : -1;
+  /** Adds tasks to the indexes that hold them for as long as they are unfinished, or removes them from those. */
+  #setLive(run: Run, isLive: boolean): void {
+    const [task] = run;
+    this.#live += isLive ? run.length : -run.length;
     if (task.extras === undefined) return;
     const { key, after = [], waitsFor = [] } = task.extras;
     if (key !== undefined) this.#pending.keys.setLive(task, isLive);
@@ -371,18 +430,18 @@ export class TaskTable {
     for (const before of after.map(beforeOf)) {
       // Only the first name and the last change how it is kept. Thousands of tasks may name the same 256.
       const isMoved = isTerminal(before.state) && this.graph.namesOf(before) === (isLive ? 0 : 1);
-      if (isMoved) this.#keepEnded(before, -1);
+      if (isMoved) this.#keepEnded([before], -1);
       this.graph.countName(before, isLive ? 1 : -1);
-      if (isMoved) this.#keepEnded(before, 1);
+      if (isMoved) this.#keepEnded([before], 1);
     }
     for (const before of waitsFor.map(beforeOf)) this.graph[isLive ? 'add' : 'delete']({ before, task });
   }
 
-  /** Adds an ended task to the lists from which tasks are removed in time, or takes it out. */
-  #keepEnded(task: StoredTask, change: 1 | -1): void {
-    if (this.graph.isNamed(task)) this.#liveText += change * (task.payload.length + (task.result?.length ?? 0));
-    else for (const list of this.#listsOf(task)) list[change > 0 ? 'add' : 'delete'](task);
-    if (this.graph.isNamed(task)) this.#countOtherText(task, change);
+  /** Adds ended tasks to the lists from which tasks are removed in time, or takes them out. */
+  #keepEnded(run: Run, change: 1 | -1): void {
+    const [task] = run;
+    if (this.graph.isNamed(task)) this.#countLiveText(run, change);
+    else EndedTasks.change(this.#listsOf(task), run, change);
   }
 
   #listsOf({ id, state, queue }: Task): readonly EndedTasks[] {
@@ -396,63 +455,66 @@ export class TaskTable {
       if (before === undefined) continue;
       const isListed = before.state === 'succeeded' && !this.graph.isNamed(before);
       const isMoved = isListed && (this.#failedNames.get(id) ?? 0) === (change > 0 ? 0 : 1);
-      if (isMoved) this.#keepEnded(before, -1);
+      if (isMoved) this.#keepEnded([before], -1);
       addToCount(this.#failedNames, id, change);
-      if (isMoved) this.#keepEnded(before, 1);
+      if (isMoved) this.#keepEnded([before], 1);
     }
   }
 
-  #link(task: StoredTask): void {
-    this.#byState[task.state].add(task);
-    this.#memory += taskMemory(task);
-    this.of(task.queue).count(task.state, 1);
-    if (task.state === 'pending') this.#pending.add(task, this.#nowTs);
+  #link(run: Run): void {
+    const [task] = run;
+    this.#byState[task.state].addAll(run);
+    this.#memory += runMemory(run);
+    this.of(task.queue).count(task.state, run.length);
+    if (task.state === 'pending') this.#pending.add(run, this.#nowTs);
     if (task.state === 'assigned') this.#pending.onAssigned(task);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = this.#byAgent.get(agent);
-      if (held === undefined) this.#byAgent.set(agent, new Set([task]));
-      else held.add(task);
+      if (held === undefined) this.#byAgent.set(agent, new Set(run));
+      else for (const each of run) held.add(each);
       this.#countHeld(task, agent, 1);
       if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, true);
     }
     if (isTerminal(task.state)) {
-      this.#keepEnded(task, 1);
+      this.#keepEnded(run, 1);
       if (isFailure(task.state)) this.#countFailedNames(task, 1);
     } else {
-      this.#liveText += task.payload.length;
-      this.#countOtherText(task, 1);
-      if (this.#timerOf(task) !== Infinity) this.#timers.add(task);
+      this.#countLiveText(run, 1);
+      if (this.#timerOf(task) !== Infinity) for (const each of run) this.#timers.add(each);
     }
   }
 
   /** A task that `staysHeld` keeps its key: a free one would bring up to 64 tasks into the lanes for that moment. */
-  #unlink(task: StoredTask, staysHeld = false): void {
-    assert(this.#byState[task.state].delete(task), 'a task is in the list of its state');
-    this.#memory -= taskMemory(task);
-    this.of(task.queue).count(task.state, -1);
-    if (task.state === 'pending') this.#pending.remove(task);
+  #unlink(run: Run, staysHeld = false): void {
+    const [task] = run;
+    this.#byState[task.state].deleteAll(run);
+    this.#memory -= runMemory(run);
+    this.of(task.queue).count(task.state, -run.length);
+    if (task.state === 'pending') this.#pending.remove(run);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');
-      assert(held.delete(task), 'a held task is in the list of its agent');
+      const left = held.size - run.length;
+      for (const each of run) held.delete(each);
+      assert(held.size === left, 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
       this.#countHeld(task, agent, -1);
       if (task.extras?.key !== undefined && !staysHeld) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {
-      this.#keepEnded(task, -1);
+      this.#keepEnded(run, -1);
       if (isFailure(task.state)) this.#countFailedNames(task, -1);
     } else {
-      this.#liveText -= task.payload.length;
-      this.#countOtherText(task, -1);
-      if (this.#timerOf(task) !== Infinity) assert(this.#timers.delete(task), 'a task that time will move has its timer');
+      this.#countLiveText(run, -1);
+      if (this.#timerOf(task) !== Infinity) this.#timers.deleteAll(run);
     }
   }
 
-  #countOtherText(task: Task, change: 1 | -1): void {
-    this.#liveOtherText += change * otherTextOf(task);
-    this.#liveErrorText += change * errorLength(task);
+  #countLiveText(run: Run, change: 1 | -1): void {
+    this.#liveText += change * textOf(run);
+    this.#liveOtherText += change * sumOver(run, otherTextOf);
+    this.#liveErrorText += change * run.length * errorLength(run[0]);
   }
 
   #countHeld(task: Task, agent: AgentId, change: 1 | -1): void {

@@ -54,8 +54,6 @@ export interface TaskOptions {
 
 /** All that few tasks have, in one object, so that the others stay small. It is replaced, and never changes. */
 export interface TaskExtras extends TaskOptions {
-  /** Its position in a command that submitted several tasks. */
-  readonly place?: number | undefined;
   /** The predecessors for which it still waits. */
   readonly waitsFor?: readonly TaskId[] | undefined;
   /** Since when it waits for its approval; undefined once it has one. */
@@ -111,7 +109,7 @@ export const fenceOf = (index: LogIndex, k: number): number =>
 export const indexOfFence = (fence: number): LogIndex =>
   fence < firstNarrow ? Math.floor(fence / wide) : narrowFrom + Math.floor((fence - firstNarrow) / narrow);
 
-/** A task as callers see it. The state machine changes its own copies. */
+/** A task as callers see it. Most of its fields are getters (`StoredTask`), so a spread doesn't copy it. */
 export interface Task {
   readonly id: TaskId;
   readonly queue: string;
@@ -143,6 +141,8 @@ export interface Task {
   readonly result: JsonText | undefined;
   readonly error: string | undefined;
   readonly createdIndex: LogIndex;
+  /** Its position among the tasks that were created at that index. */
+  readonly place: number;
   readonly createdTs: number;
   readonly notBeforeTs: number;
   /** When its agent got it; undefined while none holds it. */
@@ -170,16 +170,6 @@ export function backoffMs(task: TaskId, attempt: number, backoff: Backoff): numb
   return whole - (textHash(`${task}:${attempt}`) % (Math.floor(whole / 4) + 1));
 }
 
-/** The state machine's own copy of a task. Only `TaskTable.move` may change it, which keeps the indexes consistent. */
-export type StoredTask = { -readonly [Field in keyof Task]: Task[Field] } & {
-  /** As submitted, so that a revived task gets the same time again. */
-  readonly deadlineMs: number | undefined;
-  /** Until then, the task avoids the agents in `excluded` while others could take it. */
-  exclusionEndsTs: number;
-  /** Identifies the tasks that the same agents can do. Derived, so not in snapshots. */
-  signature: string;
-};
-
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';
 
@@ -198,7 +188,11 @@ export const isSuspect = ({ extras }: Pick<Task, 'extras'>): boolean => (extras?
 export const namedAgentOf = ({ extras }: Pick<Task, 'extras'>): string | undefined =>
   extras?.passedTo !== undefined && 'agent' in extras.passedTo ? extras.passedTo.agent : undefined;
 
-const lengthOf = (texts: readonly (string | undefined)[]): number => texts.reduce((sum, text) => sum + (text?.length ?? 0), 0);
+function lengthOf(texts: readonly (string | undefined)[]): number {
+  let length = 0;
+  for (const text of texts) length += text?.length ?? 0;
+  return length;
+}
 
 /** Length of the capabilities that the task requires, and of its options. */
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
@@ -250,10 +244,10 @@ export function historyItem(
 export const maxTasksPerCommand = 1000;
 
 /** Rises with every task. It is the index of its submission, plus a fraction if that had several tasks. */
-export const ordinalOf = ({ createdIndex, extras }: Task): number => createdIndex + (extras?.place ?? 0) / 1024;
+export const ordinalOf = ({ createdIndex, place }: Task): number => createdIndex + place / 1024;
 
 /** Oldest first. */
-export const byCreation = (a: Task, b: Task): number => a.createdIndex - b.createdIndex || (a.extras?.place ?? 0) - (b.extras?.place ?? 0);
+export const byCreation = (a: Task, b: Task): number => a.createdIndex - b.createdIndex || a.place - b.place;
 
 /** Order of pending tasks with the same priority: the one that has been due longest comes first. */
 export const byTurn = (a: Task, b: Task): number => a.notBeforeTs - b.notBeforeTs || byCreation(a, b);

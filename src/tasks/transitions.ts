@@ -7,21 +7,30 @@ import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns } from './limits.ts';
 import { unnamed } from './passing.ts';
-import { deadDueTs, tooMany } from './retention.ts';
+import type { Queue } from './queues.ts';
+import { deadDueTs, excess } from './retention.ts';
+import type { Run } from './runs.ts';
 import { signatureWith } from './signature.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
-import { byCreation, extended, hasBegun, historyItem, isHeld, isWaiting, namedAgentOf, type StoredTask, type TaskState } from './task.ts';
+import type { OwnChanges } from './task-table.ts';
+import type { StoredTask, TaskChanges } from './stored-task.ts';
+import { byCreation, extended, hasBegun, historyItem, isHeld, isWaiting, type JsonText, namedAgentOf, type TaskState, withError } from './task.ts';
 import { settleUsage } from './usage.ts';
 
-type Changes = Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue' | 'state' | 'history'>>;
+type Changes = Omit<TaskChanges, 'state' | 'history'>;
+
+/** A change of state, with the words for the history. */
+interface Transition extends OwnChanges {
+  readonly state: TaskState;
+  readonly changes: Changes;
+  readonly reason?: string | undefined;
+  readonly note?: string | undefined;
+}
 
 /** Reasons for the end of an attempt that count against its agent. */
 const failures: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'lease_expired', 'agent_down', 'agent_replaced']);
 
-/**
- * Moves a task to another state. All changes of state go through here, so that the agents' load, the counts of the
- * gates and the events stay consistent.
- */
+/** Moves one task to another state. */
 export function become(
   machine: TaskMachine,
   task: StoredTask,
@@ -30,6 +39,16 @@ export function become(
   reason: string | undefined,
   note?: string,
 ): void {
+  transit(machine, [task], { state, changes, reason, note });
+}
+
+/**
+ * Moves a run to another state. All changes of state go through here, so that the agents' load, the counts of the
+ * gates and the events stay consistent.
+ */
+function transit(machine: TaskMachine, run: Run, transition: Transition): void {
+  const { state, changes, reason, note } = transition;
+  const [task] = run;
   const from = task.agent;
   const wasHeld = isHeld(task.state);
   const wasWaiting = isWaiting(task.state);
@@ -39,25 +58,26 @@ export function become(
   const via = state === 'cancelling' ? task.via : undefined;
   const assignedTs = isHeld(state) ? task.assignedTs : undefined;
   const history = extended(task.history, historyItem(machine, state, agent, reason, note));
-  machine.tasks.move(task, { via, assignedTs, ...changes, state, history });
-  if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -1);
-  if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, 1);
-  emitTask(machine, task, reason, ran);
-  if (wasWaiting !== isWaiting(state)) noteFill(machine, task.queue);
+  machine.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
+  if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -run.length);
+  if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, run.length);
+  emitRun(machine, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);
 }
 
-/** Gives a task whose gates are open to an agent, and counts the start. */
-export function assign(machine: TaskMachine, task: StoredTask, agent: Agent, fence: number, via: NodeId | undefined): void {
+/** Adds new tasks to their queue. */
+export function enqueue(machine: TaskMachine, run: Run): void {
+  machine.tasks.add(run);
+  emitRun(machine, run, 1, undefined, undefined);
+}
+
+/** Gives tasks to an agent, and counts the start. `assignableOf` says how many may start together. */
+export function assign(machine: TaskMachine, run: Run, agent: Agent, firstFence: number, via: NodeId | undefined): void {
+  const [task] = run;
   const { version, queues, ts } = machine;
   if (task.extras?.usage !== undefined) machine.tasks.move(task, { extras: { ...task.extras, usage: undefined } });
   const assignedTs = version < versionWith.measuredAttempts ? undefined : ts;
-  become(
-    machine,
-    task,
-    'assigned',
-    { agent: agent.id, generation: agent.generation, via, fence, attempt: task.attempt + 1, assignedTs },
-    undefined,
-  );
+  const changes = { agent: agent.id, generation: agent.generation, via, attempt: task.attempt + 1, assignedTs };
+  transit(machine, run, { state: 'assigned', changes, firstFence });
   const queue = queues.of(task);
   for (const gate of queueGates) gate.onAssigned?.(queue, ts);
   countTrial(machine, task);
@@ -88,19 +108,31 @@ function endAttempt(
 /** Tells watchers when a queue fills up or has room again. It stays at a level until it is a tenth below its bound. */
 export function noteFill(machine: TaskMachine, name: string): void {
   const queue = machine.queues.get(name);
-  if (machine.version < versionWith.queues || queue === undefined) return;
-  const { maxWaiting, warnAt } = queue.settings;
-  const fill = machine.tasks.of(name).waiting / maxWaiting;
-  const isWarning = fill >= warnAt || (queue.level !== 'normal' && fill > 0 && fill + 0.1 >= warnAt - 1e-9);
-  const level = fill >= (queue.level === 'full' ? 0.9 : 1) ? 'full' : isWarning ? 'warning' : 'normal';
-  if (level !== queue.level) emitQueue(machine, name, (queue.level = level));
+  if (queue !== undefined) noteWaiting(machine, queue, machine.tasks.of(name).waiting);
 }
 
-/** Ends a task. It keeps its last agent, so that one can see which agent ended it. */
+function noteWaiting(machine: TaskMachine, queue: Queue, waiting: number): void {
+  if (machine.version < versionWith.queues) return;
+  const { maxWaiting, warnAt } = queue.settings;
+  const fill = waiting / maxWaiting;
+  const isWarning = fill >= warnAt || (queue.level !== 'normal' && fill > 0 && fill + 0.1 >= warnAt - 1e-9);
+  const level = fill >= (queue.level === 'full' ? 0.9 : 1) ? 'full' : isWarning ? 'warning' : 'normal';
+  if (level !== queue.level) emitQueue(machine, queue.name, (queue.level = level));
+}
+
+/**
+ * Ends held tasks with their results. A budget is charged for one task, so a queue with one has only runs of one. The
+ * caller then makes room for them (`purgeAfterEnds`).
+ */
+export function succeed(machine: TaskMachine, run: Run, results: readonly JsonText[]): void {
+  transit(machine, run, { state: 'succeeded', changes: { endedTs: machine.ts, ...withError(run[0], undefined) }, results });
+}
+
+/** Ends a task without success. It keeps its last agent, so that one can see which agent ended it. */
 export function end(
   machine: TaskMachine,
   task: StoredTask,
-  state: 'succeeded' | 'dead' | 'cancelled' | 'expired',
+  state: 'dead' | 'cancelled' | 'expired',
   changes: Changes,
   reason: string | undefined,
   note?: string,
@@ -108,22 +140,31 @@ export function end(
   become(machine, task, state, merged(changes, { endedTs: machine.ts }), reason, note);
   const { dead } = machine.tasks.of(task.queue);
   if (state === 'dead' && dead.first !== undefined && deadDueTs(machine, task.queue, dead) === 0) purge(machine, dead.first);
-  purgeExcess(machine, machine.version < versionWith.backlogForTicks ? Infinity : maxPurgesPerEnd);
+  purgeAfterEnds(machine, 1);
+}
+
+/** Makes room for so many tasks that have just ended. */
+export function purgeAfterEnds(machine: TaskMachine, count: number): void {
+  if (count > 0) purgeExcess(machine, machine.version < versionWith.backlogForTicks ? Infinity : count * maxPurgesPerEnd);
 }
 
 /** Removes the oldest finished tasks while there are too many, up to a limit. */
 export function purgeExcess(machine: TaskMachine, limit: number): void {
-  for (let purged = 0; purged < limit; purged++) {
-    const first = tooMany(machine);
-    if (first === undefined) return;
-    purge(machine, first);
+  for (let left = limit; left > 0; ) {
+    const oldest = excess(machine, left);
+    if (oldest.length === 0) return;
+    purgeAll(machine, oldest);
+    left -= oldest.length;
   }
 }
 
 /** Removes a finished task, and remembers its id for a while. */
-export function purge(machine: TaskMachine, task: StoredTask): void {
-  machine.tasks.purge(task, machine.ts);
-  if (task.state === 'dead' && machine.version >= versionWith.queues) emitQueue(machine, task.queue, 'dropped', task.id);
+export const purge = (machine: TaskMachine, task: StoredTask): void => purgeAll(machine, [task]);
+
+function purgeAll(machine: TaskMachine, tasks: readonly StoredTask[]): void {
+  machine.tasks.purge(tasks, machine.ts);
+  for (const task of tasks)
+    if (task.state === 'dead' && machine.version >= versionWith.queues) emitQueue(machine, task.queue, 'dropped', task.id);
   while (machine.tasks.purgedIds().size > machine.limits.maxPurgedIds) machine.tasks.forgetPurged();
 }
 
@@ -197,15 +238,30 @@ export function loseAllOf(machine: TaskMachine, agent: AgentId, reason: 'agent_d
 export const remembered = (excluded: readonly AgentId[], agent: AgentId): readonly AgentId[] =>
   [...excluded.filter((each) => each !== agent), agent].slice(-maxExcluded);
 
-export function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {
-  const { id, type, state, attempt, fence, agent, queue, extras } = task;
+/**
+ * Emits the events of a run that has just changed, as if its tasks had one by one. Each has added `growth` to the
+ * waiting tasks of the queue.
+ */
+function emitRun(machine: TaskMachine, run: Run, growth: number, reason: string | undefined, ran: EndedAttempt | undefined): void {
+  const [{ queue: name }] = run;
+  const queue = growth === 0 ? undefined : machine.queues.get(name);
+  let waiting = machine.tasks.of(name).waiting - growth * run.length;
+  for (const task of run) {
+    emitTask(machine, task, reason, ran);
+    if (queue !== undefined) noteWaiting(machine, queue, (waiting += growth));
+  }
+}
+
+function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {
+  const { id, fence, extras } = task;
+  const { type, state, attempt, agent, queue, notBeforeTs } = task.shared;
   const kind = 'task';
   // Whole literals, because fields that are added later need a second allocation.
   const event: StateEvent =
     ran !== undefined
       ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, ran }
       : state === 'assigned'
-        ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, waitedMs: ts - task.notBeforeTs }
+        ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, waitedMs: ts - notBeforeTs }
         : { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue };
   if (extras?.correlation !== undefined || extras?.traceparent !== undefined)
     Object.assign(event, { correlation: extras.correlation, traceparent: extras.traceparent });

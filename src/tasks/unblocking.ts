@@ -3,7 +3,8 @@ import type { Agent } from '../registry/agent.ts';
 import { afterGate } from './gates/after.ts';
 import { approvalGate } from './gates/approval.ts';
 import type { TaskMachine } from './task-machine.ts';
-import type { StoredTask, Task } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import type { Task } from './task.ts';
 import { become, end } from './transitions.ts';
 
 const namesPerMove = 16;

@@ -4,7 +4,8 @@ import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
 import type { Queue } from './queues.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
-import { type Amounts, millionthsOf, type StoredTask } from './task.ts';
+import type { StoredTask } from './stored-task.ts';
+import { type Amounts, millionthsOf } from './task.ts';
 
 /** The totals of an attempt so far, by unit, as an agent reports them. */
 export type UsageReport = Readonly<Record<string, number>>;

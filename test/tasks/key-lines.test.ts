@@ -4,7 +4,7 @@ import { newTask } from '../../src/state/admission.ts';
 import { KeyLines } from '../../src/tasks/key-lines.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
-import type { StoredTask } from '../../src/tasks/task.ts';
+import type { StoredTask } from '../../src/tasks/stored-task.ts';
 import { textHash } from '../../src/tasks/text-hash.ts';
 import { a1 } from '../state/support.ts';
 import { work, WorkLog } from '../state/work-log.ts';

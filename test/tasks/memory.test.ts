@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
-import type { StoredTask } from '../../src/tasks/task.ts';
+import type { StoredTask } from '../../src/tasks/stored-task.ts';
 import { newTask } from '../../src/state/admission.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
 import { collectGarbage } from '../garbage.ts';

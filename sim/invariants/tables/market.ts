@@ -6,7 +6,8 @@ import { isAble, isAgentClosed, isBackup, isForOther } from '../../../src/tasks/
 import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
 import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
-import type { StoredTask, Task } from '../../../src/tasks/task.ts';
+import type { StoredTask } from '../../../src/tasks/stored-task.ts';
+import type { Task } from '../../../src/tasks/task.ts';
 import type { DemandEntry } from '../../../src/tasks/workers.ts';
 
 /** Claims of most agents: for all types or some, with slots by type, or with a limit of text. */

@@ -1,5 +1,5 @@
 import type { ClusterState } from '../../../src/state/state.ts';
-import type { StoredTask } from '../../../src/tasks/task.ts';
+import type { StoredTask } from '../../../src/tasks/stored-task.ts';
 
 interface Start extends Pick<StoredTask, 'queue' | 'signature' | 'priority'> {
   readonly ts: number;

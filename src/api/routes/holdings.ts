@@ -95,7 +95,7 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
     if (
       isAble(state, task, agent) &&
       isAbandoned(task) &&
-      !isAgentClosed(state, { ...task, ...unnamed(task, state.version) }, agent, ts, false)
+      !isAgentClosed(state, task.with(unnamed(task, state.version)), agent, ts, false)
     )
       return task.id;
   }

@@ -1,7 +1,8 @@
 import { agentId, taskId } from '../../core/ids.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
 import { maxPriority, type StateLimits } from '../../tasks/limits.ts';
-import { byCreation, fenceOf, isHeld, isTerminal, maxTasksPerCommand, type StoredTask } from '../../tasks/task.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { byCreation, fenceOf, isHeld, isTerminal, maxTasksPerCommand } from '../../tasks/task.ts';
 import { leaseMs, maxDateTs, maxKeyLength, maxTags } from '../../state/bounds.ts';
 import { type Command, refusalOf } from '../../state/commands.ts';
 import { newestVersion } from '../../state/versions.ts';
@@ -61,7 +62,7 @@ class Contradictions {
     expect(hasOnly(record, kind === 'task' || kind === 'queue' ? Number.isFinite : isCount), 'a number is out of range');
     if (named.has(kind)) this.#checkName(kind, name);
     const { index, ts, tasks, registry } = this.#state;
-    const task = kind === 'task' && typeof name === 'string' ? tasks.record(taskId(name)) : undefined;
+    const task = (kind === 'task' || kind === 'sibling') && typeof name === 'string' ? tasks.record(taskId(name)) : undefined;
     const agent = kind === 'agent' && typeof name === 'string' ? registry.get(agentId(name)) : undefined;
     if (kind === 'state') expect(ts <= maxDateTs, 'its time is out of range');
     if (kind === 'key') expect(name !== '' && String(name).length <= maxKeyLength, 'the name of a key is empty or too long');
@@ -88,8 +89,8 @@ class Contradictions {
 
   #checkTask(task: StoredTask): void {
     const { index, tasks, queues, registry } = this.#state;
-    const { after = [], waitsFor = [], place = 0 } = task.extras ?? {};
-    const { createdIndex, fence, backoff, state } = task;
+    const { after = [], waitsFor = [] } = task.extras ?? {};
+    const { createdIndex, place, fence, backoff, state } = task;
     const times = [task.createdTs, task.notBeforeTs, task.deadlineTs, task.assignedTs, task.endedTs, task.deadlineMs, backoff.maxMs];
     const counts = [createdIndex, place, fence, task.priority, task.attempt, task.maxAttempts, task.leaseMs, task.generation];
     expect(counts.every(isCount) && times.every((ms = 0) => isCount(ms) && ms <= maxDateTs), 'a number of a task is out of range');

@@ -1,15 +1,17 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { newTask, routeOf } from '../../state/admission.ts';
+import { routeOf } from '../../state/admission.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
+import { TaskMaker } from '../../state/task-maker.ts';
 import { roomIn } from '../../tasks/gates/all.ts';
 import { PendingTasks } from '../../tasks/pending-tasks.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { hasWork, schedule } from '../../tasks/scheduler.ts';
 import { wantedOf } from '../../tasks/soft-leases.ts';
-import { fenceOf, maxAssignmentsPerCommand, type StoredTask, type Task } from '../../tasks/task.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { fenceOf, maxAssignmentsPerCommand, type Task } from '../../tasks/task.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { Links } from '../links.ts';
 import { Demands, type OpenSlots } from './demands.ts';
@@ -151,9 +153,9 @@ export class Matcher {
         if (queue === undefined || approval !== undefined) continue;
         if ((key ?? after) !== undefined || roomIn(state, queue, ts) < Infinity) this.#gatedAt = index;
         if (state.index < this.#gatedAt) continue;
-        const task = newTask({ index: index - commands.length + 1 + i, ts }, command, queue);
+        const task = new TaskMaker({ index: index - commands.length + 1 + i, ts }).make(command, queue);
         coming.set(task.id, task);
-        pending.add(task, ts);
+        pending.add([task], ts);
       }
     }
     if (coming.size === 0 || state.index < this.#gatedAt) return;

@@ -1,5 +1,5 @@
 import { type AgentId, isName, nodeId } from '../../core/ids.ts';
-import { mayAssign } from '../../tasks/scheduler.ts';
+import { assignableOf, mayAssign } from '../../tasks/scheduler.ts';
 import { maxNameLength } from '../bounds.ts';
 import { done } from '../machine.ts';
 import { fenceOf, maxAssignmentsPerCommand } from '../../tasks/task.ts';
@@ -28,12 +28,19 @@ export const assignTasks = command({
   check: 'none',
   apply(machine, { assignments, nodes = [] }) {
     const { tasks, registry, index } = machine;
-    for (const [k, pair] of assignments.entries()) {
+    for (let k = 0, pair = assignments[0]; pair !== undefined; pair = assignments[++k]) {
       const task = tasks.record(pair.task);
       const agent = registry.get(pair.agent);
       if (task === undefined || agent === undefined || !mayAssign(machine, task, agent, pair.generation)) continue;
       const node = nodes[k] ?? '';
-      assign(machine, task, agent, fenceOf(index, k), isName(node) ? nodeId(node) : undefined);
+      const room = assignableOf(machine, task, agent);
+      const run = tasks.runFrom(task, (count) => {
+        const next = assignments[k + count];
+        const isSameWay = next?.agent === agent.id && next.generation === agent.generation && nodes[k + count] === nodes[k];
+        return isSameWay && count < room ? tasks.record(next.task) : undefined;
+      });
+      assign(machine, run, agent, fenceOf(index, k), isName(node) ? nodeId(node) : undefined);
+      k += run.length - 1;
     }
     return done;
   },

@@ -1,21 +1,25 @@
+import { defined } from '../../core/assert.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
-import { type StoredTask, withError } from '../../tasks/task.ts';
-import { end } from '../../tasks/transitions.ts';
+import { type CommandOutcome, type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { purgeAfterEnds, succeed } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxResultLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { since, text } from '../field.ts';
+import { since, text, type ValuesOf } from '../field.ts';
 import { holding, isFenced, staleFence } from '../holding.ts';
 import { mayRead } from '../tokens.ts';
 import { usageField } from '../work-fields.ts';
+
+/** `result` is JSON text. */
+const fields = { ...holding, result: text(0, maxResultLength), usage: since(3, usageField) };
+type Report = ValuesOf<typeof fields>;
 
 /** Completes a task. If the task is being cancelled, the completion wins. */
 export const completeTask = command({
   op: 'CompleteTask',
   number: 12,
-  /** `result` is JSON text. */
-  fields: { ...holding, result: text(0, maxResultLength), usage: since(3, usageField) },
+  fields,
   growth: 'work',
   subject: (report) => ({ held: [report] }),
   cell: ({ task }) => ({ name: task }),
@@ -25,39 +29,69 @@ export const completeTask = command({
   batch: { target: ({ task }) => task },
   check: 'none',
   json: ({ result }) => ({ field: 'result', text: result }),
-  apply(machine, { task: id, fence, result, usage }) {
-    const task = machine.tasks.record(id);
-    if (task === undefined) return unknownTask(id);
-    if (isFenced(task, fence)) {
-      keepOrphan(machine, task, fence, result);
-      return staleFence(task);
-    }
-    switch (task.state) {
-      case 'assigned':
-      case 'running':
-      case 'cancelling':
-        if (!mayEndWith(machine, task, result.length))
-          return refused('overloaded', 'the results that unfinished tasks wait for fill the room they have');
-        recordUsage(machine, task, usage, true);
-        end(machine, task, 'succeeded', { result, ...withError(task, undefined) }, undefined);
-        return taskAccepted(task);
-      case 'succeeded':
-        if (isResultHidden(machine, task)) return wrongState(task);
-        return task.result === result
-          ? taskAccepted(task)
-          : refused('already_completed', 'the task has another result', { state: task.state });
-      case 'dead':
-      case 'cancelled':
-      case 'expired':
-        keepOrphan(machine, task, fence, result);
-        return wrongState(task);
-      case 'blocked':
-      case 'pending':
-      case 'retry_wait':
-        return wrongState(task);
-    }
-  },
+  apply: (machine, report) => defined(completeEach(machine, [report])[0], 'each report has an outcome'),
 });
+
+/** Gives each report its outcome. Plain reports on tasks that are alike end them as one run. */
+function completeEach(machine: Machine, reports: readonly Report[]): readonly CommandOutcome[] {
+  const { tasks } = machine;
+  const outcomes: CommandOutcome[] = [];
+  let ended = 0;
+  for (let report = reports[0]; report !== undefined; report = reports[outcomes.length]) {
+    const task = completable(machine, report);
+    if ('ok' in task) {
+      outcomes.push(task);
+      continue;
+    }
+    // Usage gives the task a record of its own, so that no other is like it.
+    recordUsage(machine, task, report.usage, true);
+    const at = outcomes.length;
+    const isCharged = machine.queues.of(task).settings.budget !== undefined;
+    const run = tasks.runFrom(task, (count) => {
+      const next = reports[at + count];
+      const held = isCharged || next === undefined || next.usage !== undefined ? undefined : tasks.record(next.task);
+      return held?.fence === next?.fence ? held : undefined;
+    });
+    const results = reports.slice(at, at + run.length).map(({ result }) => result);
+    succeed(machine, run, results);
+    for (const each of run) outcomes.push(taskAccepted(each));
+    ended += run.length;
+  }
+  purgeAfterEnds(machine, ended);
+  return outcomes;
+}
+
+/** The task if the report ends it, or else the report's outcome. */
+function completable(machine: Machine, { task: id, fence, result }: Report): StoredTask | CommandOutcome {
+  const task = machine.tasks.record(id);
+  if (task === undefined) return unknownTask(id);
+  if (isFenced(task, fence)) {
+    keepOrphan(machine, task, fence, result);
+    return staleFence(task);
+  }
+  switch (task.state) {
+    case 'assigned':
+    case 'running':
+    case 'cancelling':
+      if (!mayEndWith(machine, task, result.length))
+        return refused('overloaded', 'the results that unfinished tasks wait for fill the room they have');
+      return task;
+    case 'succeeded':
+      if (isResultHidden(machine, task)) return wrongState(task);
+      return task.result === result
+        ? taskAccepted(task)
+        : refused('already_completed', 'the task has another result', { state: task.state });
+    case 'dead':
+    case 'cancelled':
+    case 'expired':
+      keepOrphan(machine, task, fence, result);
+      return wrongState(task);
+    case 'blocked':
+    case 'pending':
+    case 'retry_wait':
+      return wrongState(task);
+  }
+}
 
 /** True if another token has completed the task, and this one may not read. A repeat would confirm its guess. */
 function isResultHidden({ version, tokens, by }: Machine, { history }: StoredTask): boolean {

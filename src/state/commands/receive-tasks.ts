@@ -1,3 +1,6 @@
+import { stretchesOf } from '../../core/stretches.ts';
+import { areSiblings } from '../../tasks/runs.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
 import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
@@ -22,12 +25,14 @@ export const receiveTasks = command({
   steps: ({ tasks }) => taskSteps * tasks.length,
   check: 'none',
   apply(machine, { tasks }) {
-    const received = tasks.map((each) => heldTask(machine, each));
-    for (const task of received) {
+    const received: StoredTask[] = [];
+    for (const each of tasks) {
+      const task = heldTask(machine, each);
       if (isRefusal(task)) return task;
       if (task.state !== 'assigned' && task.state !== 'running') return wrongState(task);
+      received.push(task);
     }
-    for (const task of received) if (!isRefusal(task)) machine.tasks.move(task, { via: undefined });
+    for (const run of stretchesOf(received, areSiblings)) machine.tasks.receive(run);
     return done;
   },
 });

@@ -2,7 +2,8 @@ import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { signatureWith } from '../../tasks/signature.ts';
-import { isFailure, type StoredTask } from '../../tasks/task.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { isFailure } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
@@ -29,7 +30,7 @@ export const retryTask = command({
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
-    const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [task]) : obstacleOf(machine, task);
+    const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
@@ -45,7 +46,7 @@ export const retryTask = command({
     };
     const extras = machine.version < versionWith.forceByIndex ? kept : { ...kept, retriedIndex: index };
     const changes = {
-      ...passedOn({ ...task, extras, signature: signatureWith(task, extras) }, undefined),
+      ...passedOn(task.with({ extras, signature: signatureWith(task, extras) }), undefined),
       attempt: 0,
       releases: 0,
       agent: undefined,
@@ -57,7 +58,7 @@ export const retryTask = command({
       notBeforeTs: ts,
       deadlineTs: task.deadlineMs === undefined ? undefined : ts + task.deadlineMs,
     };
-    become(machine, task, isBlocked(machine, { ...task, extras }) ? 'blocked' : 'pending', changes, 'retried');
+    become(machine, task, isBlocked(machine, task.with({ extras })) ? 'blocked' : 'pending', changes, 'retried');
     return taskAccepted(task);
   },
 });

@@ -1,8 +1,7 @@
 import { defined } from '../../core/assert.ts';
-import { admit } from '../admission.ts';
+import { admitEach } from '../admission.ts';
 import { command } from '../command.ts';
 import { flawOfTasks } from '../input-rules.ts';
-import { accepted } from '../machine.ts';
 import { taskFields } from '../work-fields.ts';
 
 /** Adds a task, or recognises a repeat of it. */
@@ -23,11 +22,5 @@ export const submitTask = command({
   submissions: (task) => [task],
   // Only the digest, because a node generates the id of a task that has none.
   essence: ({ digest }) => digest,
-  apply(machine, submission) {
-    const added = admit(machine, [submission]);
-    if ('ok' in added) return added;
-    const { task } = submission;
-    const { state } = defined(machine.tasks.get(task) ?? machine.tasks.purged(task), 'a submitted task is known');
-    return accepted({ kind: 'task', task, state, created: added.length > 0 });
-  },
+  apply: (machine, submission) => defined(admitEach(machine, [submission])[0], 'each submission has an outcome'),
 });

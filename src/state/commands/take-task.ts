@@ -31,7 +31,7 @@ export const takeTask = command({
       const gates = closedGates(machine, task, agent, machine.ts);
       return refused('wrong_state', `the task can't start at this agent; closed: ${gates.join(', ') || 'deadline'}`, { state: task.state });
     }
-    assign(machine, task, agent, fenceOf(machine.index, 0), node);
+    assign(machine, [task], agent, fenceOf(machine.index, 0), node);
     return taskAccepted(task);
   },
 });

@@ -22,9 +22,10 @@ import { readWork, workKinds, workRecords, type WorkTables } from './work-record
 import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
 import { placementKinds, placementRecords, readPlacement } from './placement-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
-import { readOrphan, readTask, writeTask } from './task-record.ts';
+import { readOrphan, readSibling, readTask, writeRuns, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
-import { isHeld, type StoredTask } from '../../tasks/task.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { isHeld } from '../../tasks/task.ts';
 import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
 
 /** Raised whenever a record's fields change incompatibly. A node reads only the format that it writes. */
@@ -53,6 +54,7 @@ export const recordKinds = [
   'purged',
   'orphan',
   'task',
+  'sibling',
   'session',
   'results',
   'idempotent',
@@ -208,7 +210,8 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
-  for (const task of view.tasks) yield writeTask(task);
+  if (at.version >= versionWith.runsInSnapshots) yield* writeRuns(view.tasks);
+  else for (const task of view.tasks) yield writeTask(task);
   for (const session of view.sessions) yield* writeSession(session);
   for (const [key, { fingerprint, ts, result, by }] of view.idempotency)
     yield ['idempotent', key, fingerprint, ts, writeResult(result), ...(by === undefined ? [] : [by])];
@@ -373,6 +376,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'task':
       restoreTask(parts, readTask(fields));
       break;
+    case 'sibling':
+      restoreTask(parts, readSibling(fields, tasks.newest));
+      break;
     case 'idempotent':
       idempotency.restore(fields.text(), readFirstAnswer(fields));
       break;
@@ -382,7 +388,7 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
 }
 
 function restoreTask({ tasks, registry }: Parts, task: StoredTask): void {
-  tasks.add(task);
+  tasks.add([task]);
   // An agent's load is not in its record: it follows from the tasks.
   if (isHeld(task.state) && task.agent !== undefined) registry.changeLoad(task.agent, 1);
 }

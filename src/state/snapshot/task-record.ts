@@ -1,12 +1,59 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
-import { defaultQueue, historyItem, type StoredTask, type TaskExtras } from '../../tasks/task.ts';
+import { mayShare } from '../../tasks/runs.ts';
+import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
+import { defaultQueue, historyItem, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
 import { json } from '../json-field.ts';
 import { optionsShape } from '../work-fields.ts';
 import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 const optionsField = json(Infinity, optionsShape);
+
+/**
+ * The records of tasks, in order of creation. A task that is like the one before has a record `sibling`, with its own
+ * fields only. That depends on values alone, so that all nodes write the same.
+ */
+export function* writeRuns(tasks: Iterable<StoredTask>): Generator<SnapshotRecord, void, undefined> {
+  let before: StoredTask | undefined;
+  for (const task of tasks) {
+    yield before !== undefined && isSibling(before, task) ? writeSibling(before, task) : writeTask(task);
+    before = task;
+  }
+}
+
+function isSibling(before: StoredTask, task: StoredTask): boolean {
+  if (task.place !== before.place + 1) return false;
+  if (task.shared === before.shared) return true;
+  if (task.createdIndex !== before.createdIndex || task.history.at(-1)?.index !== before.history.at(-1)?.index) return false;
+  return mayShare(before.extras, task.extras) && sharedText(before) === sharedText(task);
+}
+
+const noOwnFields = { id: taskId('none'), place: 0, payload: '', digest: '', extras: undefined, fence: 0, result: undefined };
+const sharedText = ({ shared }: StoredTask): string => JSON.stringify(writeTask(new StoredTask(noOwnFields, shared)));
+
+/** The options are null if they are those of the task before. */
+function writeSibling(before: StoredTask, { id, payload, digest, fence, result, extras }: StoredTask): SnapshotRecord {
+  const options = extras === before.extras ? null : optionsText(extras);
+  return ['sibling', id, payload, digest, fence, result ?? null, options === null || options === optionsText(before.extras) ? null : options];
+}
+
+/** @throws RangeError if the task can't be a sibling of the one before. */
+export function readSibling(fields: RecordFields, before: StoredTask | undefined): StoredTask {
+  if (before === undefined) throw new RangeError('a sibling follows no task');
+  const own = {
+    id: taskId(fields.text()),
+    place: before.place + 1,
+    payload: fields.text(),
+    digest: fields.text(),
+    fence: fields.number(),
+    result: fields.maybe(asText),
+    extras: fields.maybe(readOptions) ?? before.extras,
+  };
+  if (!mayShare(before.extras, own.extras)) throw new RangeError('a sibling has rules of its own');
+  return new StoredTask(own, before.shared);
+}
 
 export function writeTask(task: StoredTask): SnapshotRecord {
   const { backoff, checkpoint } = task;
@@ -45,7 +92,7 @@ export function writeTask(task: StoredTask): SnapshotRecord {
       task.via ?? null,
       task.queue === defaultQueue ? null : task.queue,
       task.assignedTs ?? null,
-      task.extras === undefined ? null : writeExtras(task.extras),
+      task.extras === undefined && task.place === 0 ? null : writeExtras(task.extras ?? {}, task.place),
     ]),
   ];
 }
@@ -94,20 +141,26 @@ export function readTask(fields: RecordFields): StoredTask {
     via: fields.maybe((each) => nodeId(each.text())),
     queue: fields.maybe(asText) ?? defaultQueue,
     assignedTs: fields.maybe(asNumber),
-    extras: fields.within(readExtras),
     signature: '',
   };
-  // A spread would give each task a hidden class of its own, which takes 900 bytes.
-  task.signature = signatureOf(task);
-  return task;
+  const { extras, place = 0 } = fields.within(readExtras) ?? {};
+  const { id, payload, digest, fence, result, queue, type, requires, swarm } = task;
+  task.signature = signatureOf({ queue, type, requires, swarm, extras });
+  return new StoredTask({ id, place, payload, digest, extras, fence, result }, sharedFields(task));
 }
 
-function writeExtras(extras: TaskExtras): SnapshotRecord {
-  // In a fixed order, because the text enters the hash of the state.
-  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = extras;
-  const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex, trials, stack } = extras;
+/** In a fixed order, because the text enters the hash of the state. */
+function optionsText(options: TaskOptions = {}): string {
+  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = options;
+  return JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs });
+}
+
+const readOptions = (fields: RecordFields): TaskOptions => fields.field(optionsField);
+
+function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
+  const { waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex, trials, stack } = extras;
   return [
-    JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs }),
+    optionsText(extras),
     place,
     waitsFor,
     asked === undefined ? null : [asked.index, asked.ts],
@@ -118,9 +171,15 @@ function writeExtras(extras: TaskExtras): SnapshotRecord {
   ];
 }
 
-const readExtras = (fields: RecordFields): TaskExtras => ({
-  ...fields.field(optionsField),
-  place: fields.number(),
+/** The record keeps a task's place among its extras, also if it has no others. */
+function readExtras(fields: RecordFields): { readonly extras: TaskExtras | undefined; readonly place: number } {
+  const [options, place] = [readOptions(fields), fields.number()];
+  const extras = merged(options, readGained(fields));
+  return { place, extras: place > 0 && mayShare(extras, undefined) && optionsText(extras) === '{}' ? undefined : extras };
+}
+
+/** The extras that a task has gained since its submission. */
+const readGained = (fields: RecordFields): TaskExtras => ({
   waitsFor: fields.texts().map(taskId),
   asked: fields.within((asked) => ({ index: asked.number(), ts: asked.number() })),
   usage: fields.within((usage) => ({ amounts: asAmounts(usage), isLast: usage.boolean() })),

@@ -1,5 +1,6 @@
 import { taskArgument } from '../../core/ids.ts';
-import { isFailure, type StoredTask, type Task } from '../task.ts';
+import type { StoredTask } from '../stored-task.ts';
+import { isFailure, type Task } from '../task.ts';
 import { type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
 
 /** Predecessors that an explanation names. */

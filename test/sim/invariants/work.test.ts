@@ -181,7 +181,7 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
         .do({ op: 'CompleteTask', task: t1, fence: s.log.task(t1).fence, result: '1' })
         .run(t2, { after: [t1] })
         .fail(t2, false),
-    ({ log: { state } }) => state.tasks.needed.first && state.tasks.purge(state.tasks.needed.first, state.ts),
+    ({ log: { state } }) => state.tasks.needed.first && state.tasks.purge([state.tasks.needed.first], state.ts),
   ],
   'within-intake': [
     (s) => s.set({ intake: { count: 1, perMs: 1000 } }).submit(t1),

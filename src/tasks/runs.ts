@@ -1,0 +1,48 @@
+import type { Stretch } from '../core/stretches.ts';
+import type { StoredTask } from './stored-task.ts';
+import type { TaskExtras } from './task.ts';
+
+/**
+ * Tasks that every rule treats alike, oldest first. What is checked for the first holds for all, and they change
+ * together. A single task is a run of one.
+ *
+ * Nodes may cut the same tasks into different runs, because a snapshot joins what has become equal by chance. So a
+ * transition of a run must give the same state and the same events as that of each of its tasks in turn.
+ */
+export type Run = Stretch<StoredTask>;
+
+/** Whether the second task may follow the first in a run. For tasks in a table, ask `TaskTable.areAlike`. */
+export const areSiblings = (before: StoredTask, task: StoredTask): boolean => before.shared === task.shared && before.place < task.place;
+
+/**
+ * Whether tasks with these extras may share their other fields. They may differ in what only describes them: title,
+ * labels, correlation and trace.
+ */
+export const mayShare = (a: TaskExtras | undefined, b: TaskExtras | undefined): boolean =>
+  a?.attemptTimeoutMs === b?.attemptTimeoutMs && !standsAlone(a) && (a === b || !standsAlone(b));
+
+function standsAlone(extras: TaskExtras | undefined): boolean {
+  if (extras === undefined) return false;
+  const { key, after, approval, usage, passedTo, trials, stack, retriedIndex, losses = 0 } = extras;
+  return losses > 0 || (key ?? after ?? approval ?? usage ?? passedTo ?? trials ?? stack ?? retriedIndex) !== undefined;
+}
+
+/** The sum of a measure that depends only on a task's shared fields and extras. Neighbours often have the same. */
+export function sumOver(run: Run, measure: (task: StoredTask) => number): number {
+  let { extras } = run[0];
+  let each = measure(run[0]);
+  let sum = 0;
+  for (const task of run) {
+    if (task.extras !== extras) each = measure(task);
+    extras = task.extras;
+    sum += each;
+  }
+  return sum;
+}
+
+/** Total length of the payloads and results. */
+export function textOf(run: Run): number {
+  let length = 0;
+  for (const { payload, result } of run) length += payload.length + (result?.length ?? 0);
+  return length;
+}
