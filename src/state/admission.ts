@@ -1,7 +1,7 @@
 import { defined } from '../core/assert.ts';
 import type { TaskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
-import { stretchesOf } from '../core/stretches.ts';
+import { streaksOf } from '../core/streaks.ts';
 import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bucket.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { isDecidedBy } from '../tasks/graph.ts';
@@ -71,7 +71,7 @@ function plan(machine: Machine, submissions: readonly Submission[]): CommandOutc
       return refused('id_conflict', `${which} stands for another task`, { state: known.state });
     }
   }
-  const runs = stretchesOf(added.values(), areSiblings);
+  const runs = streaksOf(added.values(), areSiblings);
   return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
 }
 

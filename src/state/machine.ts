@@ -3,7 +3,7 @@ import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Seat } from '../registry/seats.ts';
 import type { RuleTable } from '../tasks/routing.ts';
-import { type Run, sumOver, textOf } from '../tasks/runs.ts';
+import { type Run, sumOver, runText } from '../tasks/runs.ts';
 import type { TaskMachine } from '../tasks/task-machine.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { needsLength, type Task } from '../tasks/task.ts';
@@ -95,7 +95,7 @@ export function lackOfRoom(machine: Machine, added: readonly Run[]): CommandOutc
   const { tasks, limits, version } = machine;
   if (added.reduce((live, run) => live + run.length, tasks.live) > limits.maxTasks)
     return refused('overloaded', 'there are as many tasks as this cluster keeps', { maxTasks: limits.maxTasks });
-  const length = added.reduce((sum, run) => sum + textOf(run) + (version < versionWith.allTextCounted ? 0 : sumOver(run, needsLength)), 0);
+  const length = added.reduce((sum, run) => sum + runText(run) + (version < versionWith.allTextCounted ? 0 : sumOver(run, needsLength)), 0);
   return hasRoomFor(machine, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
 }
 

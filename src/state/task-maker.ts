@@ -62,7 +62,12 @@ function extrasOf({ index, ts }: Origin, submission: Submission, { settings }: Q
   return options?.approval === undefined ? options : { ...options, asked: { index, ts } };
 }
 
-function firstFields(origin: Origin, submission: Submission, { name: queue, settings }: Queue, extras: TaskExtras | undefined): SharedFields {
+function firstFields(
+  origin: Origin,
+  submission: Submission,
+  { name: queue, settings }: Queue,
+  extras: TaskExtras | undefined,
+): SharedFields {
   const { index, ts } = origin;
   const { type, own = [] } = submission;
   const sourceOf = (field: (typeof queuedFields)[number]) =>

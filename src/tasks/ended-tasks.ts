@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
-import { type Run, sumOver, textOf } from './runs.ts';
+import { type Run, sumOver, runText } from './runs.ts';
 import type { StoredTask } from './stored-task.ts';
 import { otherTextOf } from './task.ts';
 
@@ -41,7 +41,7 @@ export class EndedTasks {
   /** Adds a run to each of the lists, or takes it out of them. */
   static change(lists: readonly EndedTasks[], run: Run, change: 1 | -1): void {
     const sorted = run.length === 1 ? run : run.toSorted(byId);
-    const text = textOf(run);
+    const text = runText(run);
     const otherText = sumOver(run, otherTextOf);
     for (const list of lists) {
       if (change > 0) list.#tasks.addAll(sorted);

@@ -1,4 +1,4 @@
-import type { Stretch } from '../core/stretches.ts';
+import type { Streak } from '../core/streaks.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskExtras } from './task.ts';
 
@@ -9,7 +9,7 @@ import type { TaskExtras } from './task.ts';
  * Nodes may cut the same tasks into different runs, because a snapshot joins what has become equal by chance. So a
  * transition of a run must give the same state and the same events as that of each of its tasks in turn.
  */
-export type Run = Stretch<StoredTask>;
+export type Run = Streak<StoredTask>;
 
 /** Whether the second task may follow the first in a run. For tasks in a table, ask `TaskTable.areAlike`. */
 export const areSiblings = (before: StoredTask, task: StoredTask): boolean => before.shared === task.shared && before.place < task.place;
@@ -41,7 +41,7 @@ export function sumOver(run: Run, measure: (task: StoredTask) => number): number
 }
 
 /** Total length of the payloads and results. */
-export function textOf(run: Run): number {
+export function runText(run: Run): number {
   let length = 0;
   for (const { payload, result } of run) length += payload.length + (result?.length ?? 0);
   return length;

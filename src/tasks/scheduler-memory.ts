@@ -66,7 +66,9 @@ export class SchedulerMemory {
   }
 
   ofAgent(id: AgentId): AgentTurns {
-    const turns = this.#agents.get(id) ?? { turn: 0, share: 0, level: 0, activeTs: 0 };
+    const known = this.#agents.get(id);
+    if (known !== undefined) return known;
+    const turns = { turn: 0, share: 0, level: 0, activeTs: 0 };
     this.#agents.set(id, turns);
     return turns;
   }

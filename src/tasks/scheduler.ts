@@ -1,8 +1,9 @@
-import type { AgentId, TaskId } from '../core/ids.ts';
+import type { AgentId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import { isPassedOver, waitsForOther } from './avoidance.ts';
+import { type Assignment, Choices } from './choices.ts';
 import { roomAt } from './gates/agent.ts';
 import { closedGates, roomIn } from './gates/all.ts';
 import type { GateTables } from './gates/gate.ts';
@@ -13,6 +14,7 @@ import { maxReturns } from './limits.ts';
 import { maxGroups, type PendingGroup, type PendingView } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { Queue } from './queues.ts';
+import { areSiblings } from './runs.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
@@ -46,13 +48,6 @@ const maxSkipped = 2 ** 14;
 const lookupsPerSkip = 32;
 /** With more lanes for each agent that asks, it is cheaper to find out first which types the agents accept. */
 const lanesPerAgent = 4;
-
-/** Assigns a task to an agent. */
-export interface Assignment {
-  readonly task: TaskId;
-  readonly agent: AgentId;
-  readonly generation: number;
-}
 
 /** A queue with open gates and ready tasks. */
 interface Line {
@@ -121,6 +116,7 @@ class Round {
   readonly #takenKeys = new Set<string>();
   #coming: Map<string, number> | undefined;
   #skipped = 0;
+  readonly #chosen = new Choices();
 
   constructor(facts: RoundFacts, groups: readonly PendingGroup[]) {
     this.#facts = facts;
@@ -139,21 +135,22 @@ class Round {
   }
 
   choose(limit: number): Assignment[] {
-    const chosen: Assignment[] = [];
+    const chosen = this.#chosen;
     const lines = new Heap<Line>((a, b) => a.turns.pass < b.turns.pass);
     const waiting = [...this.#lines.values()].filter(({ heads }) => heads.first !== undefined);
     closeGaps(waiting);
     for (const line of waiting) lines.push(line);
-    while (chosen.length < limit && !this.#workers.areFull && !(chosen.length > 0 && this.#workers.areSpent)) {
+    while (chosen.size < limit && !this.#workers.areFull && !(chosen.size > 0 && this.#workers.areSpent)) {
       const line = lines.pop();
       const head = line?.heads.pop();
       if (line === undefined || head === undefined) break;
-      const agent = this.#agentFor(line, head);
-      if (agent !== undefined) chosen.push({ task: head.task.id, agent: agent.id, generation: agent.generation });
+      // With one lane and one agent, the next choices would all be the same.
+      const isContested = this.#facts.demand.size > 1 || lines.first !== undefined || line.heads.first !== undefined;
+      this.#serve(line, head, isContested ? 1 : limit - chosen.size);
       if (line.room >= 1 && line.heads.first !== undefined) lines.push(line);
     }
     for (const { turns, groups, highest } of waiting) if (highest > 0) turns.aging.onOvertaken(groups, highest, this.#facts.ts);
-    return chosen;
+    return chosen.all();
   }
 
   #lineOf(name: string): Line {
@@ -196,20 +193,26 @@ class Round {
     if (isSuspect(task)) this.#workers.onSuspect(agent);
   }
 
-  /** Adds the lane's next task to the heads. */
-  #advance({ queue, turns, heads }: Line, lane: Lane): void {
+  #nextIn({ rest }: Lane): StoredTask | undefined {
     const { inFlight, ts } = this.#facts;
-    for (let next = lane.rest.next(); next.done !== true; next = lane.rest.next()) {
+    for (let next = rest.next(); next.done !== true; next = rest.next()) {
       const task = next.value;
       if (inFlight.has(task.id) || (task.deadlineTs !== undefined && task.deadlineTs <= ts)) continue;
-      const urgency = hasOutage(queue) ? trialUrgencyOf(task, turns) : turns.aging.urgencyOf(task, ts, queue.settings.agingMs);
-      heads.push({ task, urgency, lane });
-      return;
+      return task;
     }
+    return undefined;
   }
 
-  /** Chooses the agent for a task. The lane goes on unless no agent is free for it. */
-  #agentFor(line: Line, { task, lane }: Head): Agent | undefined {
+  /** Adds the lane's next task to the heads. */
+  #advance({ queue, turns, heads }: Line, lane: Lane, task = this.#nextIn(lane)): void {
+    if (task === undefined) return;
+    const { ts } = this.#facts;
+    const urgency = hasOutage(queue) ? trialUrgencyOf(task, turns) : turns.aging.urgencyOf(task, ts, queue.settings.agingMs);
+    heads.push({ task, urgency, lane });
+  }
+
+  /** Chooses the agent for a task, and for up to `most` like it. The lane goes on unless no agent is free for it. */
+  #serve(line: Line, { task, lane }: Head, most: number): void {
     const { work, ts } = this.#facts;
     const { group } = lane;
     const hasKey = task.extras?.key !== undefined;
@@ -217,7 +220,7 @@ class Round {
     if (hasKey && this.#takenKeys.has(keyOf(task))) {
       this.#facts.memory.lookups += lookupsPerSkip;
       if (++this.#skipped <= maxSkipped) this.#advance(line, lane);
-      return undefined;
+      return;
     }
     const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
     // `mayAssign` of version 1 would reject the next ones.
@@ -237,42 +240,65 @@ class Round {
     });
     // They get no later task either, because then no slot would ever be free.
     if (chosen === undefined) for (const worker of busy) this.#workers.reserve(worker);
-    if (chosen === undefined && (!wasAvoided || isLast)) return undefined;
-    if (chosen === undefined) lane.passedOver++;
-    this.#advance(line, lane);
-    return chosen?.agent;
+    if (chosen === undefined && (!wasAvoided || isLast)) return;
+    if (chosen === undefined) {
+      lane.passedOver++;
+      this.#advance(line, lane);
+    } else this.#slice(line, lane, task, chosen, needsSlot || chosen.byType !== undefined ? 1 : most);
+  }
+
+  /** Gives the worker that was chosen for a task those like it that follow, as far as it has room. */
+  #slice(line: Line, lane: Lane, first: StoredTask, worker: FreeAgent, most: number): void {
+    const run: [StoredTask, ...StoredTask[]] = [first];
+    let next = this.#nextIn(lane);
+    for (; next !== undefined && run.length < most && worker.free > 0 && areSiblings(first, next); next = this.#nextIn(lane)) {
+      worker.load++;
+      worker.free--;
+      this.#countStart(line, next, worker);
+      run.push(next);
+    }
+    this.#chosen.add(run, worker.agent);
+    this.#advance(line, lane, next);
   }
 
   /** Lets the queue's strategy choose among the agents that `accepts`, and counts the start. */
   #take(line: Line, task: StoredTask, group: Candidates, accepts: (worker: FreeAgent) => boolean): FreeAgent | undefined {
     const { memory } = this.#facts;
     const { queue, turns } = line;
-    const { strategy: name, weights, weight } = queue.settings;
+    const { strategy: name, weights } = queue.settings;
     const strategy: Strategy = strategies[name];
     const isScored = strategy.score !== undefined && (strategy.learns !== true || turns.guard.mayLearn);
     const knowledge = { weights, learning: memory.learning, reportOf: memory.reportOf };
     const score = isScored ? (worker: FreeAgent): number => strategy.score?.(worker, task, knowledge) ?? 0 : undefined;
-    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, task, name)), accepts, score, (worker) => {
-      const { agent, byType } = worker;
-      if (byType !== undefined) takeSlot(byType, task.type);
-      const given = memory.ofAgent(agent.id);
-      given.turn = ++memory.choices;
-      given.activeTs = this.#facts.ts;
-      if (name === 'weighted') {
-        // An agent that is new, or was busy, starts level with the others that get such tasks.
-        given.share = memory.levelled(task.signature, given.share) + 1 / agent.weight;
-      }
-      // A queue that comes back starts level with those that the agent has served: it has saved up no turns.
-      given.level = Math.max(given.level, turns.pass);
-      turns.pass = given.level + 1 / weight;
-      if (strategy.learns === true) memory.onGuardedChoice(turns, task.id);
-      if (hasOutage(queue)) memory.onTrial(turns, task.type);
-      turns.aging.onStarted(task);
-      line.highest = Math.max(line.highest, task.priority);
-      line.room--;
-      this.#workers.onChosen(worker, task);
-      this.#noteTaken(task, agent.id);
-    });
+    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, task, name)), accepts, score, (worker) =>
+      this.#countStart(line, task, worker),
+    );
+  }
+
+  #countStart(line: Line, task: StoredTask, worker: FreeAgent): void {
+    const { memory } = this.#facts;
+    const { queue, turns } = line;
+    const { strategy: name, weight } = queue.settings;
+    const strategy: Strategy = strategies[name];
+    const { agent, byType } = worker;
+    if (byType !== undefined) takeSlot(byType, task.type);
+    const given = memory.ofAgent(agent.id);
+    given.turn = ++memory.choices;
+    given.activeTs = this.#facts.ts;
+    if (name === 'weighted') {
+      // An agent that is new, or was busy, starts level with the others that get such tasks.
+      given.share = memory.levelled(task.signature, given.share) + 1 / agent.weight;
+    }
+    // A queue that comes back starts level with those that the agent has served: it has saved up no turns.
+    given.level = Math.max(given.level, turns.pass);
+    turns.pass = given.level + 1 / weight;
+    if (strategy.learns === true) memory.onGuardedChoice(turns, task.id);
+    if (hasOutage(queue)) memory.onTrial(turns, task.type);
+    turns.aging.onStarted(task);
+    line.highest = Math.max(line.highest, task.priority);
+    line.room--;
+    this.#workers.onChosen(worker, task);
+    this.#noteTaken(task, agent.id);
   }
 }
 

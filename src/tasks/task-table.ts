@@ -3,7 +3,7 @@ import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { AgingMap } from '../core/aging-map.ts';
-import { stretchesOf } from '../core/stretches.ts';
+import { streaksOf } from '../core/streaks.ts';
 import { byText } from '../core/text-order.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
@@ -13,10 +13,24 @@ import type { KeyLines } from './key-lines.ts';
 import type { StateLimits } from './limits.ts';
 import { PendingTasks, type PendingView } from './pending-tasks.ts';
 import { QueueTally } from './queue-tally.ts';
-import { areSiblings, type Run, sumOver, textOf } from './runs.ts';
+import { areSiblings, type Run, sumOver, runText } from './runs.ts';
 import { runMemory } from './task-memory.ts';
 import { StoredTask, type TaskChanges } from './stored-task.ts';
-import { byCreation, errorLength, isFailure, isHeld, isSuspect, isTerminal, type JsonText, ordinalOf, otherTextOf, type Task, type TaskState, taskStates, timeoutTsOf } from './task.ts';
+import {
+  byCreation,
+  errorLength,
+  isFailure,
+  isHeld,
+  isSuspect,
+  isTerminal,
+  type JsonText,
+  ordinalOf,
+  otherTextOf,
+  type Task,
+  type TaskState,
+  taskStates,
+  timeoutTsOf,
+} from './task.ts';
 
 /**
  * Limit of tasks examined for one page of a listing, so that a filter that few tasks match can't stall the node. The
@@ -371,7 +385,7 @@ export class TaskTable {
 
   /** Removes ended tasks, and remembers their ids in this order. */
   purge(tasks: readonly StoredTask[], ts: number): void {
-    for (const run of stretchesOf(tasks.toSorted(byCreation), this.areAlike)) this.#remove(run);
+    for (const run of streaksOf(tasks.toSorted(byCreation), this.areAlike)) this.#remove(run);
     for (const { id, digest, state } of tasks) this.#purged.set(id, { digest, state, ts });
   }
 
@@ -512,7 +526,7 @@ export class TaskTable {
   }
 
   #countLiveText(run: Run, change: 1 | -1): void {
-    this.#liveText += change * textOf(run);
+    this.#liveText += change * runText(run);
     this.#liveOtherText += change * sumOver(run, otherTextOf);
     this.#liveErrorText += change * run.length * errorLength(run[0]);
   }

@@ -14,7 +14,18 @@ import { signatureWith } from './signature.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
 import type { OwnChanges } from './task-table.ts';
 import type { StoredTask, TaskChanges } from './stored-task.ts';
-import { byCreation, extended, hasBegun, historyItem, isHeld, isWaiting, type JsonText, namedAgentOf, type TaskState, withError } from './task.ts';
+import {
+  byCreation,
+  extended,
+  hasBegun,
+  historyItem,
+  isHeld,
+  isWaiting,
+  type JsonText,
+  namedAgentOf,
+  type TaskState,
+  withError,
+} from './task.ts';
 import { settleUsage } from './usage.ts';
 
 type Changes = Omit<TaskChanges, 'state' | 'history'>;

@@ -27,6 +27,29 @@ describe('registry: sorted list', () => {
     );
   });
 
+  it('adds and deletes many items at once, across chunks and between others, and leaves a frozen view alone', () => {
+    const step = fc.record({ from: fc.nat(2000), count: fc.nat(1200), stride: fc.constantFrom(1, 1, 2, 7), isAdded: fc.boolean() });
+    fc.assert(
+      fc.property(fc.array(step), (steps) => {
+        const list = new SortedList<number>(ascending);
+        const model = new Set<number>();
+        for (const { from, count, stride, isAdded } of steps) {
+          const items = Array.from({ length: count }, (_, k) => from + k * stride).filter((item) => model.has(item) !== isAdded);
+          const [before, view] = [[...list].join(), list.freeze()];
+          list[isAdded ? 'addAll' : 'deleteAll'](items);
+          for (const item of items) model[isAdded ? 'add' : 'delete'](item);
+
+          const sorted = [...model].toSorted(ascending);
+          expect([[...list].join(), list.size, list.last()]).to.deep.equal([sorted.join(), sorted.length, sorted.at(-1)]);
+          expect(list.leading(count).join()).to.equal(sorted.slice(0, count).join());
+          expect([...view].join()).to.equal(before);
+          view.release();
+        }
+      }),
+      { numRuns: 30 },
+    );
+  });
+
   for (const [what, step] of [
     ['rising', 1],
     ['falling', 9_999],

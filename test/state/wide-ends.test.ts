@@ -121,7 +121,7 @@ describe('a task with long requirements', () => {
     const counted = new Proxy(requires, { get: (target, name) => (++reads > 0 ? Reflect.get(target, name) : undefined) });
 
     for (const extras of [{ losses: 2 }, { passedTo: { agent: 'a2' } }, undefined]) {
-      changed = { ...changed, extras, signature: signatureWith({ ...changed, requires: counted }, extras) };
+      changed = changed.with({ extras, signature: signatureWith(changed.with({ requires: counted }), extras) });
       expect(changed.signature).to.equal(signatureOf(changed));
     }
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { newTask } from '../../src/state/admission.ts';
+import { TaskMaker } from '../../src/state/task-maker.ts';
 import { KeyLines } from '../../src/tasks/key-lines.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
@@ -10,7 +10,7 @@ import { a1 } from '../state/support.ts';
 import { work, WorkLog } from '../state/work-log.ts';
 
 const taskOf = (index: number, kinds: number, key = 'k'): StoredTask =>
-  newTask({ index, ts: 0 }, work(`t${index}`, { key, type: `${1000 + (index % kinds)}` }), newQueue('default'));
+  new TaskMaker({ index, ts: 0 }).make(work(`t${index}`, { key, type: `${1000 + (index % kinds)}` }), newQueue('default'));
 
 describe('the line of a key @slow', () => {
   it('offers the first ready task of the first 64 kinds, however tasks come and go', () => {

@@ -2,14 +2,14 @@ import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
 import type { StoredTask } from '../../src/tasks/stored-task.ts';
-import { newTask } from '../../src/state/admission.ts';
+import { TaskMaker } from '../../src/state/task-maker.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
 import { collectGarbage } from '../garbage.ts';
 import { startTs, submission } from '../state/support.ts';
 
 const times = 200_000;
 const taskOf = (type: string): StoredTask =>
-  newTask({ index: 1, ts: startTs }, submission({ task: taskId(type), type }), newQueue('default'));
+  new TaskMaker({ index: 1, ts: startTs }).make(submission({ task: taskId(type), type }), newQueue('default'));
 
 function usedBytes(): number {
   collectGarbage();
@@ -28,8 +28,8 @@ describe('tasks: memory of the queue @slow', () => {
     const [queue, task] = [new PendingTasks(), taskOf('build')];
 
     const kept = keptBy(() => {
-      queue.add(task, startTs);
-      queue.remove(task);
+      queue.add([task], startTs);
+      queue.remove([task]);
     });
 
     expect(kept).to.be.lessThan(10);

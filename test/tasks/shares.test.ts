@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { BareLeader } from '../../sim/balance/bare-leader.ts';
 import { type AgentId, agentId, type TaskId } from '../../src/core/ids.ts';
-import { newTask } from '../../src/state/admission.ts';
+import { TaskMaker } from '../../src/state/task-maker.ts';
 import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
 import { submission } from '../state/support.ts';
@@ -113,7 +113,7 @@ describe('tasks: shares of queues', () => {
       fill(leader, 20);
       const { state, demand, ts, memory } = leader;
       const pending = new PendingTasks();
-      pending.add(newTask({ index: 99, ts }, submission(), state.queues.of({ queue: 'default' })), ts);
+      pending.add([new TaskMaker({ index: 99, ts }).make(submission(), state.queues.of({ queue: 'default' }))], ts);
 
       const meanwhile = ahead.flatMap((task) => {
         const given = [...leader.assign(), ...schedule(state, demand, ts, new Map(), 512, { memory, pending })];

@@ -43,9 +43,8 @@ function tasksOf({ tasks, registry }: ClusterState): unknown {
   return {
     // A restored task spells out these defaults.
     all: [...tasks].map((task) => {
-      if (task.extras === undefined) return task;
-      const { place = 0, losses = 0, waitsFor = [] } = task.extras;
-      return { ...task, extras: { ...task.extras, place, losses, waitsFor }, isKeyAwaited: tasks.keys.isAwaited(task) };
+      const { losses = 0, waitsFor = [] } = task.extras ?? {};
+      return { ...task.toJSON(), extras: { ...task.extras, losses, waitsFor }, isKeyAwaited: tasks.keys.isAwaited(task) };
     }),
     purged: tasks.purgedIds(),
     orphans: tasks.orphans(),

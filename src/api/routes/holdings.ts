@@ -92,11 +92,7 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
   let looked = 0;
   for (const task of tasks.held()) {
     if (++looked > maxSearched) break;
-    if (
-      isAble(state, task, agent) &&
-      isAbandoned(task) &&
-      !isAgentClosed(state, task.with(unnamed(task, state.version)), agent, ts, false)
-    )
+    if (isAble(state, task, agent) && isAbandoned(task) && !isAgentClosed(state, task.with(unnamed(task, state.version)), agent, ts, false))
       return task.id;
   }
   return undefined;

@@ -1,8 +1,9 @@
 import { AgingMap } from '../../core/aging-map.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
+import { streaksOf } from '../../core/streaks.ts';
 import { Room } from '../../intake/room.ts';
-import type { Assignment } from '../../tasks/scheduler.ts';
+import type { Assignment } from '../../tasks/choices.ts';
 import { hasSlot, slotsAlike, takeSlot, type TypedSlots } from '../../tasks/typed-slots.ts';
 import type { Demand, DemandEntry } from '../../tasks/workers.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
@@ -180,7 +181,7 @@ export class Demands {
   /** Chooses the node that delivers each task. Other nodes, also those that were paused meanwhile, leave it alone. */
   nodesFor(assignments: readonly Assignment[], typeOf: (task: TaskId) => string | undefined, nowMs: number): readonly string[] {
     const left = new Map<OpenSlots, { slots: number; readonly byType: Map<string | undefined, number> }>();
-    return assignments.map(({ agent, task }) => {
+    const nodeOf = ({ agent, task }: Assignment): string => {
       const type = typeOf(task) ?? '';
       let chosen = '';
       for (const [node, open] of this.#open.get(agent) ?? []) {
@@ -195,7 +196,14 @@ export class Demands {
       }
       // If no claim has room for this type, this node requeues the task and reports which claims are left.
       return chosen;
-    });
+    };
+    const nodes: string[] = [];
+    // An agent that claims at one node gets all its tasks there.
+    for (const run of streaksOf(assignments, (a, b) => a.agent === b.agent && this.#open.get(a.agent)?.size === 1)) {
+      const node = nodeOf(run[0]);
+      for (let k = 0; k < run.length; k++) nodes.push(node);
+    }
+    return nodes;
   }
 
   /** Whether the slots have neither expired nor been used by an assignment. */

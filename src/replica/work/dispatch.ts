@@ -138,13 +138,13 @@ export class Dispatch {
       if (event.kind !== 'key') this.#matcher.wake();
       if (event.kind === 'task') {
         if (event.state === 'assigned') this.#matcher.onAssigned(event.task);
-        this.#leases.onEvent(event, state, nowMs);
       } else if (event.kind === 'agent' && event.state !== 'draining') {
         this.#matcher.forget(event.agent);
         this.#heirs.forget(event.agent);
         this.#silent.onRegistration(event, nowMs);
       }
     }
+    this.#leases.onEvents(events, state, nowMs);
   }
 
   onAssignApplied(command: CommandOf<'AssignTasks'>, state: ClusterState): void {

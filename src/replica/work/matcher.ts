@@ -1,12 +1,14 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { streaksOf } from '../../core/streaks.ts';
 import { routeOf } from '../../state/admission.ts';
-import type { CommandOf } from '../../state/commands.ts';
+import { type CommandOf, commandsIn, firstIn } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { TaskMaker } from '../../state/task-maker.ts';
 import { roomIn } from '../../tasks/gates/all.ts';
 import { PendingTasks } from '../../tasks/pending-tasks.ts';
+import { areSiblings } from '../../tasks/runs.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { hasWork, schedule } from '../../tasks/scheduler.ts';
 import { wantedOf } from '../../tasks/soft-leases.ts';
@@ -100,13 +102,12 @@ export class Matcher {
   /** Frees the pairs that `apply` skipped, so that they can be proposed again. */
   onAssignApplied({ assignments }: CommandOf<'AssignTasks'>, state: ClusterState): void {
     // A pair is also skipped if its agent has had the task since an earlier assignment.
-    const served = new Set(
-      assignments.filter(({ task }, k) => state.tasks.get(task)?.fence === fenceOf(state.index, k)).map(({ agent }) => agent),
-    );
-    for (const { task, agent } of assignments) {
+    const served = new Map<AgentId, boolean>();
+    for (const [k, { task, agent }] of assignments.entries()) {
       this.#inFlight.delete(task);
-      this.#demands.onApplied(agent, served.has(agent));
+      if (served.get(agent) !== true) served.set(agent, state.tasks.get(task)?.fence === fenceOf(state.index, k));
     }
+    for (const [agent, isServed] of served) this.#demands.onApplied(agent, isServed);
     this.wake();
   }
 
@@ -141,24 +142,26 @@ export class Matcher {
   matchNew(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: Propose): void {
     if (this.#demands.isEmpty) return;
     const coming = new Map<TaskId, StoredTask>();
-    const pending = new PendingTasks();
     let latestTs = 0;
     for (const { index, ts, commands } of proposed) {
       latestTs = ts;
       for (const [i, command] of commands.entries()) {
         if (command.op === 'SubmitTasks') this.#gatedAt = index;
-        if (command.op !== 'SubmitTask' || coming.has(command.task) || state.tasks.get(command.task) !== undefined) continue;
-        const queue = state.queues.get(command.queue ?? routeOf(state, command).queue);
-        const { key, after, approval } = command.options ?? {};
-        if (queue === undefined || approval !== undefined) continue;
-        if ((key ?? after) !== undefined || roomIn(state, queue, ts) < Infinity) this.#gatedAt = index;
-        if (state.index < this.#gatedAt) continue;
-        const task = new TaskMaker({ index: index - commands.length + 1 + i, ts }).make(command, queue);
-        coming.set(task.id, task);
-        pending.add([task], ts);
+        if (firstIn(command).op !== 'SubmitTask') continue;
+        const maker = new TaskMaker({ index: index - commands.length + 1 + i, ts });
+        for (const one of commandsIn(command)) {
+          if (one.op !== 'SubmitTask' || coming.has(one.task) || state.tasks.get(one.task) !== undefined) continue;
+          const queue = state.queues.get(one.queue ?? routeOf(state, one).queue);
+          const { key, after, approval } = one.options ?? {};
+          if (queue === undefined || approval !== undefined) continue;
+          if ((key ?? after) !== undefined || roomIn(state, queue, ts) < Infinity) this.#gatedAt = index;
+          if (state.index >= this.#gatedAt) coming.set(one.task, maker.make(one, queue));
+        }
       }
     }
     if (coming.size === 0 || state.index < this.#gatedAt) return;
+    const pending = new PendingTasks();
+    for (const run of streaksOf(coming.values(), areSiblings)) pending.add(run, latestTs);
     this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
   }
 

@@ -1,18 +1,21 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { streaksOf } from '../../core/streaks.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import type { Holding } from '../../state/holding.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { StateEvent } from '../../tasks/events.ts';
+import { areSiblings, type Run } from '../../tasks/runs.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { isTerminal, type Task } from '../../tasks/task.ts';
+import { isHeld } from '../../tasks/task.ts';
 import { isDrainOver } from '../../tasks/transitions.ts';
 import { movesOfEnd } from '../../tasks/unblocking.ts';
 import type { UsageReport } from '../../tasks/usage.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
+import { type FenceRange, FenceRanges } from './fence-ranges.ts';
 import type { Liveness } from './liveness.ts';
 import type { Matcher } from './matcher.ts';
 import type { Propose, Proposer, Respond } from './ports.ts';
@@ -32,23 +35,26 @@ type Phase = { readonly is: 'delivering'; readonly via: NodeId } | { readonly is
 const held: Phase = { is: 'held' };
 const ending: Phase = { is: 'ending' };
 
-/** A held task, as the leader remembers it. */
-interface Lease {
-  readonly fence: number;
+/** A run of held tasks, as the leader remembers it. A task that is renewed gets a lease of its own. */
+interface Lease extends FenceRange {
   phase: Phase;
   readonly sinceMs: number;
-  /** It ends only once something could use the task. */
+  /** It ends only once something could use the task, and is for one task. */
   readonly isSoft: boolean;
   readonly leaseMs: number;
   /** By `Liveness.listenedMs`: a leader that was paused has heard no renewal, and its agents may have slept too. */
   expiresMs: number;
-  /** The cost if the task ends with it (`movesOfEnd`). */
+  /** The cost for each task that ends with it (`movesOfEnd`). */
   readonly moves: number;
   /** The usage that was last logged from a renewal, as JSON, and when. */
   logged?: { readonly usage: string; readonly atMs: number };
-  /** Renewals that wait until the log says that the task has begun. */
-  waiting: ((state: ClusterState, nowMs: number) => void)[];
 }
+
+type Renewal = (state: ClusterState, nowMs: number) => void;
+
+const hasNextFence = (before: { readonly fence: number }, { fence }: { readonly fence: number }): boolean => fence === before.fence + 1;
+const continuesRun = (before: StoredTask, task: StoredTask): boolean => hasNextFence(before, task) && areSiblings(before, task);
+const holdingsOf = ({ fence, tasks }: Lease): readonly Holding[] => tasks.map((task, k) => ({ task, fence: fence + k }));
 
 export interface LeaseParts {
   readonly liveness: Pick<Liveness, 'beat' | 'listenedMs'>;
@@ -85,9 +91,11 @@ export class TaskLeases {
   readonly #parts: LeaseParts;
   readonly #accused: ReadonlySet<AgentId>;
   readonly #wants: Wants;
-  readonly #leases = new TransientMap<TaskId, Lease>();
+  readonly #leases = new FenceRanges<Lease>();
   /** The soft ones among them. */
   readonly #soft = new Map<TaskId, Lease>();
+  /** Renewals that wait until the log says that their task has begun. */
+  readonly #waiting = new TransientMap<TaskId, Renewal[]>();
   /** Soft leases that nothing wants stay overdue, and there may be a million. */
   readonly #overdue = new Rounds(overduePart);
 
@@ -104,19 +112,29 @@ export class TaskLeases {
 
   /** Gives every held task its full lease. */
   begin(state: ClusterState, nowMs: number): void {
-    for (const task of state.tasks.held()) this.#startLease(task, state, nowMs, task.via !== undefined);
+    for (const task of state.tasks.held()) this.#startLease([task], state, nowMs, task.via !== undefined);
   }
 
-  onEvent(event: StateEvent & { readonly kind: 'task' }, state: ClusterState, nowMs: number): void {
-    const waiting = this.#leases.get(event.task)?.waiting.splice(0) ?? [];
-    if (event.state === 'assigned') {
-      const task = state.tasks.get(event.task);
-      if (task !== undefined) this.#startLease(task, state, nowMs, true);
-    } else if (event.state === 'pending' || event.state === 'retry_wait' || isTerminal(event.state)) {
-      this.#leases.delete(event.task);
-      this.#soft.delete(event.task);
+  onEvents(events: readonly StateEvent[], state: ClusterState, nowMs: number): void {
+    const assigned: StoredTask[] = [];
+    const left: Holding[] = [];
+    for (const event of events) {
+      if (event.kind !== 'task' || event.fence === 0) continue;
+      if (!isHeld(event.state)) left.push(event);
+      const task = event.state === 'assigned' ? state.tasks.record(event.task) : undefined;
+      // The state is that after the last event.
+      if (task?.fence === event.fence && isHeld(task.state)) assigned.push(task);
     }
-    for (const renew of waiting) renew(state, nowMs);
+    for (const run of streaksOf(left, hasNextFence)) this.#leases.delete(run[0].fence, run.length);
+    if (this.#soft.size > 0) for (const { task } of left) this.#soft.delete(task);
+    for (const run of streaksOf(assigned, continuesRun)) this.#startLease(run, state, nowMs, true);
+    if (this.#waiting.size > 0) for (const event of events) if (event.kind === 'task') this.#resume(event.task, state, nowMs);
+  }
+
+  #resume(task: TaskId, state: ClusterState, nowMs: number): void {
+    const renewals = this.#waiting.get(task) ?? [];
+    this.#waiting.delete(task);
+    for (const renew of renewals) renew(state, nowMs);
   }
 
   /**
@@ -124,12 +142,17 @@ export class TaskLeases {
    * applied: otherwise one could end in the meantime, and the agent would believe that it has the task.
    */
   onReceived({ tasks }: CommandOf<'ReceiveTasks'>, state: ClusterState, nowMs: number): void {
+    const received: StoredTask[] = [];
     for (const { task: id, fence } of tasks) {
-      const lease = this.#leases.get(id);
-      const task = state.tasks.get(id);
-      if (lease?.fence !== fence || task?.agent === undefined) continue;
-      this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs });
-      if (lease.phase.is !== 'ending') this.#extend(lease, nowMs);
+      const task = state.tasks.record(id);
+      if (task?.fence === fence) received.push(task);
+    }
+    for (const run of streaksOf(received, continuesRun)) {
+      const [{ fence, agent, generation }] = run;
+      for (const lease of this.#leases.cut(fence, run.length)) {
+        if (agent !== undefined) this.#parts.liveness.beat(agent, generation, { atMs: nowMs });
+        if (lease.phase.is !== 'ending') this.#extend(lease, nowMs);
+      }
     }
   }
 
@@ -142,9 +165,8 @@ export class TaskLeases {
     const note = state.version < versionWith.taskReports ? undefined : question.note;
     const task = state.tasks.get(id);
     if (task === undefined) return respond({ kind: 'failure', failure: failure('unknown_task', `there is no task ${id}`) });
-    const lease = this.#leases.get(id);
+    const [lease] = this.#leases.cut(task.fence, 1);
     if (
-      task.fence !== fence ||
       lease?.fence !== fence ||
       lease.phase.is === 'ending' ||
       (task.agent !== undefined && this.#accused.has(task.agent)) ||
@@ -160,7 +182,8 @@ export class TaskLeases {
     if (task.state !== 'assigned')
       return respond({ kind: 'taskBeat', leaseMs: lease.leaseMs, cancelRequested: task.state === 'cancelling' });
     this.#parts.pipeline.add({ op: 'StartTask', task: id, fence });
-    lease.waiting.push((then, thenMs) => this.renew(question, from, then, thenMs, respond));
+    const again: Renewal = (then, thenMs) => this.renew(question, from, then, thenMs, respond);
+    if (this.#waiting.get(id)?.push(again) === undefined) this.#waiting.set(id, [again]);
     return undefined;
   }
 
@@ -195,22 +218,22 @@ export class TaskLeases {
 
   /** Proposes commands for the leases that are over. Those that Raft takes enter the phase `next`. */
   #proposeFor(isOver: (lease: Lease) => boolean, propose: (leases: readonly Holding[]) => LogIndex | undefined, next: Phase): void {
-    const commands: (readonly [TaskId, Lease])[][] = [];
+    const commands: Lease[][] = [];
     let moves = maxMoves;
     // Without a copy of all leases, which would take ten times as long: there may be a million.
-    for (const [task, lease] of this.#leases) {
+    for (const lease of this.#leases) {
       if (lease.phase.is === 'ending' || !isOver(lease)) continue;
-      if (moves >= maxMoves) {
+      if (moves + lease.tasks.length > maxMoves) {
         if (commands.length === maxCommands) break;
         commands.push([]);
         moves = 0;
       }
-      commands.at(-1)?.push([task, lease]);
-      moves += lease.moves;
+      commands.at(-1)?.push(lease);
+      moves += lease.moves * lease.tasks.length;
     }
     for (const some of commands) {
-      if (propose(some.map(([task, { fence }]) => ({ task, fence }))) === undefined) return;
-      for (const [, lease] of some) lease.phase = next;
+      if (propose(some.flatMap(holdingsOf)) === undefined) return;
+      for (const lease of some) lease.phase = next;
     }
   }
 
@@ -228,30 +251,31 @@ export class TaskLeases {
     const wanted = new Set<Lease | undefined>();
     for (const id of this.#overdue.partOf(all, this.#wants.hasSeenAllOverdue)) {
       const task = state.tasks.record(id);
-      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#leases.get(id));
+      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#soft.get(id));
       else if (task !== undefined && !isWaiting) overdue.push(task);
     }
-    const timed = overdue.map((task) => ({ task, expiresMs: this.#leases.get(task.id)?.expiresMs ?? 0 }));
+    const timed = overdue.map((task) => ({ task, expiresMs: this.#soft.get(task.id)?.expiresMs ?? 0 }));
     const sorted = timed.toSorted((a, b) => a.expiresMs - b.expiresMs).map(({ task }) => task);
-    for (const { id } of this.#wants.takeWanted(sorted, state, ts, nowMs)) wanted.add(this.#leases.get(id));
+    for (const { id } of this.#wants.takeWanted(sorted, state, ts, nowMs)) wanted.add(this.#soft.get(id));
     return wanted;
   }
 
-  #startLease(task: Task, state: ClusterState, nowMs: number, isOnItsWay: boolean): void {
-    const { id, fence, via, agent } = task;
+  #startLease(run: Run, state: ClusterState, nowMs: number, isOnItsWay: boolean): void {
+    const [task] = run;
+    const { fence, via, agent } = task;
     const holder = agent === undefined ? undefined : state.registry.get(agent);
     const leaseMs = leaseMsAt(holder, task.leaseMs);
     const lease: Lease = {
       fence,
+      tasks: run.map(({ id }) => id),
       phase: via === undefined ? held : { is: 'delivering', via },
       isSoft: holder?.soft === true,
       leaseMs,
       sinceMs: nowMs,
       expiresMs: this.#parts.liveness.listenedMs(nowMs) + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
       moves: movesOfEnd(state, task),
-      waiting: [],
     };
-    this.#leases.set(id, lease);
-    if (lease.isSoft) this.#soft.set(id, lease);
+    this.#leases.set(lease);
+    if (lease.isSoft) for (const each of run) for (const own of this.#leases.cut(each.fence, 1)) this.#soft.set(each.id, own);
   }
 }

@@ -30,6 +30,7 @@ export const completeTask = command({
   check: 'none',
   json: ({ result }) => ({ field: 'result', text: result }),
   apply: (machine, report) => defined(completeEach(machine, [report])[0], 'each report has an outcome'),
+  applyRun: completeEach,
 });
 
 /** Gives each report its outcome. Plain reports on tasks that are alike end them as one run. */

@@ -1,4 +1,4 @@
-import { stretchesOf } from '../../core/stretches.ts';
+import { streaksOf } from '../../core/streaks.ts';
 import { areSiblings } from '../../tasks/runs.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { maxItems } from '../bounds.ts';
@@ -32,7 +32,7 @@ export const receiveTasks = command({
       if (task.state !== 'assigned' && task.state !== 'running') return wrongState(task);
       received.push(task);
     }
-    for (const run of stretchesOf(received, areSiblings)) machine.tasks.receive(run);
+    for (const run of streaksOf(received, areSiblings)) machine.tasks.receive(run);
     return done;
   },
 });

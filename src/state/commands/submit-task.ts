@@ -23,4 +23,5 @@ export const submitTask = command({
   // Only the digest, because a node generates the id of a task that has none.
   essence: ({ digest }) => digest,
   apply: (machine, submission) => defined(admitEach(machine, [submission])[0], 'each submission has an outcome'),
+  applyRun: admitEach,
 });

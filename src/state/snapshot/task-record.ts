@@ -36,7 +36,15 @@ const sharedText = ({ shared }: StoredTask): string => JSON.stringify(writeTask(
 /** The options are null if they are those of the task before. */
 function writeSibling(before: StoredTask, { id, payload, digest, fence, result, extras }: StoredTask): SnapshotRecord {
   const options = extras === before.extras ? null : optionsText(extras);
-  return ['sibling', id, payload, digest, fence, result ?? null, options === null || options === optionsText(before.extras) ? null : options];
+  return [
+    'sibling',
+    id,
+    payload,
+    digest,
+    fence,
+    result ?? null,
+    options === null || options === optionsText(before.extras) ? null : options,
+  ];
 }
 
 /** @throws RangeError if the task can't be a sibling of the one before. */
@@ -152,7 +160,19 @@ export function readTask(fields: RecordFields): StoredTask {
 /** In a fixed order, because the text enters the hash of the state. */
 function optionsText(options: TaskOptions = {}): string {
   const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = options;
-  return JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs });
+  return JSON.stringify({
+    title,
+    labels,
+    after,
+    afterFailure,
+    approval,
+    key,
+    inOrder,
+    correlation,
+    traceparent,
+    baggage,
+    attemptTimeoutMs,
+  });
 }
 
 const readOptions = (fields: RecordFields): TaskOptions => fields.field(optionsField);

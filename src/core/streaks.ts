@@ -1,9 +1,9 @@
 /** A list with at least one item. */
-export type Stretch<T> = readonly [T, ...T[]];
+export type Streak<T> = readonly [T, ...T[]];
 
 /** Cuts a list before each item that doesn't continue the one before it. */
-export function stretchesOf<T>(items: Iterable<T>, continues: (before: T, item: T) => boolean): Stretch<T>[] {
-  const stretches: Stretch<T>[] = [];
+export function streaksOf<T>(items: Iterable<T>, continues: (before: T, item: T) => boolean): Streak<T>[] {
+  const streaks: Streak<T>[] = [];
   let open: { readonly items: [T, ...T[]]; last: T } | undefined;
   for (const item of items) {
     if (open !== undefined && continues(open.last, item)) {
@@ -11,8 +11,8 @@ export function stretchesOf<T>(items: Iterable<T>, continues: (before: T, item: 
       open.last = item;
     } else {
       open = { items: [item], last: item };
-      stretches.push(open.items);
+      streaks.push(open.items);
     }
   }
-  return stretches;
+  return streaks;
 }

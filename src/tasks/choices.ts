@@ -1,0 +1,59 @@
+import type { AgentId, TaskId } from '../core/ids.ts';
+import type { Agent } from '../registry/agent.ts';
+import type { Run } from './runs.ts';
+import type { SharedFields } from './stored-task.ts';
+
+/** Assigns a task to an agent. */
+export interface Assignment {
+  readonly task: TaskId;
+  readonly agent: AgentId;
+  readonly generation: number;
+}
+
+/** Of so many choices of one agent, the tasks that are alike are brought together. */
+const windowSize = 32;
+
+interface Window {
+  choices: number;
+  readonly runs: Map<SharedFields, Assignment[]>;
+}
+
+/**
+ * The assignments of one round. Agents and queues take turns task by task, which would leave only runs of one. So a
+ * task moves up to the last one like it that its agent got. Who gets what stays the same, and with it every share.
+ */
+export class Choices {
+  readonly #runs: Assignment[][] = [];
+  readonly #windows = new Map<AgentId, Window>();
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  add(tasks: Run, { id: agent, generation }: Agent): void {
+    const { runs } = this.#windowOf(agent);
+    const [{ shared }] = tasks;
+    const run = runs.get(shared) ?? [];
+    if (run.length === 0) {
+      runs.set(shared, run);
+      this.#runs.push(run);
+    }
+    for (const { id } of tasks) run.push({ task: id, agent, generation });
+    this.#size += tasks.length;
+  }
+
+  all(): Assignment[] {
+    const all: Assignment[] = [];
+    for (const run of this.#runs) for (const assignment of run) all.push(assignment);
+    return all;
+  }
+
+  #windowOf(agent: AgentId): Window {
+    const open = this.#windows.get(agent);
+    if (open !== undefined && open.choices++ < windowSize) return open;
+    const next: Window = { choices: 1, runs: new Map() };
+    this.#windows.set(agent, next);
+    return next;
+  }
+}
