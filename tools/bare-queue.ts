@@ -24,10 +24,11 @@ export function openBareQueue(port: number, name: string): JobQueue {
     });
   return {
     add: (payloads) => Promise.all(payloads.map((payload) => call(kinds.job, JSON.stringify(payload)))),
-    work: ({ slots }, onDone) => {
+    work: ({ slots, onBegun }, onDone) => {
       const take = (): void => send(callFrame(kinds.take, name));
       begin = (job) => {
         const payload: unknown = JSON.parse(job.toString('latin1', 2 + name.length));
+        onBegun?.(payload);
         void call(kinds.write, 'done').then(() => onDone(payload));
         take();
       };

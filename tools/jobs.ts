@@ -1,12 +1,13 @@
 import type { Context } from '../daemon/cli/context.ts';
 import { type JobLoad, type JobRate, type JobSystem, measureJobs, systemAt, withRedis } from '../daemon/commands/bench/jobs.ts';
 import { median } from '../daemon/cli/median.ts';
-import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { type LatencyFigures, withOwnCluster } from '../daemon/commands/bench/measuring.ts';
 import { openBareQueue } from './bare-queue.ts';
 import { withBareNodes } from './floor.ts';
 
 export interface JobsFlags {
   readonly slots: readonly number[];
+  readonly load: readonly JobLoad['load'][];
   readonly jobs: number;
   /** Longest time for each measurement. */
   readonly seconds: number;
@@ -38,14 +39,13 @@ export async function benchJobs(
   const measured: JobsFigures[] = [];
   async function measureAll<Address>(queue: JobsFigures['queue'], system: JobSystem<Address>): Promise<void> {
     for (const slots of flags.slots)
-      for (const load of ['50/s', 'singly', 'in bulk'] as const) {
+      for (const load of flags.load) {
         const rate = await measureJobs(system, { load, workers: 1, slots, jobs, seconds, valueBytes: 256 }, interrupt);
         measured.push({ bench: 'jobs', queue, slots, load, ...rate });
         const same = measured.filter((one) => one.queue === queue && one.slots === slots && one.load === load);
         if (same.length < flags.rounds) continue;
-        const of = (field: keyof JobRate['took']): number => median(same.map(({ took }) => took[field]));
-        const took = { p50Ms: of('p50Ms'), p99Ms: of('p99Ms'), p999Ms: of('p999Ms') };
-        report({ bench: 'jobs', queue, slots, load, jobsPerSecond: median(same.map((one) => one.jobsPerSecond)), took });
+        const [took, waited] = [mediansOf(same.map((one) => one.took)), mediansOf(same.map((one) => one.waited))];
+        report({ bench: 'jobs', queue, slots, load, jobsPerSecond: median(same.map((one) => one.jobsPerSecond)), took, waited });
       }
   }
   const script = new URL('jobs-worker.js', import.meta.url);
@@ -55,4 +55,9 @@ export async function benchJobs(
       await withBareNodes(interrupt, flags.packages, ({ port }) => measureAll('bare', { address: port, open: openBareQueue, script }));
     if (flags.besideBullmq) await withRedis(interrupt, (address) => measureAll('bullmq', systemAt(address)));
   }
+}
+
+function mediansOf(rounds: readonly LatencyFigures[]): LatencyFigures {
+  const of = (field: keyof LatencyFigures): number => median(rounds.map((round) => round[field]));
+  return { p50Ms: of('p50Ms'), p99Ms: of('p99Ms'), p999Ms: of('p999Ms') };
 }

@@ -10,6 +10,8 @@ import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
 import type { FloorFlags } from './floor.ts';
+import { jobLoads } from '../daemon/commands/bench/jobs.ts';
+import type { BacklogFlags } from './backlog.ts';
 import type { JobsFlags } from './jobs.ts';
 import type { McpBenchFlags } from './mcp.ts';
 import type { RestartBenchFlags } from './restart.ts';
@@ -137,9 +139,10 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
   bench
     .command('jobs')
     .description('tasks from being added to completed by a worker of the client library')
-    .option('--slots <list>', 'comma-separated numbers of handlers of the worker', wholeNumbers(1, 512), [1, 50, 512])
-    .option('--jobs <n>', 'tasks for each measurement', wholeNumber(1, 1_000_000), 20_000)
-    .option('--seconds <n>', 'longest time for each measurement', wholeNumber(1, 3600), 5)
+    .option('--slots <list>', 'comma-separated numbers of handlers of the worker', wholeNumbers(1, 512), [50])
+    .option('--load <list>', `comma-separated ways to add tasks: ${jobLoads.join(', ')}`, someOf(jobLoads), [...jobLoads])
+    .option('--jobs <n>', 'tasks for each measurement', wholeNumber(1, 1_000_000), 100_000)
+    .option('--seconds <n>', 'longest time for each measurement', wholeNumber(1, 3600), 120)
     .option('--rounds <n>', 'how often all is measured', wholeNumber(1, 100), 3)
     .option('--beside-bullmq', 'also measure BullMQ on one Redis server, in turn', false)
     .option('--beside-bare', 'also measure three bare Node processes, in turn: the most that this machine allows', false)
@@ -147,10 +150,22 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
     .action(async (flags: JobsFlags) => {
       const { benchJobs } = await import('./jobs.ts');
       await benchJobs(flags, context, (figures) => {
-        const { queue, slots, load, jobsPerSecond, took } = figures;
+        const { queue, slots, load, jobsPerSecond, took, waited } = figures;
         const name = `${queue.padEnd(8)} ${String(slots).padStart(4)} slots, ${load.padEnd(8)}`;
-        print(figures, `${name} ${String(jobsPerSecond).padStart(6)} jobs/s, ${took.p50Ms} ms at the median, ${took.p99Ms} ms at p99`);
+        const times = `begun after ${waited.p50Ms} ms and completed after ${took.p50Ms} ms at the median, ${took.p99Ms} ms at p99`;
+        print(figures, `${name} ${String(jobsPerSecond).padStart(6)} jobs/s, ${times}`);
       });
+    });
+  bench
+    .command('backlog')
+    .description('memory of three nodes with many waiting tasks, and the time until a killed one has them all again')
+    .option('--tasks <n>', 'number of waiting tasks', wholeNumber(1, 1_000_000), 1_000_000)
+    .option('--rounds <n>', 'number of restarts', wholeNumber(1, 100), 3)
+    .action(async (flags: BacklogFlags) => {
+      const { benchBacklog } = await import('./backlog.ts');
+      const figures = await benchBacklog(flags, context);
+      const { filledMB, restartMs, restartedMB } = figures;
+      print(figures, `resident: ${filledMB.join(', ')} MB; a restart takes ${restartMs} ms, and leaves ${restartedMB} MB`);
     });
   bench
     .command('traces')

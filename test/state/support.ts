@@ -6,7 +6,8 @@ import type { CommandResult, ResultValue } from '../../src/state/results.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import type { Task, TaskState } from '../../src/tasks/task.ts';
+import type { StoredTask } from '../../src/tasks/stored-task.ts';
+import type { TaskState } from '../../src/tasks/task.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;
 type RegisterAgent = CommandOf<'RegisterAgent'>;
@@ -107,8 +108,8 @@ export class Log {
     return value.session;
   }
 
-  task(id = t1): Task {
-    const task = this.state.tasks.get(id);
+  task(id = t1): StoredTask {
+    const task = this.state.tasks.record(id);
     assert(task !== undefined, `${id} is known`);
     return task;
   }

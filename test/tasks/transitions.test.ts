@@ -476,7 +476,7 @@ describe("tasks: a holder's commands (protocols 5.3)", () => {
 
     for (let i = 0; i < 31; i++) log.must({ op: 'ExpireLeases', leases: [{ task: t1, fence: log.assign() }] });
     log.must({ op: 'ReleaseTask', task: t1, fence: log.assign() });
-    const spared = { ...log.task() };
+    const spared = log.task().toJSON();
     log.must({ op: 'ExpireLeases', leases: [{ task: t1, fence: log.assign() }] });
 
     expect(spared).to.include({ state: 'pending', attempt: 0, releases: 32 });

@@ -12,6 +12,8 @@ export interface JobsDone {
   readonly endMs: number;
   /** From adding each job to its acknowledged completion. */
   readonly tookMs: readonly number[];
+  /** From adding each job to the start of its handler. */
+  readonly waitedMs: readonly number[];
 }
 
 export type OpenQueue<Address> = (address: Address, name: string) => JobQueue;
@@ -20,13 +22,19 @@ export type OpenQueue<Address> = (address: Address, name: string) => JobQueue;
 let wanted = Infinity;
 let sinceMs = 0;
 let tookMs: number[] = [];
+let waitedMs: number[] = [];
 const queues: JobQueue[] = [];
 
 function report(): void {
-  const done: JobsDone = { endMs: sharedMs(), tookMs };
+  const done: JobsDone = { endMs: sharedMs(), tookMs, waitedMs };
   process.send?.(done);
-  tookMs = [];
+  [tookMs, waitedMs] = [[], []];
   wanted = Infinity;
+}
+
+function onBegun(payload: unknown): void {
+  const { addedMs } = Object(payload);
+  if (addedMs >= sinceMs) waitedMs.push(sharedMs() - addedMs);
 }
 
 function onDone(payload: unknown): void {
@@ -45,11 +53,11 @@ async function follow<Address>(order: WorkerOrder<Address>, open: OpenQueue<Addr
     process.exit();
   } else if ('report' in order) {
     ({ report: wanted, sinceMs } = order);
-    tookMs = [];
+    [tookMs, waitedMs] = [[], []];
   } else {
     const { address, name, workers, slots } = order;
     for (let i = 0; i < workers; i++) queues.push(open(address, name));
-    await Promise.all(queues.map((queue, i) => queue.work({ id: `${name}-${i}`, slots }, onDone)));
+    await Promise.all(queues.map((queue, i) => queue.work({ id: `${name}-${i}`, slots, onBegun }, onDone)));
     report();
   }
 }

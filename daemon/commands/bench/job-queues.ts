@@ -10,12 +10,14 @@ export type QueueAddress =
 export interface JobWorker {
   readonly id: string;
   readonly slots: number;
+  /** Called by each handler. */
+  readonly onBegun?: (payload: unknown) => void;
 }
 
 /** A job queue as its users see it. Each has its own connections. */
 export interface JobQueue {
-  /** Resolves when all jobs are acknowledged. */
-  add(payloads: readonly object[]): Promise<unknown>;
+  /** Resolves when all jobs are acknowledged. With `ids`, jobs also have a label and a requirement, if they can. */
+  add(payloads: readonly object[], ids?: readonly string[]): Promise<unknown>;
   /** Starts a worker whose handler does nothing. `onDone` is called when a job's completion is acknowledged. */
   work(worker: JobWorker, onDone: (payload: unknown) => void): Promise<void>;
   close(): Promise<void>;
@@ -27,16 +29,26 @@ export function openQueue(address: QueueAddress, name: string): JobQueue {
   return bullMq(address.port, address.directory, name);
 }
 
+const capability = 'bench';
+
 function quorate(endpoints: readonly string[], type: string): JobQueue {
   const client = createClient({ endpoints });
   let stop = async (): Promise<void> => {};
   return {
-    add: async (payloads) => {
+    add: async (payloads, ids) => {
       const [first] = payloads;
-      if (payloads.length === 1) await client.tasks.submit({ type, payload: first });
+      const described = (id: string, at: number) => ({
+        id,
+        type,
+        payload: payloads[at],
+        labels: { tenant: `t${at % 8}` },
+        requires: [capability],
+      });
+      if (ids !== undefined) await client.tasks.submitAll(ids.map(described));
+      else if (payloads.length === 1) await client.tasks.submit({ type, payload: first });
       else await client.tasks.submitAll(payloads.map((payload) => ({ type, payload })));
     },
-    work: async ({ id: agent, slots }, onDone) => {
+    work: async ({ id: agent, slots, onBegun }, onDone) => {
       const payloads = new Map<number, unknown>();
       const { complete } = client.tasks;
       client.tasks.complete = async (id, fence, ...rest) => {
@@ -45,8 +57,11 @@ function quorate(endpoints: readonly string[], type: string): JobQueue {
         payloads.delete(fence);
         return answer;
       };
-      const worker = createWorker({ client, agent: { id: agent, capabilities: [], concurrency: slots } });
-      worker.onTask(type, async ({ payload }, { fence }) => void payloads.set(fence, payload));
+      const worker = createWorker({ client, agent: { id: agent, capabilities: [capability], concurrency: slots } });
+      worker.onTask(type, async ({ payload }, { fence }) => {
+        onBegun?.(payload);
+        payloads.set(fence, payload);
+      });
       stop = () => worker.drain();
       await worker.start();
     },
@@ -65,7 +80,7 @@ interface BullMq {
   ) => { addBulk(jobs: readonly object[]): Promise<unknown>; add(name: string, data: object): Promise<unknown>; close(): Promise<void> };
   readonly Worker: new (
     name: string,
-    handle: () => Promise<void>,
+    handle: (job: { readonly data: unknown }) => Promise<void>,
     options: object,
   ) => {
     on(event: 'completed', listener: (job: { readonly data: unknown }) => void): void;
@@ -80,13 +95,14 @@ function bullMq(port: number, directory: string, name: string): JobQueue {
   const queue = new Queue(name, { connection });
   let stop = async (): Promise<void> => {};
   return {
-    add: async (payloads) => {
+    add: async (payloads, ids) => {
       const [first] = payloads;
-      if (payloads.length === 1 && first !== undefined) await queue.add('job', first);
+      if (ids !== undefined) await queue.addBulk(ids.map((jobId, at) => ({ name: 'job', data: payloads[at], opts: { jobId } })));
+      else if (payloads.length === 1 && first !== undefined) await queue.add('job', first);
       else await queue.addBulk(payloads.map((data) => ({ name: 'job', data })));
     },
-    work: async ({ slots }, onDone) => {
-      const worker = new Worker(name, async () => {}, { connection, concurrency: slots });
+    work: async ({ slots, onBegun }, onDone) => {
+      const worker = new Worker(name, async ({ data }) => onBegun?.(data), { connection, concurrency: slots });
       worker.on('completed', ({ data }) => onDone(data));
       stop = () => worker.close();
       await worker.waitUntilReady();

@@ -27,8 +27,11 @@ export const systemAt = (address: QueueAddress): JobSystem<QueueAddress> => ({
   script: new URL('./queue-worker.js', import.meta.url),
 });
 
+/** How jobs are added. `with ids` is in bulk, with ids of their own, a label and a requirement. */
+export const jobLoads = ['singly', 'in bulk', 'with ids', '50/s'] as const;
+
 export interface JobLoad {
-  readonly load: 'singly' | 'in bulk' | '50/s';
+  readonly load: (typeof jobLoads)[number];
   readonly workers: number;
   /** Handlers of each worker. */
   readonly slots: number;
@@ -43,6 +46,8 @@ export interface JobRate {
   readonly jobsPerSecond: number;
   /** From adding a job to its acknowledged completion. */
   readonly took: LatencyFigures;
+  /** From adding a job to the start of its handler. */
+  readonly waited: LatencyFigures;
 }
 
 const packages = ['bullmq@6.7.12', 'ioredis@5'];
@@ -50,6 +55,7 @@ const bulk = 500;
 /** Calls in flight when jobs are added singly. */
 const callers = 64;
 const slowRate = 50;
+const maxSlowSeconds = 10;
 /** Jobs before each measurement. */
 export const warmUp = 2000;
 const warmUpMs = 120_000;
@@ -65,12 +71,16 @@ export async function measureJobs<Address>(
 ): Promise<JobRate> {
   if (interrupt.aborted) throw interrupted();
   const withinMs = 1000 * seconds;
-  const loads = { '50/s': [slowRate * seconds, addSlowly], singly: [jobs, addSingly], 'in bulk': [jobs, addInBulk] } as const;
-  const [count, add] = loads[load];
+  const add = { singly: addSingly, 'in bulk': addInBulk, 'with ids': addInBulk, '50/s': addSlowly }[load];
+  const count = load === '50/s' ? slowRate * Math.min(seconds, maxSlowSeconds) : jobs;
   const name = `${load.replace(/\W/g, '-')}-${workers}x${slots}`;
   const queue = open(address, name);
   const text = 'x'.repeat(valueBytes);
-  const addJobs: AddJobs = (length) => queue.add(Array.from({ length }, () => ({ addedMs: sharedMs(), text })));
+  let added = 0;
+  const addJobs: AddJobs = (length) => {
+    const payloads = Array.from({ length }, () => ({ addedMs: sharedMs(), text }));
+    return queue.add(payloads, load === 'with ids' ? payloads.map(() => `${name}-${added++}`) : undefined);
+  };
   const worker = new OrderProcess<WorkerOrder<Address>, JobsDone>(script, interrupt);
   try {
     await worker.ask({ address, name, workers, slots });
@@ -80,15 +90,19 @@ export async function measureJobs<Address>(
     const beganMs = sharedMs();
     let isOver = false;
     const done = doneBy(worker, count, withinMs).finally(() => (isOver = true));
-    const [{ endMs, tookMs }] = await Promise.all([done, add(addJobs, count, () => isOver)]);
+    const [{ endMs, tookMs, waitedMs }] = await Promise.all([done, add(addJobs, count, () => isOver)]);
     if (tookMs.length === 0) throw tooSlow(0, withinMs);
-    const latencies = new Latencies();
-    for (const ms of tookMs) latencies.record(ms);
-    return { jobsPerSecond: Math.round((1000 * tookMs.length) / (endMs - beganMs)), took: latencies.figures };
+    return { jobsPerSecond: Math.round((1000 * tookMs.length) / (endMs - beganMs)), took: figuresOf(tookMs), waited: figuresOf(waitedMs) };
   } finally {
     await worker.stop('stop');
     await queue.close();
   }
+}
+
+function figuresOf(durations: readonly number[]): LatencyFigures {
+  const latencies = new Latencies();
+  for (const ms of durations) latencies.record(ms);
+  return latencies.figures;
 }
 
 type AddJobs = (count: number) => Promise<unknown>;

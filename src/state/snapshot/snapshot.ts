@@ -374,10 +374,8 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       tasks.addOrphan(readOrphan(fields), limits);
       break;
     case 'task':
-      restoreTask(parts, readTask(fields));
-      break;
     case 'sibling':
-      restoreTask(parts, readSibling(fields, tasks.newest));
+      restoreTask(parts, kind === 'task' ? readTask(fields) : readSibling(fields, tasks.newest));
       break;
     case 'idempotent':
       idempotency.restore(fields.text(), readFirstAnswer(fields));

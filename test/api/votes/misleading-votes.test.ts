@@ -32,10 +32,10 @@ async function ballot(about: object, payload: string, choice = 'approve', log = 
 describe('api: the approval of a task', () => {
   const about = { kind: 'task-approve', subject: 'task:t' };
   const task = waiting().task(taskId('t'));
-  const later = approvalPayload({ ...task, extras: { asked: { index: 500_000, ts: 0 } } });
+  const later = approvalPayload({ ...task.toJSON(), extras: { asked: { index: 500_000, ts: 0 } } });
 
   it('is refused for a task that may take the id later, and for a later retry', async () => {
-    expect(await ballot(about, approvalPayload({ ...task, digest: 'another' }))).to.equal('wrong_state');
+    expect(await ballot(about, approvalPayload({ ...task.toJSON(), digest: 'another' }))).to.equal('wrong_state');
     expect(await ballot({ ...about, subject: 'task:unknown' }, later)).to.equal('wrong_state');
     expect(await ballot(about, later)).to.equal('wrong_state');
   });

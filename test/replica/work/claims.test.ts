@@ -229,7 +229,7 @@ describe('node: claims', () => {
     const first = leader.claim({ max: 4 });
     leader.apply(submission({ task: t2 }));
     leader.wait(60_000);
-    const untouched = { ...leader.log.task(t2) };
+    const untouched = leader.log.task(t2).toJSON();
     const second = leader.claim({ max: 3 });
 
     expect(idsOf(first)).to.deep.equal([t1]);
