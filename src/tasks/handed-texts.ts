@@ -37,3 +37,10 @@ interface Texts {
 /** Length of the text that goes to the agent with a task, but for some short fields. */
 export const handedLength = ({ payload, baggage, after }: Texts): number =>
   (after ?? []).reduce((sum, { id, result }) => sum + id.length + (result?.length ?? 0) + 64, payload.length + (baggage?.length ?? 0));
+
+/** The same for all tasks of an answer. */
+export function answerLength(tasks: readonly Texts[]): number {
+  let length = 0;
+  for (const task of tasks) length += handedLength(task);
+  return length;
+}

@@ -390,14 +390,14 @@ export class ClientConnection {
         return task === undefined ? null : node.taskHeartbeat(task, fence, report);
       }
       case 'claim': {
-        const request = claimIn(r);
-        const { agent, generation } = request;
+        const claim = claimIn(r);
+        const { agent, generation } = claim.request;
         await knowRegistration(node, generation);
         check({ agent, generation });
         if (signal?.aborted === true) return [];
         this.#speaksFor(agent, generation);
         const inTurn = this.#replies.inTurn.bind(this.#replies, id);
-        return claimFor(this.#caller, node, request, signal, inTurn, this.#handovers);
+        return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
       }
       case 'sub': {
         const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.optional(() => r.int())];

@@ -8,10 +8,11 @@ import { isObject } from '../../core/object-of.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../../node/service.ts';
 import type { ClaimRequest } from '../../replica/work/claims.ts';
 import type { Subject } from '../../state/subject.ts';
-import { handedLength } from '../../tasks/handed-texts.ts';
+import { answerLength } from '../../tasks/handed-texts.ts';
 import { maxKeyLength, maxNameLength, maxOutputBytes, maxProgress, maxProgressNoteLength, maxTags } from '../../state/bounds.ts';
 import type { SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
+import { runsOf } from '../../wire/claimed-runs.ts';
 import { decodeSessionCommand } from '../../wire/commands.ts';
 import { maxClaimWaitMs } from '../../wire/limits.ts';
 import { maxOutputOffset } from '../../wire/output.ts';
@@ -105,19 +106,19 @@ export function checkCell(name: string, own: Cell | undefined): void {
 export async function claimFor(
   caller: Caller,
   node: Pick<NodeService, 'claim' | 'takeBack'>,
-  request: ClaimRequest,
+  { request, form }: StreamClaim,
   signal: AbortSignal | undefined,
   inTurn: (make: () => LargeValue, bytes: number) => unknown,
   handovers: Handovers,
 ): Promise<unknown> {
   const tasks = await node.claim(request, { signal });
-  const bytes = tasks.reduce((sum, task) => sum + handedLength(task), 0);
+  const bytes = answerLength(tasks);
   try {
     return await inTurn(() => {
       const refused = caller.refusalOf('work');
       if (refused !== undefined) throw new QuorateError(refused);
       handovers.add(request.agent, tasks, bytes);
-      return [tasks, bytes];
+      return [form === 'runs' ? runsOf(tasks) : tasks, bytes];
     }, bytes);
   } catch (error) {
     node.takeBack(
@@ -163,14 +164,22 @@ export interface Beat {
 /** The result is only valid if the reader is `ok`. */
 export const beatIn = (r: FieldReader): Beat => ({ agent: r.name(agentId) ?? unnamed, generation: r.int(), report: reportIn(r) });
 
-/** The same for a claim. */
-export const claimIn = (r: FieldReader): ClaimRequest => ({
+interface StreamClaim {
+  readonly request: ClaimRequest;
+  /** Says whether the answer has a record for each task, or for each run. */
+  readonly form: 'tasks' | 'runs';
+}
+
+/** The result is only valid if the reader is `ok`. */
+export const claimIn = (r: FieldReader): StreamClaim => ({ request: {
   agent: r.name(agentId) ?? unnamed,
   generation: r.int(),
   max: r.int(1, 256),
   waitMs: r.int(0, maxClaimWaitMs),
   types: r.optional(() => r.texts(maxTags, maxNameLength)),
   ...r.optional(() => ({ maxText: r.int(1, maxStreamMessageBytes) })),
+},
+ form: r.optional(() => r.oneOf(['tasks', 'runs'])) ?? 'tasks',
 });
 
 const unnamed = agentId('unnamed');

@@ -8,8 +8,6 @@ import type {
   AgentRegistration,
   AgentReport,
   CallOptions,
-  ClaimedTask,
-  ClaimOptions,
   ClusterStatus,
   DrainOptions,
   HeartbeatAnswer,
@@ -17,6 +15,7 @@ import type {
   RegisteredOptions,
   WriteOptions,
 } from '../types.ts';
+import { claimCall } from './claim.ts';
 import type { Requester } from './requester.ts';
 
 type Registered = { generation: number; heartbeatMs: number };
@@ -37,16 +36,7 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
      * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
      * withdraws the claim at the node; tasks assigned just before are still returned.
      */
-    claim: (
-      id: string,
-      generation: number,
-      { max = 1, waitMs: claimMs = 0, types, maxText }: ClaimOptions,
-      options: CallOptions = {},
-    ): Promise<readonly ClaimedTask[]> =>
-      via.request('claim', [id, generation, max, claimMs, types ?? null, ...(maxText === undefined ? [] : [maxText])], {
-        ...options,
-        timeoutMs: claimMs + (options.timeoutMs ?? via.timeoutMs),
-      }),
+    claim: claimCall(via),
     /**
      * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
      * fetches them.

@@ -98,7 +98,7 @@ export function taskCalls(via: Requester) {
 /** For agents that hold a task. `Worker` does all of this. */
 const holderCalls = (via: Requester) => ({
   complete: async (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> => {
-    const text = jsonOf(`result of ${id}`, result, maxResultLength);
+    const text = resultText(id, result, options);
     return await change(via, id, (task) => ({ op: 'CompleteTask', task, fence, result: text }), options);
   },
   /** `error` is truncated to 4096 characters. */
@@ -138,6 +138,14 @@ async function change(via: Requester, id: string, commandOf: (task: TaskId) => C
     isReport && (usage !== undefined || begun === false) && merged(command, { usage, begun: begun === false ? begun : undefined });
   const { index, value } = await (later ? via.write(later, options, command) : via.write(command, options));
   return { id, state: ofKind(value, 'task').state, index, ok: true, value };
+}
+
+/** @throws QuorateError if the result is not JSON, or too long. */
+function resultText(id: string, result: unknown, { serialized }: ReportOptions): string {
+  // A program that wraps `complete` may pass on another result than the worker's.
+  if (serialized?.json === undefined || serialized.result !== result) return jsonOf(`result of ${id}`, result, maxResultLength);
+  checkLength(`result of ${id}`, serialized.json, maxResultLength);
+  return serialized.json;
 }
 
 function answerGate(

@@ -1,6 +1,15 @@
 import type { ClaimedTask } from '../types.ts';
 import type { HandlerOutcome } from './outcome.ts';
+import { newUpload } from './send-window.ts';
 import { TaskNews } from './task-news.ts';
+
+/** Tasks that have come in one answer, with leases of one length. They share a receipt, and at first a lease. */
+export interface Run {
+  readonly arrivedMs: number;
+  readonly leaseMs: number;
+  /** Those that are not done, by fence. Only `Runs` changes it. */
+  readonly attempts: Map<number, Attempt>;
+}
 
 /** Why an attempt ends before its handler does. */
 export type StopReason =
@@ -90,13 +99,15 @@ export const isOutcome = (report: AttemptReport): report is HandlerOutcome =>
  */
 export class Attempt {
   readonly task: ClaimedTask;
+  readonly run: Run;
   readonly news = new TaskNews();
-  readonly #arrivedMs: number;
+  /** The place of its report in the `SendWindow`. */
+  readonly upload = newUpload();
   #phase: AttemptPhase = { is: 'received' };
 
-  constructor(task: ClaimedTask, nowMs: number) {
+  constructor(task: ClaimedTask, run: Run) {
     this.task = task;
-    this.#arrivedMs = nowMs;
+    this.run = run;
   }
 
   get phase(): AttemptPhase {
@@ -151,8 +162,7 @@ export class Attempt {
     // A release costs the task no attempt, but the end of its lease would.
     if (event.is === 'lapse' && event.reason === 'lost' && (reason === 'released' || reason === 'cut-off')) return this.#reportStop(reason);
     if (event.is !== 'tick') return [];
-    // With its slot, one handler that hangs could stop a whole list.
-    if (this.#isTimedOut(nowMs - overtimeMs)) return [{ is: 'vacate' }, ...this.#reportStop(reason)];
+    if (this.#isOvertime(nowMs)) return [{ is: 'vacate' }, ...this.#reportStop(reason)];
     return nowMs >= sinceMs + stopPatienceMs ? [{ is: 'warn', of: 'stuck-handler' }, ...this.#reportStop(reason)] : [];
   }
 
@@ -163,12 +173,17 @@ export class Attempt {
 
   /** A handler that has outlasted its attempt takes up its slot until it ends, or until the attempt's timeout. */
   #stepWithoutHandler(event: AttemptEvent, nowMs: number): Actions {
-    return event.is === 'handler-ended' || this.#isTimedOut(nowMs - overtimeMs) ? [{ is: 'vacate' }] : [];
+    return event.is === 'handler-ended' || this.#isOvertime(nowMs) ? [{ is: 'vacate' }] : [];
   }
 
   #isTimedOut(atMs: number): boolean {
     const { attemptTimeoutMs } = this.task;
-    return attemptTimeoutMs !== undefined && atMs >= this.#arrivedMs + attemptTimeoutMs;
+    return attemptTimeoutMs !== undefined && atMs >= this.run.arrivedMs + attemptTimeoutMs;
+  }
+
+  /** Whether a handler has to give up its slot. Otherwise one that hangs could stop a whole list. */
+  #isOvertime(nowMs: number): boolean {
+    return this.#isTimedOut(nowMs - overtimeMs);
   }
 
   #giveBack(): Actions {

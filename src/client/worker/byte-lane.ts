@@ -1,10 +1,13 @@
-import { TransientMap } from '../../core/transient-map.ts';
+/** The share of one item in a lane. Only that lane changes it. */
+export interface LanePlace {
+  /** Undefined unless it is admitted. */
+  bytes: number | undefined;
+}
 
 /** Admits so many bytes at once. The others wait for their turn, in order. One that exceeds the limit passes alone. */
 export class ByteLane {
   readonly #maxBytes: (nextBytes: number) => number;
-  readonly #admitted = new TransientMap<object, number>();
-  readonly #waiting = new Map<object, { readonly bytesOf: () => number; readonly resolve: () => void }>();
+  readonly #waiting = new Map<LanePlace, { readonly bytesOf: () => number; readonly resolve: () => void }>();
   #bytes = 0;
 
   constructor(maxBytes: (nextBytes: number) => number) {
@@ -24,55 +27,48 @@ export class ByteLane {
   }
 
   /** Undefined if it is admitted. Its size may change while it waits. A further call takes over the wait. */
-  enter(key: object, bytesOf: () => number): Promise<void> | undefined {
-    if (this.#admitted.has(key)) return undefined;
-    if (this.#waiting.size > 0 || !this.#fits(bytesOf())) return new Promise((resolve) => this.#waiting.set(key, { bytesOf, resolve }));
-    this.#count(key, bytesOf());
-    return undefined;
+  enter(place: LanePlace, bytesOf: () => number): Promise<void> | undefined {
+    if (place.bytes !== undefined || (this.#waiting.size === 0 && this.#admit(place, bytesOf()))) return undefined;
+    return new Promise((resolve) => this.#waiting.set(place, { bytesOf, resolve }));
   }
 
-  isWaiting(key: object): boolean {
-    return this.#waiting.has(key);
-  }
-
-  /** Undefined unless it is admitted. */
-  bytesOf(key: object): number | undefined {
-    return this.#admitted.get(key);
+  isWaiting(place: LanePlace): boolean {
+    return this.#waiting.has(place);
   }
 
   /** Counts it with this size from now on, whether or not that fits. */
-  set(key: object, bytes: number): void {
-    this.#count(key, bytes);
-    this.#passOn();
+  set(place: LanePlace, bytes: number): void {
+    this.#bytes += bytes - (place.bytes ?? 0);
+    place.bytes = bytes;
+    if (this.#waiting.size > 0) this.#passOn();
   }
 
   /** Also ends its wait. */
-  leave(key: object): void {
-    this.#endWait(key);
-    this.#count(key, 0);
-    this.#admitted.delete(key);
+  leave(place: LanePlace): void {
+    this.#bytes -= place.bytes ?? 0;
+    place.bytes = undefined;
+    if (this.#waiting.size === 0) return;
+    this.#endWait(place);
     this.#passOn();
   }
 
   #passOn(): void {
-    for (const [key, { bytesOf }] of this.#waiting) {
-      if (!this.#fits(bytesOf())) break;
-      this.#count(key, bytesOf());
-      this.#endWait(key);
+    for (const [place, { bytesOf }] of this.#waiting) {
+      if (!this.#admit(place, bytesOf())) break;
+      this.#endWait(place);
     }
   }
 
-  #fits(bytes: number): boolean {
-    return this.isEmpty || this.#bytes + bytes <= this.#maxBytes(bytes);
+  /** False if it doesn't fit. */
+  #admit(place: LanePlace, bytes: number): boolean {
+    if (this.#bytes > 0 && this.#bytes + bytes > this.#maxBytes(bytes)) return false;
+    this.#bytes += bytes;
+    place.bytes = bytes;
+    return true;
   }
 
-  #count(key: object, bytes: number): void {
-    this.#bytes += bytes - (this.#admitted.get(key) ?? 0);
-    this.#admitted.set(key, bytes);
-  }
-
-  #endWait(key: object): void {
-    this.#waiting.get(key)?.resolve();
-    this.#waiting.delete(key);
+  #endWait(place: LanePlace): void {
+    this.#waiting.get(place)?.resolve();
+    this.#waiting.delete(place);
   }
 }

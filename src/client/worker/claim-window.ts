@@ -1,4 +1,4 @@
-import { handedLength } from '../../tasks/handed-texts.ts';
+import { answerLength } from '../../tasks/handed-texts.ts';
 import type { QuorateClient } from '../client.ts';
 import { Lane } from '../lane.ts';
 import type { ClaimedTask, ClaimOptions } from '../types.ts';
@@ -41,7 +41,7 @@ export class ClaimWindow {
     const { agents, surroundings } = this.#client;
     const sentMs = surroundings.now();
     const tasks = await agents.claim(agent, generation, { ...wanted, maxText: this.#maxText }, { signal, cell: this.#cell });
-    const text = tasks.reduce((sum, task) => sum + handedLength(task), 0);
+    const text = answerLength(tasks);
     const tookMs = surroundings.now() - sentMs;
     this.#lastAnswer = { text, tookMs };
     if (tookMs >= 2 * quickMs) this.#maxText = least;

@@ -12,16 +12,26 @@ type Input =
   | { readonly is: 'fetched'; readonly task: WorkerTask }
   | { readonly is: 'failed'; readonly error: unknown };
 
+export interface HandlerEnd {
+  readonly attempt: Attempt;
+  readonly outcome: HandlerOutcome;
+}
+
 /** One call of the user's handler: its task, its context and its signal. */
 export class HandlerCall {
-  readonly abort = new AbortController();
   readonly #attempt: Attempt;
   readonly #client: QuorateClient;
   #input: Input = { is: 'claimed' };
+  /** Made on first use, because it costs more than a quick handler. */
+  #abort: AbortController | undefined;
 
   constructor(attempt: Attempt, client: QuorateClient) {
     this.#attempt = attempt;
     this.#client = client;
+  }
+
+  get abort(): AbortController {
+    return (this.#abort ??= new AbortController());
   }
 
   /** Undefined if the input is ready. Otherwise resolves once the results that the claim has omitted are read. */
@@ -35,15 +45,18 @@ export class HandlerCall {
     if (this.#input.is === 'fetching') this.abort.abort();
   }
 
-  /** Begins the handler at once. Never rejects. */
-  async run(handler: TaskHandler | undefined): Promise<HandlerOutcome> {
+  /** Begins the handler at once. Calls `onEnd` once, possibly before it returns. */
+  run(handler: TaskHandler | undefined, onEnd: (end: HandlerEnd) => void): void {
+    const attempt = this.#attempt;
+    const onResult = (result: unknown): void => onEnd({ attempt, outcome: outcomeOfResult(result) });
+    const onThrown = (thrown: unknown): void => onEnd({ attempt, outcome: outcomeOfThrown(thrown, this.#client.surroundings) });
     try {
-      if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${this.#attempt.task.type}`);
+      if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${attempt.task.type}`);
       if (this.#input.is === 'failed') throw this.#input.error;
-      const task = this.#input.is === 'fetched' ? this.#input.task : workerTask(this.#attempt);
-      return outcomeOfResult(await handler(task, taskContext(this.#attempt, this.abort)));
+      const task = this.#input.is === 'fetched' ? this.#input.task : workerTask(attempt);
+      Promise.resolve(handler(task, taskContext(attempt, this))).then(onResult, onThrown);
     } catch (thrown) {
-      return outcomeOfThrown(thrown, this.#client.surroundings);
+      onThrown(thrown);
     }
   }
 
@@ -57,11 +70,11 @@ export class HandlerCall {
   }
 }
 
-function taskContext({ task, news }: Attempt, abort: AbortController): TaskContext {
+/** A plain object whose functions need no `this`, because handlers destructure and spread it. */
+function taskContext({ task, news }: Attempt, call: HandlerCall): TaskContext {
   return {
-    // Node.js makes the signal when it is first read, which takes longer than a quick handler.
     get signal() {
-      return abort.signal;
+      return call.abort.signal;
     },
     attempt: task.attempt,
     fence: task.fence,

@@ -17,10 +17,10 @@ interface Proof {
   readonly leaseMs: number;
 }
 
-type Renewal = { readonly is: 'regular' } | { readonly is: 'extra'; readonly atMs: number } | { readonly is: 'in-flight' };
+type Renewal = { readonly is: 'regular' } | { readonly is: 'extra'; readonly atMs: number } | { readonly is: 'in-flight' | 'refused' };
 
 /**
- * The times of one task's lease, by the worker's monotonic clock. Pure.
+ * The times of the lease of a run or of one task, by the worker's monotonic clock. Pure.
  *
  * A lease counts from when its proof was *sent*, less a tenth, so a handler stops before the cluster gives its task
  * away. The cluster also takes all tasks of an agent that is silent for its time to live. That counts less a fifth,
@@ -29,6 +29,8 @@ type Renewal = { readonly is: 'regular' } | { readonly is: 'extra'; readonly atM
 export class WorkerLease {
   readonly #ttlMs: number;
   #proof: Proof;
+  /** When the next regular renewal is due. */
+  #renewAtMs: number;
   #renewal: Renewal = { is: 'regular' };
   /** When the process woke from a long pause, unless a renewal has confirmed the lease since. */
   #wokeMs: number | undefined;
@@ -36,6 +38,14 @@ export class WorkerLease {
   constructor(leaseMs: number, ttlMs: number, nowMs: number) {
     this.#ttlMs = ttlMs;
     this.#proof = { by: 'claim', sentMs: nowMs, answeredMs: nowMs, leaseMs };
+    this.#renewAtMs = nowMs + this.intervalMs;
+  }
+
+  /** A lease with the same proof, for a task of the run that goes its own way from now on. */
+  split(): WorkerLease {
+    const lease = new WorkerLease(this.#proof.leaseMs, this.#ttlMs, this.#proof.sentMs);
+    lease.#prove(this.#proof);
+    return lease;
   }
 
   /** How long a proof makes it certain that no other agent has the task. */
@@ -51,24 +61,30 @@ export class WorkerLease {
 
   /** Undefined while a handler may rely on the lease. */
   lapseAt(nowMs: number): 'lost' | 'cut-off' | undefined {
+    if (this.#renewal.is === 'refused') return 'lost';
     if (this.#wokeMs !== undefined && nowMs < this.#wokeMs + askMs) return undefined;
     if (nowMs >= this.#endsMs) return 'lost';
     return this.#proof.by !== 'claim' && nowMs >= this.#proof.sentMs + this.certainMs ? 'cut-off' : undefined;
   }
 
+  /** True until a regular renewal is due. */
+  isFresh(nowMs: number): boolean {
+    return nowMs < this.#renewAtMs;
+  }
+
   /** Whether a handler may begin without a renewal. `mustBegin`: the log has to know, so that a crash counts. */
   allowsStart(mustBegin: boolean, nowMs: number): boolean {
     const { by } = this.#proof;
-    return (by === 'renewal' || (by === 'receipt' && !mustBegin)) && nowMs < this.#renewAtMs;
+    return (by === 'renewal' || (by === 'receipt' && !mustBegin)) && this.isFresh(nowMs);
   }
 
   isDue(phase: AttemptPhase, hasNews: boolean, nowMs: number): boolean {
-    if (this.#renewal.is === 'in-flight') return false;
+    if (this.#renewal.is === 'in-flight' || this.#renewal.is === 'refused') return false;
     if (this.#renewal.is === 'extra') return nowMs >= this.#renewal.atMs;
     // A report usually arrives long before, and renewals would only compete with it.
     if (phase.is === 'reporting') return nowMs >= Math.max(this.#renewAtMs, this.#endsMs - this.#proof.leaseMs / 2);
     if (phase.is === 'running' && this.#proof.by === 'receipt' && nowMs >= phase.sinceMs + quickMs) return true;
-    return nowMs >= this.#renewAtMs || (hasNews && nowMs >= this.#proof.answeredMs + newsMs);
+    return !this.isFresh(nowMs) || (hasNews && nowMs >= this.#proof.answeredMs + newsMs);
   }
 
   /** Makes a renewal due, unless one is in flight or about to be retried. */
@@ -85,7 +101,7 @@ export class WorkerLease {
   }
 
   onReceived(sentMs: number): void {
-    this.#proof = { by: 'receipt', sentMs, answeredMs: sentMs, leaseMs: this.#proof.leaseMs };
+    this.#prove({ by: 'receipt', sentMs, answeredMs: sentMs, leaseMs: this.#proof.leaseMs });
   }
 
   onRenewalSent(): void {
@@ -93,14 +109,18 @@ export class WorkerLease {
   }
 
   onRenewed(leaseMs: number, sentMs: number, nowMs: number): void {
-    this.#proof = { by: 'renewal', sentMs, answeredMs: nowMs, leaseMs };
+    this.#prove({ by: 'renewal', sentMs, answeredMs: nowMs, leaseMs });
     this.#renewal = { is: 'regular' };
-    if (nowMs < this.#renewAtMs) this.#wokeMs = undefined;
+    if (this.isFresh(nowMs)) this.#wokeMs = undefined;
   }
 
   /** After a lapse no handler depends on the retry, and a thousand results may be waiting out an outage. */
   onRenewalFailed(nowMs: number): void {
     this.#renewal = { is: 'extra', atMs: nowMs + (this.lapseAt(nowMs) === undefined ? retryMs : this.intervalMs) };
+  }
+
+  onRenewalRefused(): void {
+    this.#renewal = { is: 'refused' };
   }
 
   /** When the lease itself is over. With a shorter time to live, the worker's certainty ends before that. */
@@ -110,10 +130,10 @@ export class WorkerLease {
     return sentMs + (this.#ttlMs < leaseMs ? 0.9 * leaseMs : this.certainMs);
   }
 
-  /** When the next regular renewal is due. That is at once after an answer that has used up most of its time. */
-  get #renewAtMs(): number {
-    const { sentMs, answeredMs } = this.#proof;
-    return Math.min(answeredMs + this.intervalMs, sentMs + this.certainMs - this.intervalMs);
+  /** After an answer that has used up most of its time, the next renewal is due at once. */
+  #prove(proof: Proof): void {
+    this.#proof = proof;
+    this.#renewAtMs = Math.min(proof.answeredMs + this.intervalMs, proof.sentMs + this.certainMs - this.intervalMs);
   }
 }
 

@@ -1,8 +1,7 @@
 import { defined } from '../../core/assert.ts';
 import { isTemporary } from '../../core/retry.ts';
-import { TransientMap } from '../../core/transient-map.ts';
 import type { QuorateClient } from '../client.ts';
-import { type Attempt, type AttemptEvent, isOutcome } from './attempt.ts';
+import { type Attempt, type AttemptEvent, isOutcome, type Run } from './attempt.ts';
 import { renewalTimeoutMs, WorkerLease } from './lease.ts';
 import { cellOfTask, leaveSilentNode } from './silent-node.ts';
 
@@ -20,12 +19,14 @@ export interface LeasesParts {
  * The only owner of a worker's leases: it sends receipts and renewals, and tells each attempt when its lease lapses.
  * `WorkerLease` computes the times, and `Attempt` decides what a lapse means. A lapse ends no renewals, because a new
  * leader gives every lease its full time. A refusal does.
+ *
+ * The tasks of a run share one lease. A task gets its own once a tick finds it running, or it needs a renewal.
  */
 export class Leases {
   readonly #parts: LeasesParts;
-  readonly #leases = new TransientMap<Attempt, WorkerLease>();
+  readonly #leases = new WeakMap<Run | Attempt, WorkerLease>();
   /** Ends the wait of an attempt whose handler needs a renewal first. */
-  readonly #starts = new Map<Attempt, () => void>();
+  readonly #starts = new WeakMap<Attempt, () => void>();
 
   constructor(parts: LeasesParts) {
     this.#parts = parts;
@@ -35,56 +36,63 @@ export class Leases {
   async receive(attempts: readonly Attempt[]): Promise<void> {
     const { client, ttlMs } = this.#parts;
     const sentMs = this.#nowMs;
-    for (const attempt of attempts) this.#leases.set(attempt, new WorkerLease(attempt.task.leaseMs, ttlMs, sentMs));
+    const runs = new Set(attempts.map(({ run }) => run));
+    for (const run of runs) this.#leases.set(run, new WorkerLease(run.leaseMs, ttlMs, sentMs));
     const tasks = attempts.map(({ task }) => task);
-    const timeoutMs = renewalTimeoutMs(Math.min(...tasks.map(({ leaseMs }) => leaseMs)), ttlMs);
+    const timeoutMs = renewalTimeoutMs(Math.min(...[...runs].map(({ leaseMs }) => leaseMs)), ttlMs);
     const [receipt] = await Promise.allSettled([client.tasks.receive(tasks, { timeoutMs })]);
-    if (receipt.status === 'fulfilled') for (const attempt of attempts) this.#leases.get(attempt)?.onReceived(sentMs);
+    if (receipt.status === 'fulfilled') for (const run of runs) this.#leases.get(run)?.onReceived(sentMs);
   }
 
-  /** Undefined if the lease lets a handler begin. Otherwise resolves when it is renewed or over. */
-  admit(attempt: Attempt): Promise<void> | undefined {
-    const nowMs = this.#nowMs;
-    const lease = defined(this.#leases.get(attempt), 'a starting attempt has a lease');
-    if (lease.allowsStart(attempt.task.mustBegin !== false, nowMs)) return undefined;
-    lease.hasten(nowMs);
-    this.#check(attempt, lease, nowMs);
+  /** Undefined if the lease lets a handler begin. Otherwise resolves if a renewal is answered. */
+  admit(attempt: Attempt, nowMs: number): Promise<void> | undefined {
+    if (this.#leaseOf(attempt).allowsStart(attempt.task.mustBegin !== false, nowMs)) return undefined;
+    this.#ownLeaseOf(attempt).hasten(nowMs);
+    this.#check(attempt, nowMs);
     return new Promise((resolve) => this.#starts.set(attempt, resolve));
   }
 
   /** Renews the lease with the next tick. */
   hasten(attempt: Attempt): void {
-    this.#leases.get(attempt)?.hasten(this.#nowMs);
+    this.#ownLeaseOf(attempt).hasten(this.#nowMs);
   }
 
   /** `pausedMs`: by how much this tick is late. */
-  tick(nowMs: number, pausedMs: number): void {
-    for (const [attempt, lease] of this.#leases) {
-      // Only a running handler has work to lose.
-      if (attempt.phase.is === 'running') lease.onPause(pausedMs, nowMs);
-      this.#check(attempt, lease, nowMs);
-    }
+  tick(attempt: Attempt, nowMs: number, pausedMs: number): void {
+    // Only a running handler has work to lose.
+    if (attempt.phase.is === 'running') this.#ownLeaseOf(attempt).onPause(pausedMs, nowMs);
+    this.#check(attempt, nowMs);
+  }
+
+  /** True until the lease with which the run came is due for a renewal. */
+  isFresh(run: Run, nowMs: number): boolean {
+    return this.#leases.get(run)?.isFresh(nowMs) === true;
   }
 
   /** False once the lease has lapsed, or the cluster has refused it. */
   isCertain(attempt: Attempt): boolean {
-    const lease = this.#leases.get(attempt);
-    return lease !== undefined && lease.lapseAt(this.#nowMs) === undefined;
-  }
-
-  forget(attempt: Attempt): void {
-    this.#leases.delete(attempt);
-    this.#resumeStart(attempt);
+    return this.#leaseOf(attempt).lapseAt(this.#nowMs) === undefined;
   }
 
   get #nowMs(): number {
     return this.#parts.client.surroundings.now();
   }
 
-  #check(attempt: Attempt, lease: WorkerLease, nowMs: number): void {
+  #leaseOf(attempt: Attempt): WorkerLease {
+    return defined(this.#leases.get(attempt) ?? this.#leases.get(attempt.run), 'each run has a lease');
+  }
+
+  /** The lease to change for this task: a renewal says nothing about the others of its run. */
+  #ownLeaseOf(attempt: Attempt): WorkerLease {
+    if (!this.#leases.has(attempt)) this.#leases.set(attempt, this.#leaseOf(attempt).split());
+    return this.#leaseOf(attempt);
+  }
+
+  #check(attempt: Attempt, nowMs: number): void {
+    const lease = this.#leaseOf(attempt);
     const reason = lease.lapseAt(nowMs);
     if (reason !== undefined) this.#parts.step(attempt, { is: 'lapse', reason });
-    if (needsRenewals(attempt) && lease.isDue(attempt.phase, attempt.news.isFresh, nowMs)) void this.#renew(attempt, lease);
+    if (needsRenewals(attempt) && lease.isDue(attempt.phase, attempt.news.isFresh, nowMs)) void this.#renew(attempt, this.#ownLeaseOf(attempt));
   }
 
   async #renew(attempt: Attempt, lease: WorkerLease): Promise<void> {
@@ -106,8 +114,9 @@ export class Leases {
         lease.onRenewalFailed(this.#nowMs);
         if (needsRenewals(attempt)) leaveSilentNode(client, error, cellOfTask(client, task));
       } else {
+        lease.onRenewalRefused();
         step(attempt, { is: 'stop', reason: 'lost' });
-        this.forget(attempt);
+        this.#resumeStart(attempt);
       }
     }
   }

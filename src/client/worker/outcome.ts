@@ -4,9 +4,10 @@ import { messageOf } from '../answers.ts';
 import { jsonOf } from '../arguments.ts';
 import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
 import type { Surroundings } from '../surroundings.ts';
+import type { SerializedResult } from '../types.ts';
 
 /** The end of a handler. */
-export type HandlerOutcome = { readonly is: 'result'; readonly result: unknown; readonly bytes: number } | Thrown;
+export type HandlerOutcome = ({ readonly is: 'result' } & SerializedResult) | Thrown;
 
 type Thrown =
   | { readonly is: 'failure'; readonly error: string; readonly isRetryable: boolean; readonly stack?: string | undefined }
@@ -15,18 +16,17 @@ type Thrown =
 /** Limit of the errors in a stack. Causes may form a circle. */
 const maxErrors = 8;
 
-/** Copies the result, because the next handler may change it before it is sent. Invalid JSON is rejected later. */
+/** Serializes the result now, because the next handler may change it. Invalid JSON is rejected later. */
 export function outcomeOfResult(result: unknown): HandlerOutcome {
   try {
-    const text = jsonOf('result', result, Infinity);
-    return { is: 'result', result: typeof result === 'object' ? JSON.parse(text) : result, bytes: Buffer.byteLength(text) };
+    return { is: 'result', result, json: jsonOf('result', result, Infinity) };
   } catch {
-    return { is: 'result', result, bytes: 0 };
+    return { is: 'result', result, json: undefined };
   }
 }
 
 export const bytesOfOutcome = (outcome: HandlerOutcome): number =>
-  outcome.is === 'result' ? outcome.bytes : Buffer.byteLength(JSON.stringify(outcome));
+  Buffer.byteLength(outcome.is === 'result' ? (outcome.json ?? '') : JSON.stringify(outcome));
 
 export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings, 'stackOf'>): Thrown {
   const error = shortened(messageOf(thrown), maxErrorLength);

@@ -44,9 +44,9 @@ export class Pacer {
   }
 
   /** Undefined if a handler may begin. Otherwise resolves after a break. */
-  admit(leaseMs: number): Promise<void> | undefined {
+  admit(leaseMs: number, nowMs: number): Promise<void> | undefined {
     if (this.#waiting.length === 0) {
-      const isBlocked = this.#parts.surroundings.now() > this.#turnedMs + 2 * tickMs;
+      const isBlocked = nowMs > this.#turnedMs + 2 * tickMs;
       if (!isBlocked && !this.#isLonger(leaseMs)) return undefined;
       void this.#takeBreak();
     }

@@ -6,9 +6,10 @@ import type { QuorateClient } from '../client.ts';
 import { pause } from '../timers.ts';
 import { type Attempt, type AttemptReport, isOutcome } from './attempt.ts';
 import { Condition } from './condition.ts';
+import { gathered } from './gathered.ts';
 import { renewalTimeoutMs } from './lease.ts';
 import { bytesOfOutcome } from './outcome.ts';
-import { commandBytes, type SendWindow, sendWindowOf } from './send-window.ts';
+import { commandBytes, newUpload, type SendWindow, sendWindowOf, type Upload } from './send-window.ts';
 import { cellOfTask, leaveSilentNode } from './silent-node.ts';
 
 const retries: Backoff = { firstMs: 250, maxMs: 2000 };
@@ -16,6 +17,26 @@ const retries: Backoff = { firstMs: 250, maxMs: 2000 };
 const minPatienceMs = 60_000;
 /** How long a report waits at least for the last output before it. */
 const minOutputMs = 1000;
+
+export interface ReporterParts {
+  readonly client: QuorateClient;
+  /** The agent's time to live. */
+  readonly ttlMs: number;
+  /** Called with the attempts whose reports the cluster has accepted together. */
+  readonly onAccepted: (attempts: readonly Attempt[]) => void;
+  /** Called when the cluster has refused a report, or the retries have run out. */
+  readonly onFailed: (attempt: Attempt, report: AttemptReport, error: unknown) => void;
+}
+
+/** A report on its way to the cluster. */
+interface Sending {
+  readonly attempt: Attempt;
+  readonly report: AttemptReport;
+  /** With its command and the last output. */
+  readonly bytes: number;
+  /** Absent in the first try. */
+  readonly failures?: { readonly count: number; readonly sinceMs: number; readonly mayHaveArrived: boolean };
+}
 
 /**
  * The only owner of a worker's uploads: the report that ends each attempt, and the output of running handlers.
@@ -25,9 +46,11 @@ const minOutputMs = 1000;
  * become of the lease: until the cluster accepts or refuses it, or until it has failed for `minPatienceMs`.
  */
 export class Reporter {
-  readonly #client: QuorateClient;
-  readonly #ttlMs: number;
+  readonly #parts: ReporterParts;
   readonly #window: SendWindow;
+  readonly #onAccepted: (attempt: Attempt) => void;
+  /** The output of running handlers that is on its way, or waits for its turn. */
+  readonly #outputs = new Map<Attempt, Upload>();
   /** Attempts whose report waits for its turn, or for their last output. */
   readonly #unsent = new Set<Attempt>();
   readonly #whenSent: Condition;
@@ -36,11 +59,14 @@ export class Reporter {
   /** Moving average of the bytes of an outcome, with the last output. */
   #usualBytes: number | undefined;
 
-  constructor(client: QuorateClient, ttlMs: number) {
-    this.#client = client;
-    this.#ttlMs = ttlMs;
-    this.#window = sendWindowOf(client);
-    this.#whenSent = new Condition(client.surroundings);
+  constructor(parts: ReporterParts) {
+    this.#parts = parts;
+    this.#window = sendWindowOf(parts.client);
+    this.#whenSent = new Condition(parts.client.surroundings);
+    this.#onAccepted = gathered((attempts) => {
+      this.#window.confirm(attempts.map(({ upload }) => upload));
+      parts.onAccepted(attempts);
+    });
   }
 
   /** Number of results that wait until the cluster has room. */
@@ -55,33 +81,34 @@ export class Reporter {
 
   /** Reserves room on the link for a handler's report. Undefined if there is some; otherwise resolves in its turn. */
   admit(attempt: Attempt): Promise<void> | undefined {
-    return this.#window.backlog.enter(attempt, () => Math.round(this.#usualBytes ?? 0));
+    return this.#window.backlog.enter(attempt.upload.inBacklog, () => Math.round(this.#usualBytes ?? 0));
   }
 
   /** Whether the attempt waits in `admit`. */
   holdsBack(attempt: Attempt): boolean {
-    return this.#window.backlog.isWaiting(attempt);
+    return this.#window.backlog.isWaiting(attempt.upload.inBacklog);
   }
 
   /** Ends the reservation of a handler that takes long. */
   tick(attempt: Attempt, nowMs: number): void {
     const { phase } = attempt;
-    if (phase.is === 'running' || phase.is === 'stopping') this.#window.onRunning(attempt, nowMs - phase.sinceMs);
+    if (phase.is === 'running' || phase.is === 'stopping') this.#window.onRunning(attempt.upload, nowMs - phase.sinceMs);
   }
 
-  /** Resolves when the cluster has accepted the report, or the worker has ended. @throws QuorateError otherwise. */
-  async report(attempt: Attempt, report: AttemptReport): Promise<void> {
-    const bytes = (isOutcome(report) ? bytesOfOutcome(report) : 0) + attempt.news.untaken;
-    if (!isOutcome(report)) {
-      this.#window.leave(attempt);
-      // Its lease isn't renewed, so it waits for no turn, and loses its last output if the link is busy.
-      if (bytes > 0 && this.#window.enter(attempt, () => bytes) === undefined) await this.#sendLastOutput(attempt, minOutputMs);
-      return await this.#deliver(attempt, report, bytes);
+  /** Sends the report. Unless the attempt ends first, `onAccepted` or `onFailed` follows. */
+  report(attempt: Attempt, report: AttemptReport): void {
+    const { upload, news } = attempt;
+    const textBytes = (isOutcome(report) ? bytesOfOutcome(report) : 0) + news.untaken;
+    const sending = { attempt, report, bytes: commandBytes + textBytes };
+    if (isOutcome(report)) {
+      this.#usualBytes = (7 * (this.#usualBytes ?? textBytes) + textBytes) / 8;
+      this.#window.backlog.set(upload.inBacklog, sending.bytes);
+      return this.#sendInTurn(sending);
     }
-    this.#usualBytes = (7 * (this.#usualBytes ?? bytes) + bytes) / 8;
-    this.#window.backlog.set(attempt, commandBytes + bytes);
-    await this.#deliver(attempt, report, bytes);
-    this.#window.confirm(attempt);
+    this.#window.leave(upload);
+    // Its lease isn't renewed, so it waits for no turn, and loses its last output if the link is busy.
+    if (textBytes === 0 || this.#window.enter(upload, () => sending.bytes) !== undefined) return this.#send(sending);
+    return void this.#sendAfterOutput(sending, minOutputMs);
   }
 
   /**
@@ -92,17 +119,20 @@ export class Reporter {
     const { task, news } = attempt;
     // Once the handler has ended, its report brings the rest.
     const pendingBytes = (): number => (attempt.phase.is === 'reporting' || attempt.phase.is === 'done' ? 0 : news.untaken);
-    if (pendingBytes() === 0 || this.#window.has(news)) return;
-    await this.#window.enter(news, pendingBytes);
+    if (pendingBytes() === 0 || this.#outputs.has(attempt)) return;
+    const upload = newUpload();
+    this.#outputs.set(attempt, upload);
+    await this.#window.enter(upload, () => commandBytes + pendingBytes());
     if (pendingBytes() > 0 && !this.#isCellSilent(attempt)) {
       const { progress, note, output, onTaken } = news.tell();
-      const [sent] = await Promise.allSettled([this.#client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output })]);
+      const [sent] = await Promise.allSettled([this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output })]);
       if (sent.status === 'fulfilled') {
         onTaken();
-        this.#window.confirm(news);
+        this.#window.confirm([upload]);
       }
     }
-    this.#window.leave(news);
+    this.#window.leave(upload);
+    this.#outputs.delete(attempt);
   }
 
   /** Resolves when no report waits to be handed to the client. */
@@ -112,77 +142,81 @@ export class Reporter {
 
   /** Takes the uploads for a cell that doesn't answer out of the way of the other cells. */
   setAside(attempt: Attempt): void {
-    this.#window.leave(attempt);
-    this.#window.leave(attempt.news);
+    this.#window.leave(attempt.upload);
+    const output = this.#outputs.get(attempt);
+    if (output !== undefined) this.#window.leave(output);
     this.#markSent(attempt);
   }
 
   forget(attempt: Attempt): void {
-    this.#window.leave(attempt);
+    this.#window.leave(attempt.upload);
     this.#refused.delete(attempt);
-  }
-
-  /** Repeats the report until the cluster accepts or refuses it, or the patience is used up. */
-  async #deliver(attempt: Attempt, report: AttemptReport, bytes: number): Promise<void> {
-    const { surroundings, closed } = this.#client;
-    const patienceMs = Math.max(minPatienceMs, attempt.task.leaseMs);
-    let failingSinceMs: number | undefined;
-    let mayHaveArrived = false;
-    for (let failures = 1; ; failures++) {
-      if (isOutcome(report) && !this.#takeTurn(attempt, bytes)) await this.#prepare(attempt, bytes);
-      if (this.#isOver(attempt)) return;
-      try {
-        await this.#send(attempt, report);
-        return;
-      } catch (error) {
-        if (this.#isOver(attempt)) return;
-        const substitute = substituteFor(report, error);
-        if (substitute !== undefined) return await this.#deliver(attempt, substitute, bytes);
-        // The cluster accepts the repeat of a result that it has. It refuses that of any other report.
-        if (report.is === 'result' && !isTemporary(error)) throw error;
-        if (failingSinceMs === undefined || failedWith(error, 'overloaded', 'unavailable')) failingSinceMs = surroundings.now();
-        if (!isTemporary(error) || surroundings.now() >= failingSinceMs + patienceMs) throw mayHaveArrived ? asUnknown(error) : error;
-        mayHaveArrived ||= error instanceof QuorateError && !error.isDefinite;
-        if (report.is === 'result' && failedWith(error, 'overloaded')) this.#onRefused(attempt);
-        leaveSilentNode(this.#client, error, cellOfTask(this.#client, attempt.task));
-      }
-      await pause(surroundings, retryPauseMs(retries, failures), closed);
-    }
-  }
-
-  /** Takes a place in the window. True in the usual case, in which the report has nothing to wait for. */
-  #takeTurn(attempt: Attempt, bytes: number): boolean {
-    return !this.#isCellSilent(attempt) && this.#window.enter(attempt, () => bytes) === undefined && attempt.news.untaken === 0;
-  }
-
-  /** Waits for the task's cell and for a turn, and sends the last output. */
-  async #prepare(attempt: Attempt, bytes: number): Promise<void> {
-    const { surroundings, closed } = this.#client;
-    this.#unsent.add(attempt);
-    while (!this.#isOver(attempt)) {
-      const wait = this.#isCellSilent(attempt) ? pause(surroundings, retries.firstMs, closed) : this.#window.enter(attempt, () => bytes);
-      if (wait === undefined) break;
-      await wait;
-    }
-    // As long as for a renewal: if the stream moves to another node, it repeats only the calls that still wait.
-    await this.#sendLastOutput(attempt, Math.max(minOutputMs, renewalTimeoutMs(attempt.task.leaseMs, this.#ttlMs)));
     this.#markSent(attempt);
   }
 
-  /** The report ends the fence under which output has to be sent. So the rest goes first, with one try. */
-  async #sendLastOutput(attempt: Attempt, timeoutMs: number): Promise<void> {
-    const { task, news } = attempt;
-    const { progress, note, output, onTaken } = news.tell();
-    if (output === undefined || this.#isOver(attempt)) return;
-    onTaken();
-    await this.#client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output, timeoutMs }).catch(() => {});
+  /** Sends an outcome once its cell answers and the window has room. Usually that is at once. */
+  #sendInTurn(sending: Sending): void {
+    const { attempt, bytes } = sending;
+    if (attempt.phase.is === 'done') return;
+    if (this.#isCellSilent(attempt)) return void this.#sendLater(sending, retries.firstMs);
+    const wait = this.#window.enter(attempt.upload, () => bytes);
+    if (wait === undefined && attempt.news.untaken === 0) return this.#send(sending);
+    this.#unsent.add(attempt);
+    if (wait !== undefined) return void wait.then(() => this.#sendInTurn(sending));
+    // As long as for a renewal: if the stream moves to another node, it repeats only the calls that still wait.
+    void this.#sendAfterOutput(sending, Math.max(minOutputMs, renewalTimeoutMs(attempt.task.leaseMs, this.#parts.ttlMs)));
   }
 
-  #send({ task: { taskId, fence }, news: { usage } }: Attempt, report: AttemptReport): Promise<unknown> {
-    const { tasks } = this.#client;
+  /** The report ends the fence under which output has to be sent. So the rest goes first, with one try. */
+  async #sendAfterOutput(sending: Sending, timeoutMs: number): Promise<void> {
+    const { task, news } = sending.attempt;
+    const { progress, note, output, onTaken } = news.tell();
+    onTaken();
+    await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output, timeoutMs }).catch(() => {});
+    if (!this.#isOver(sending.attempt)) this.#send(sending);
+  }
+
+  #send(sending: Sending): void {
+    const { attempt, report } = sending;
+    this.#markSent(attempt);
+    this.#call(attempt, report).then(
+      () => this.#onAccepted(attempt),
+      (error: unknown) => this.#onError(sending, error),
+    );
+  }
+
+  /** Repeats the report, unless the cluster has refused it or the patience is used up. */
+  #onError({ attempt, report, bytes, failures }: Sending, error: unknown): void {
+    const { client, onFailed } = this.#parts;
+    if (this.#isOver(attempt)) return;
+    const substitute = substituteFor(report, error);
+    if (substitute !== undefined) return this.#sendInTurn({ attempt, report: substitute, bytes });
+    // The cluster accepts the repeat of a result that it has. It refuses that of any other report.
+    if (report.is === 'result' && !isTemporary(error)) return onFailed(attempt, report, error);
+    const nowMs = client.surroundings.now();
+    const sinceMs = failures === undefined || failedWith(error, 'overloaded', 'unavailable') ? nowMs : failures.sinceMs;
+    if (!isTemporary(error) || nowMs >= sinceMs + Math.max(minPatienceMs, attempt.task.leaseMs))
+      return onFailed(attempt, report, failures?.mayHaveArrived === true ? asUnknown(error) : error);
+    if (report.is === 'result' && failedWith(error, 'overloaded')) this.#onRefused(attempt);
+    leaveSilentNode(client, error, cellOfTask(client, attempt.task));
+    const count = (failures?.count ?? 0) + 1;
+    const mayHaveArrived = failures?.mayHaveArrived === true || (error instanceof QuorateError && !error.isDefinite);
+    void this.#sendLater({ attempt, report, bytes, failures: { count, sinceMs, mayHaveArrived } }, retryPauseMs(retries, count));
+  }
+
+  async #sendLater(sending: Sending, pauseMs: number): Promise<void> {
+    const { surroundings, closed } = this.#parts.client;
+    await pause(surroundings, pauseMs, closed);
+    if (this.#isOver(sending.attempt)) return;
+    if (isOutcome(sending.report)) this.#sendInTurn(sending);
+    else this.#send(sending);
+  }
+
+  #call({ task: { taskId, fence }, news: { usage } }: Attempt, report: AttemptReport): Promise<unknown> {
+    const { tasks } = this.#parts.client;
     switch (report.is) {
       case 'result':
-        return tasks.complete(taskId, fence, report.result, { usage });
+        return tasks.complete(taskId, fence, report.result, { usage, serialized: report });
       case 'failure':
         return tasks.fail(taskId, fence, report.error, report.isRetryable, { usage, stack: report.stack });
       case 'unavailable':
@@ -199,7 +233,7 @@ export class Reporter {
   /** The result yields its turn, because the tasks of another worker of this client may make room for it. */
   #onRefused(attempt: Attempt): void {
     this.#refused.add(attempt);
-    this.#window.leave(attempt);
+    this.#window.leave(attempt.upload);
   }
 
   #markSent(attempt: Attempt): void {
@@ -207,11 +241,11 @@ export class Reporter {
   }
 
   #isCellSilent({ task }: Attempt): boolean {
-    return this.#client.isCutOffFrom(task.taskId);
+    return this.#parts.client.isCutOffFrom(task.taskId);
   }
 
   #isOver({ phase }: Attempt): boolean {
-    return phase.is === 'done' || this.#client.closed.aborted;
+    return phase.is === 'done' || this.#parts.client.closed.aborted;
   }
 }
 

@@ -1,4 +1,4 @@
-import { ByteLane } from './byte-lane.ts';
+import { ByteLane, type LanePlace } from './byte-lane.ts';
 import type { QuorateClient } from '../client.ts';
 import type { Surroundings } from '../surroundings.ts';
 
@@ -20,8 +20,13 @@ export function sendWindowOf(client: QuorateClient): SendWindow {
   return window;
 }
 
-/** Identifies a report, or the output of a running task. */
-type Upload = object;
+/** A report, or the output of a running task, with its places in the window's two lanes. */
+export interface Upload {
+  readonly inBacklog: LanePlace;
+  readonly onLink: LanePlace;
+}
+
+export const newUpload = (): Upload => ({ inBacklog: { bytes: undefined }, onLink: { bytes: undefined } });
 
 /**
  * Measures how many bytes of a client's reports and output the cluster confirms in a second. That limits what is on its
@@ -40,6 +45,7 @@ export class SendWindow {
   #confirmedBytes = 0;
   #busyMs = 0;
   #countedMs = 0;
+  #bytesPerWindow = 0;
   /** The longest recent wait for an answer. */
   #longestGapMs = 0;
 
@@ -47,42 +53,37 @@ export class SendWindow {
     this.#clock = clock;
   }
 
-  get #bytesPerWindow(): number {
-    return (this.#confirmedBytes * windowMs) / Math.max(1, this.#busyMs);
-  }
-
   /** A running handler counts in the backlog at first. Only briefly on a fast link, where long tasks must not queue. */
   onRunning(upload: Upload, ranMs: number): void {
     const isIdle = this.#sent.isEmpty && this.#clock.now() > this.#countedMs + windowMs;
     // Tasks queue behind a new handler that sends nothing. The gap may be from an outage, and no answer corrects it.
     if (isIdle && this.backlog.hasWaiting && ranMs > windowMs && ranMs < 2 * windowMs) this.#longestGapMs = 0;
-    if (ranMs > Math.min(windowMs, 2 * this.#longestGapMs)) this.backlog.leave(upload);
+    if (ranMs > Math.min(windowMs, 2 * this.#longestGapMs)) this.backlog.leave(upload.inBacklog);
   }
 
-  /** Undefined if it may be sent at once. Its text may grow while it waits. */
-  enter(upload: Upload, textBytes: () => number): Promise<void> | undefined {
+  /** Undefined if it may be sent at once. It may grow while it waits. */
+  enter(upload: Upload, bytesOf: () => number): Promise<void> | undefined {
     if (this.#sent.isEmpty) this.#countedMs = this.#clock.now();
-    return this.#sent.enter(upload, () => commandBytes + textBytes());
+    return this.#sent.enter(upload.onLink, bytesOf);
   }
 
-  has(upload: Upload): boolean {
-    return this.#sent.isWaiting(upload) || this.#sent.bytesOf(upload) !== undefined;
-  }
-
-  /** The cluster has taken it. To call before `leave`. */
-  confirm(upload: Upload): void {
+  /** The cluster has taken them. To call before `leave`. */
+  confirm(uploads: readonly Upload[]): void {
+    let bytes = 0;
+    for (const { onLink } of uploads) bytes += onLink.bytes ?? 0;
+    if (bytes === 0) return;
     const gapMs = this.#clock.now() - this.#countedMs;
-    const [bytes, kept] = [this.#sent.bytesOf(upload), Math.exp(-gapMs / windowMs)];
-    if (bytes === undefined) return;
+    const kept = Math.exp(-gapMs / windowMs);
     this.#confirmedBytes = kept * this.#confirmedBytes + bytes;
     this.#busyMs = kept * this.#busyMs + gapMs;
+    this.#bytesPerWindow = (this.#confirmedBytes * windowMs) / Math.max(1, this.#busyMs);
     this.#longestGapMs = Math.max(gapMs, kept * this.#longestGapMs);
     this.#countedMs += gapMs;
   }
 
   /** It has ended, or shall hold up no others. */
   leave(upload: Upload): void {
-    this.#sent.leave(upload);
-    this.backlog.leave(upload);
+    this.#sent.leave(upload.onLink);
+    this.backlog.leave(upload.inBacklog);
   }
 }

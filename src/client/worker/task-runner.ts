@@ -1,24 +1,24 @@
 import { defined } from '../../core/assert.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { TransientMap } from '../../core/transient-map.ts';
 import type { QuorateClient } from '../client.ts';
 import type { AgentReport, ClaimedTask } from '../types.ts';
 import {
-  Attempt,
+  type Attempt,
   type AttemptAction,
   type AttemptEvent,
-  type AttemptReport,
   isOutcome,
+  maxSlotWaitMs,
   stopPatienceMs,
   type StopReason,
 } from './attempt.ts';
+import { gathered } from './gathered.ts';
 import type { TaskHandler } from './handler.ts';
-import { HandlerCall } from './handler-call.ts';
+import { HandlerCall, type HandlerEnd } from './handler-call.ts';
 import { Leases } from './leases.ts';
-import type { HandlerOutcome } from './outcome.ts';
 import { Pacer } from './pacer.ts';
 import { Prefetch, prefetchMs } from './prefetch.ts';
 import { Reporter } from './reporter.ts';
+import { Runs } from './runs.ts';
 import { cellOfTask } from './silent-node.ts';
 
 export interface TaskRunnerParts {
@@ -56,6 +56,8 @@ const stopMessages: Readonly<Record<StopReason, string>> = {
 /**
  * Drives the attempts of a worker, and owns its slots. It passes each event to its `Attempt`, and each action that
  * comes back to its owner: `Leases`, `Reporter` or the user's handler. To follow a task, read `attempt.ts` first.
+ *
+ * Tasks arrive together, and quick ones end and are confirmed together. Each such group costs one pass over the slots.
  */
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;
@@ -63,16 +65,25 @@ export class TaskRunner {
   readonly #reporter: Reporter;
   readonly #prefetch = new Prefetch();
   readonly #pacer: Pacer;
-  /** By fence: the same task may be assigned to this worker again while the old attempt is still ending. */
-  readonly #attempts = new TransientMap<number | string, Attempt>();
+  readonly #runs = new Runs();
   /** The attempts that need a slot, in order of arrival. */
   readonly #line = new Set<Attempt>();
   readonly #slots = new Map<Attempt, Slot>();
+  readonly #onHandlerEnd = gathered<HandlerEnd>((ends) => this.#onHandlersEnded(ends));
 
   constructor(parts: TaskRunnerParts) {
     const { client, ttlMs } = parts;
     this.#parts = parts;
-    this.#reporter = new Reporter(client, ttlMs);
+    this.#reporter = new Reporter({
+      client,
+      ttlMs,
+      onAccepted: (attempts) => this.#stepAll(attempts, { is: 'reported' }),
+      onFailed: (attempt, report, error) => {
+        // An untouched task has lost nothing: the cluster has taken it back, or will.
+        if (report.is !== 'untouched') this.#onReportFailed(attempt, error);
+        this.#stepAll([attempt], { is: 'reported' });
+      },
+    });
     this.#leases = new Leases({
       client,
       ttlMs,
@@ -88,7 +99,7 @@ export class TaskRunner {
 
   /** Number of attempts that are not done. */
   get size(): number {
-    return this.#attempts.size;
+    return this.#runs.size;
   }
 
   /** Number of slots that are taken. */
@@ -123,13 +134,9 @@ export class TaskRunner {
 
   /** Takes the answer to a claim. */
   take(tasks: readonly ClaimedTask[]): void {
-    const nowMs = this.#nowMs;
-    const attempts = tasks.filter((task) => !this.#attempts.has(this.#keyOf(task))).map((task) => new Attempt(task, nowMs));
+    const attempts = this.#runs.add(tasks, this.#nowMs);
     if (attempts.length === 0) return;
-    for (const attempt of attempts) {
-      this.#attempts.set(this.#keyOf(attempt.task), attempt);
-      this.#line.add(attempt);
-    }
+    for (const attempt of attempts) this.#line.add(attempt);
     this.#pacer.start();
     void this.#leases.receive(attempts).then(() => this.#stepAll(attempts, { is: 'receipt-answered' }));
   }
@@ -158,12 +165,12 @@ export class TaskRunner {
 
   /** Stops all handlers. Each task is released when its handler has ended. */
   releaseAll(): void {
-    this.#stepAll(this.#attempts.values(), release);
+    this.#stepAll(this.#runs.attempts(), release);
   }
 
   /** Releases the tasks whose handlers were stopped and still run. */
   endGrace(): void {
-    this.#stepAll(this.#attempts.values(), { is: 'grace-over' });
+    this.#stepAll(this.#runs.attempts(), { is: 'grace-over' });
   }
 
   /** Tells `onError` of each outcome that the cluster has not confirmed, because the program may end now. */
@@ -175,20 +182,15 @@ export class TaskRunner {
 
   /** Stops all handlers, and sends nothing more. */
   end(): void {
-    this.#stepAll(this.#attempts.values(), { is: 'worker-ended' });
+    this.#stepAll(this.#runs.attempts(), { is: 'worker-ended' });
   }
 
   get #nowMs(): number {
     return this.#parts.client.surroundings.now();
   }
 
-  /** Each cell counts its own fences. */
-  #keyOf({ fence, taskId }: ClaimedTask): number | string {
-    return this.#parts.client.home === undefined ? fence : `${fence} ${taskId}`;
-  }
-
   #where(matches: (attempt: Attempt) => boolean): Attempt[] {
-    return [...this.#attempts.values()].filter(matches);
+    return this.#runs.attempts().filter(matches);
   }
 
   #step(attempt: Attempt, event: AttemptEvent, nowMs = this.#nowMs): void {
@@ -205,7 +207,7 @@ export class TaskRunner {
   #perform(attempt: Attempt, action: AttemptAction, nowMs: number): void {
     switch (action.is) {
       case 'start':
-        return this.#start(attempt);
+        return this.#start(attempt, nowMs);
       case 'call-handler':
         return this.#call(attempt);
       case 'abort-handler':
@@ -213,14 +215,13 @@ export class TaskRunner {
       case 'vacate':
         return this.#vacate(attempt, nowMs);
       case 'report':
-        return void this.#report(attempt, action.report);
+        return this.#reporter.report(attempt, action.report);
       case 'warn':
         return this.#parts.onError(action.of === 'cut-off' ? cutOffError(attempt) : this.#stuckError(attempt));
       case 'forget':
-        this.#attempts.delete(this.#keyOf(attempt.task));
-        this.#leases.forget(attempt);
+        this.#runs.delete(attempt);
         this.#reporter.forget(attempt);
-        return this.#parts.onChange();
+        if (attempt.run.attempts.size === 0) this.#parts.onChange();
     }
   }
 
@@ -228,6 +229,7 @@ export class TaskRunner {
     for (const attempt of this.#line) {
       if (this.#slots.size >= this.#parts.concurrency) break;
       if (attempt.phase.is !== 'waiting') continue;
+      // The last handler may have blocked the process for longer than a lease.
       const nowMs = this.#nowMs;
       this.#line.delete(attempt);
       this.#slots.set(attempt, { sinceMs: nowMs, call: new HandlerCall(attempt, this.#parts.client) });
@@ -240,19 +242,19 @@ export class TaskRunner {
    * Begins the handler once its input is whole, the link has room for its report, the event loop needs no break, and
    * the lease is fresh. After each wait all is asked again, because the process may have been blocked meanwhile.
    */
-  #start(attempt: Attempt): void {
+  #start(attempt: Attempt, nowMs: number): void {
     if (this.#parts.isLeaving()) return this.#step(attempt, release);
     const wait =
       this.#callOf(attempt).prepare() ??
       this.#reporter.admit(attempt) ??
-      this.#pacer.admit(attempt.task.leaseMs) ??
-      this.#leases.admit(attempt);
-    if (wait === undefined) this.#step(attempt, { is: 'ready' });
+      this.#pacer.admit(attempt.task.leaseMs, nowMs) ??
+      this.#leases.admit(attempt, nowMs);
+    if (wait === undefined) this.#step(attempt, { is: 'ready' }, nowMs);
     else void wait.then(() => this.#resume(attempt));
   }
 
   #resume(attempt: Attempt): void {
-    if (attempt.phase.is === 'starting') this.#start(attempt);
+    if (attempt.phase.is === 'starting') this.#start(attempt, this.#nowMs);
     this.#fillSlots();
   }
 
@@ -262,15 +264,16 @@ export class TaskRunner {
 
   #call(attempt: Attempt): void {
     this.#pacer.onBegin(attempt.task.leaseMs);
-    const ended = this.#callOf(attempt).run(this.#parts.handlerOf(attempt.task.type));
-    void ended.then((outcome) => this.#onHandlerEnded(attempt, outcome));
+    this.#callOf(attempt).run(this.#parts.handlerOf(attempt.task.type), this.#onHandlerEnd);
   }
 
-  #onHandlerEnded(attempt: Attempt, outcome: HandlerOutcome): void {
-    const wasSuspended = this.#prefetch.isSuspended;
-    if (attempt.phase.is === 'running') this.#prefetch.onOutcome(outcome);
-    this.#step(attempt, { is: 'handler-ended', outcome });
-    if (this.#prefetch.isSuspended) {
+  #onHandlersEnded(ends: readonly HandlerEnd[]): void {
+    const nowMs = this.#nowMs;
+    for (const { attempt, outcome } of ends) {
+      const wasSuspended = this.#prefetch.isSuspended;
+      if (attempt.phase.is === 'running') this.#prefetch.onOutcome(outcome);
+      this.#step(attempt, { is: 'handler-ended', outcome }, nowMs);
+      if (!this.#prefetch.isSuspended) continue;
       for (const ahead of this.#line) if (ahead.phase.is === 'waiting') this.#step(ahead, release);
       if (!wasSuspended) this.#parts.onBehind();
     }
@@ -285,21 +288,13 @@ export class TaskRunner {
     this.#line.delete(attempt);
   }
 
-  async #report(attempt: Attempt, report: AttemptReport): Promise<void> {
-    try {
-      await this.#reporter.report(attempt, report);
-    } catch (error) {
-      // An untouched task has lost nothing: the cluster has taken it back, or will.
-      if (report.is !== 'untouched') this.#onReportFailed(attempt, error);
-    }
-    this.#step(attempt, { is: 'reported' });
-  }
-
   #tick(nowMs: number, lateMs: number): boolean {
     const { client, isLeaving, onBehind, onChange } = this.#parts;
     const [waiting, busy] = [this.#line.size, this.#slots.size];
-    this.#leases.tick(nowMs, lateMs);
-    for (const attempt of this.#attempts.values()) {
+    // In a young run, time means nothing yet to a task without a slot. Quick tasks are done before their run is old.
+    const old = this.#runs.attempts((run) => nowMs >= run.arrivedMs + maxSlotWaitMs || !this.#leases.isFresh(run, nowMs));
+    for (const attempt of new Set([...old, ...this.#slots.keys()])) {
+      this.#leases.tick(attempt, nowMs, lateMs);
       this.#step(attempt, { is: 'tick' }, nowMs);
       this.#reporter.tick(attempt, nowMs);
       if (!client.isCutOffFrom(attempt.task.taskId)) continue;
@@ -308,11 +303,10 @@ export class TaskRunner {
       this.#reporter.setAside(attempt);
       onChange();
     }
-    for (const stuck of this.#slots.keys()) if (stuck.phase.is === 'done') this.#step(stuck, { is: 'tick' }, nowMs);
     // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
     if (this.#line.size < waiting || this.room <= 0) onBehind();
     if (this.#slots.size < busy) this.#fillSlots();
-    return this.#attempts.size > 0 || (this.#slots.size > 0 && !isLeaving());
+    return this.#runs.size > 0 || (this.#slots.size > 0 && !isLeaving());
   }
 
   /** Names the task, and why its lease may have ended before the report. */

@@ -196,7 +196,7 @@ export class Claims {
     }
     const scales = { textLeft: maxWeighedText };
     for (const agent of agents) this.#deliver(agent, scales);
-    for (const event of events) if (event.kind === 'task') this.#deliveries.onEvent(event);
+    this.#deliveries.onEvents(events);
     // The leader needs to hear how many slots are still open. For a lost agent, its reply gives the reason.
     // The claims wait for that reply, because it may assign tasks to them.
     const nowMs = this.#context.clock.monotonicMs();
@@ -324,28 +324,31 @@ export class Claims {
 
   /** Answers the agent's claims with the tasks that were just assigned. */
   #deliver(agent: AgentId, scales: { textLeft: number }): void {
-    const open = [...this.#context.applier.state.tasks.assignedTo(agent)].filter((task) => this.#deliveries.isOpen(task));
+    const [{ state }, ts] = [this.#context.applier, this.#ts];
+    const open = new Set(this.#deliveries.openTasksOf(agent));
     // The newest first, because the connection of an earlier one may be broken without a sign.
     // But those for all types come last, as the leader has counted them (`takeSlot`).
     const claims = this.#of(agent).toReversed();
     for (const claim of claims.toSorted((a, b) => Number(a.request.types === undefined) - Number(b.request.types === undefined))) {
+      // The answer to another claim may have withdrawn it.
+      if (!this.#of(agent).includes(claim)) continue;
       const { generation, max, types } = claim.request;
-      const tasks: Task[] = [];
       const handed: HandedTask[] = [];
       let text = 0;
       for (const task of open) {
-        if (tasks.length >= max || text > maxClaimText) break;
-        if (task.generation !== generation || !this.#deliveries.isOpen(task)) continue;
+        if (handed.length >= max || text > maxClaimText) break;
+        if (task.generation !== generation) continue;
         if (types !== undefined && !types.includes(task.type)) continue;
-        tasks.push(task);
-        const each = claimed(task, this.#ts, this.#context.applier.state);
+        open.delete(task);
+        const each = claimed(task, ts, state);
         handed.push(each);
         const length = handedLength(each);
         scales.textLeft -= length;
         text += scales.textLeft < 0 ? length * maxCharacterWeight : handedWeight(each);
       }
-      if (tasks.length === 0 || !this.#remove(claim)) continue;
-      this.#deliveries.deliver(tasks, (fences) => claim.done({ ok: true, value: handed.filter(({ fence }) => fences.has(fence)) }));
+      if (handed.length === 0) continue;
+      this.#remove(claim);
+      this.#deliveries.deliver(handed, (value) => claim.done({ ok: true, value }));
     }
   }
 
@@ -417,5 +420,5 @@ export function claimed(task: Task, ts: number, { tasks, queues }: Pick<ClusterS
   const { correlation, traceparent, attemptTimeoutMs } = task.extras;
   // Only an attempt that has begun in the log times out.
   if (attemptTimeoutMs !== undefined) Object.assign(handed, { mustBegin: true, attemptTimeoutMs: Math.max(0, timeoutTsOf(task) - ts) });
-  return { ...handed, correlation, traceparent, ...textsOf(task, tasks) };
+  return Object.assign(handed, { correlation, traceparent }, textsOf(task, tasks));
 }

@@ -8,7 +8,7 @@ import type { CommandResult } from '../../state/results.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { fenceOf, isHeld, type Task } from '../../tasks/task.ts';
 import type { Context } from '../context.ts';
-import { deliverByStarting } from './legacy.ts';
+import { type Assigned, deliverByStarting } from './legacy.ts';
 import type { Proposer } from './ports.ts';
 
 /**
@@ -78,18 +78,26 @@ export class Deliveries {
     if (this.#standing === 'current') this.#standing = 'behind';
   }
 
-  /** True if an open claim may have the task. */
-  isOpen({ state, via, fence }: Task): boolean {
+  /** The tasks of the agent that an open claim may have. */
+  openTasksOf(agent: AgentId): readonly Task[] {
+    if (this.#standing === 'replaying') return [];
+    const { id, applier } = this.#context;
     // State version 1 doesn't name the node. Later, a task without one has arrived.
-    const isOurs = via === this.#context.id || (via === undefined && this.#context.applier.state.version < versionWith.namedDeliverer);
-    return this.#standing !== 'replaying' && state === 'assigned' && isOurs && !this.#delivered.has(fence) && !this.#strays.has(fence);
+    const namesNodes = applier.state.version >= versionWith.namedDeliverer;
+    const open: Task[] = [];
+    for (const task of applier.state.tasks.assignedTo(agent)) {
+      const { state, via, fence } = task;
+      const isOurs = via === id || (via === undefined && !namesNodes);
+      if (isOurs && state === 'assigned' && !this.#delivered.has(fence) && !this.#strays.has(fence)) open.push(task);
+    }
+    return open;
   }
 
-  /** Delivers open tasks, and calls back with the fences that the agent may have. */
-  deliver(tasks: readonly Task[], done: (fences: ReadonlySet<number>) => void): void {
+  /** Delivers open tasks, and calls back with those that the agent may have. */
+  deliver<Handed extends Assigned>(tasks: readonly Handed[], done: (delivered: readonly Handed[]) => void): void {
     const { applier } = this.#context;
     for (const { fence } of tasks) this.#delivered.add(fence);
-    if (applier.state.version >= versionWith.namedDeliverer) done(new Set(tasks.map(({ fence }) => fence)));
+    if (applier.state.version >= versionWith.namedDeliverer) done(tasks);
     else deliverByStarting(tasks, applier, (command, answered) => this.#submit(command, answered), done);
   }
 
@@ -148,14 +156,18 @@ export class Deliveries {
   }
 
   /** Called after the open claims had their choice. */
-  onEvent(event: StateEvent & { readonly kind: 'task' }): void {
-    if (event.state === 'assigned') {
-      const task = this.#context.applier.state.tasks.get(event.task);
-      if (task?.fence === event.fence) this.#check(task);
-    } else if (event.state !== 'cancelling') {
+  onEvents(events: readonly StateEvent[]): void {
+    const { tasks } = this.#context.applier.state;
+    for (const event of events) {
       // A task that is cancelled on its way is still on its way.
-      this.#delivered.delete(event.fence);
-      this.#strays.delete(event.fence);
+      if (event.kind !== 'task' || event.state === 'cancelling') continue;
+      if (event.state !== 'assigned') {
+        this.#delivered.delete(event.fence);
+        this.#strays.delete(event.fence);
+      } else if (!this.#delivered.has(event.fence)) {
+        const task = tasks.get(event.task);
+        if (task?.fence === event.fence) this.#check(task);
+      }
     }
   }
 

@@ -3,13 +3,13 @@ import * as fc from 'fast-check';
 import type { ClaimedTask } from '../../../src/client/types.ts';
 import { Attempt, type AttemptEvent } from '../../../src/client/worker/attempt.ts';
 
-const ended: AttemptEvent = { is: 'handler-ended', outcome: { is: 'result', result: 1, bytes: 1 } };
+const ended: AttemptEvent = { is: 'handler-ended', outcome: { is: 'result', result: 1, json: '1' } };
 const usualWay: readonly AttemptEvent[] = [{ is: 'receipt-answered' }, { is: 'slot-taken' }, { is: 'ready' }, ended, { is: 'reported' }];
 const lapse: AttemptEvent = { is: 'lapse', reason: 'lost' };
 const tick: AttemptEvent = { is: 'tick' };
 
 function attemptIn(phase: string, attemptTimeoutMs?: number): Attempt {
-  const attempt = new Attempt({ taskId: 'a', attemptTimeoutMs } as ClaimedTask, 0);
+  const attempt = new Attempt({ taskId: 'a', attemptTimeoutMs } as ClaimedTask, { arrivedMs: 0, leaseMs: 10_000, attempts: new Map() });
   for (const event of usualWay) if (attempt.phase.is !== phase) attempt.step(event, 0);
   return attempt;
 }
