@@ -26,8 +26,8 @@ export function tasksOf<Task extends object>(runs: readonly ClaimedRun<Task>[]):
     tasks.push(first);
     for (let at = 0; at < count - 1; at++) {
       const task = { ...first };
-      // The cast is safe: a column has a value for each task.
-      for (const name in columns) task[name] = columns[name]?.[at] as Task[typeof name];
+      const fields: Partial<Task> = task;
+      for (const name in columns) fields[name] = columns[name]?.[at];
       tasks.push(task);
     }
   }

@@ -171,15 +171,16 @@ interface StreamClaim {
 }
 
 /** The result is only valid if the reader is `ok`. */
-export const claimIn = (r: FieldReader): StreamClaim => ({ request: {
-  agent: r.name(agentId) ?? unnamed,
-  generation: r.int(),
-  max: r.int(1, 256),
-  waitMs: r.int(0, maxClaimWaitMs),
-  types: r.optional(() => r.texts(maxTags, maxNameLength)),
-  ...r.optional(() => ({ maxText: r.int(1, maxStreamMessageBytes) })),
-},
- form: r.optional(() => r.oneOf(['tasks', 'runs'])) ?? 'tasks',
+export const claimIn = (r: FieldReader): StreamClaim => ({
+  request: {
+    agent: r.name(agentId) ?? unnamed,
+    generation: r.int(),
+    max: r.int(1, 256),
+    waitMs: r.int(0, maxClaimWaitMs),
+    types: r.optional(() => r.texts(maxTags, maxNameLength)),
+    ...r.optional(() => ({ maxText: r.int(1, maxStreamMessageBytes) })),
+  },
+  form: r.optional(() => r.oneOf(['tasks', 'runs'])) ?? 'tasks',
 });
 
 const unnamed = agentId('unnamed');

@@ -92,7 +92,8 @@ export class Leases {
     const lease = this.#leaseOf(attempt);
     const reason = lease.lapseAt(nowMs);
     if (reason !== undefined) this.#parts.step(attempt, { is: 'lapse', reason });
-    if (needsRenewals(attempt) && lease.isDue(attempt.phase, attempt.news.isFresh, nowMs)) void this.#renew(attempt, this.#ownLeaseOf(attempt));
+    if (needsRenewals(attempt) && lease.isDue(attempt.phase, attempt.news.isFresh, nowMs))
+      void this.#renew(attempt, this.#ownLeaseOf(attempt));
   }
 
   async #renew(attempt: Attempt, lease: WorkerLease): Promise<void> {

@@ -45,13 +45,13 @@ export class Prefetch {
     return this.#credit === 0;
   }
 
-  /** Number of tasks to claim; 0 or less if the worker has enough. */
-  claimSize({ concurrency, held, slow, refused, linkRoom }: WorkerLoad): number {
+  /** Number of further tasks that would begin within this time; 0 or less if the worker has enough. */
+  roomWithin(withinMs: number, { concurrency, held, slow, refused, linkRoom }: WorkerLoad): number {
     const free = concurrency - held;
     if (refused > 0) return free - refused;
     // A task ahead of slow handlers would be returned each time, and be dead in the end.
     if (this.#slotMs === undefined || this.#slotMs > maxSlotWaitMs) return free;
-    const soonFree = ((concurrency - slow) * prefetchMs) / Math.max(this.#slotMs, 0.01);
+    const soonFree = ((concurrency - slow) * withinMs) / Math.max(this.#slotMs, 0.01);
     return free + Math.floor(Math.min(soonFree, this.#credit, linkRoom));
   }
 

@@ -8,6 +8,7 @@ import {
   type AttemptEvent,
   isOutcome,
   maxSlotWaitMs,
+  type Run,
   stopPatienceMs,
   type StopReason,
 } from './attempt.ts';
@@ -117,19 +118,7 @@ export class TaskRunner {
 
   /** Number of tasks to claim. */
   get room(): number {
-    const nowMs = this.#nowMs;
-    let slow = 0;
-    for (const [attempt, { sinceMs }] of this.#slots) {
-      if (attempt.isBeforeHandler && this.#reporter.holdsBack(attempt)) return 0;
-      if (nowMs - sinceMs > prefetchMs) slow++;
-    }
-    return this.#prefetch.claimSize({
-      concurrency: this.#parts.concurrency,
-      held: this.#slots.size + this.#line.size,
-      slow,
-      refused: this.#reporter.refused,
-      linkRoom: this.#reporter.room,
-    });
+    return this.#roomWithin(prefetchMs, this.#line.size);
   }
 
   /** Takes the answer to a claim. */
@@ -187,6 +176,18 @@ export class TaskRunner {
 
   get #nowMs(): number {
     return this.#parts.client.surroundings.now();
+  }
+
+  /** Number of further tasks that handlers would begin within this time, if so many are in line before them. */
+  #roomWithin(withinMs: number, inLine: number): number {
+    const nowMs = this.#nowMs;
+    let slow = 0;
+    for (const [attempt, { sinceMs }] of this.#slots) {
+      if (attempt.isBeforeHandler && this.#reporter.holdsBack(attempt)) return 0;
+      if (nowMs - sinceMs > prefetchMs) slow++;
+    }
+    const { refused, room: linkRoom } = this.#reporter;
+    return this.#prefetch.roomWithin(withinMs, { concurrency: this.#parts.concurrency, held: this.#slots.size + inLine, slow, refused, linkRoom });
   }
 
   #where(matches: (attempt: Attempt) => boolean): Attempt[] {
@@ -290,10 +291,9 @@ export class TaskRunner {
 
   #tick(nowMs: number, lateMs: number): boolean {
     const { client, isLeaving, onBehind, onChange } = this.#parts;
-    const [waiting, busy] = [this.#line.size, this.#slots.size];
-    // In a young run, time means nothing yet to a task without a slot. Quick tasks are done before their run is old.
-    const old = this.#runs.attempts((run) => nowMs >= run.arrivedMs + maxSlotWaitMs || !this.#leases.isFresh(run, nowMs));
-    for (const attempt of new Set([...old, ...this.#slots.keys()])) {
+    const [inLine, busy] = [this.#line.size, this.#slots.size];
+    const waiting = [...this.#line].filter(({ phase }) => phase.is === 'waiting');
+    for (const attempt of new Set([...this.#runs.attempts((run) => !this.#canSkipTick(run, nowMs)), ...this.#slots.keys(), ...waiting])) {
       this.#leases.tick(attempt, nowMs, lateMs);
       this.#step(attempt, { is: 'tick' }, nowMs);
       this.#reporter.tick(attempt, nowMs);
@@ -304,9 +304,16 @@ export class TaskRunner {
       onChange();
     }
     // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
-    if (this.#line.size < waiting || this.room <= 0) onBehind();
+    // Less is no reason to withdraw a claim, because the tasks that are on their way to it would be requeued.
+    if (this.#line.size < inLine || this.#roomWithin(maxSlotWaitMs, waiting.length) <= 0) onBehind();
     if (this.#slots.size < busy) this.#fillSlots();
     return this.#runs.size > 0 || (this.#slots.size > 0 && !isLeaving());
+  }
+
+  /** True while time means nothing to those of its tasks that wait for the cluster. Quick tasks end within that. */
+  #canSkipTick(run: Run, nowMs: number): boolean {
+    const [some] = run.attempts.values();
+    return this.#leases.isFresh(run, nowMs) && some !== undefined && !this.#parts.client.isCutOffFrom(some.task.taskId);
   }
 
   /** Names the task, and why its lease may have ended before the report. */
