@@ -64,12 +64,13 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
 }
 
 /** The last of the people or rivals takes their manner with it. */
-function oneFewer(clients: Clients, kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areImpatient'>): Clients {
-  const { areLagging, areSleepy, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
+function oneFewer(clients: Clients, kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areQuick' | 'areImpatient'>): Clients {
+  const { areLagging, areSleepy, areQuick, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
   return {
     ...left,
     ...(areLagging && left.people > 0 && { areLagging }),
     ...(areSleepy && left.people > 0 && { areSleepy }),
+    ...(areQuick && left.people > 0 && { areQuick }),
     ...(areImpatient && left.rivals !== 0 && { areImpatient }),
   };
 }

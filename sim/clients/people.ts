@@ -87,6 +87,7 @@ export class People {
   #rate = 1;
   /** How long a worker's machine sleeps during each long task. */
   #sleepMs = 0;
+  #areQuick = false;
   #isOpen = true;
   /** False once the faults are over: an outage would end the calm after them. */
   #hasOutages = true;
@@ -123,6 +124,7 @@ export class People {
     this.#workers = plan.clients.people;
     this.#rate = workersRate(plan);
     this.#sleepMs = plan.clients.areSleepy ? nightMs : 0;
+    this.#areQuick = plan.clients.areQuick === true;
     const submitter = this.#client();
     for (let number = 0; number < this.#workers; number++)
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
@@ -169,6 +171,9 @@ export class People {
       // An hour after its end, the cluster deletes a task.
       if (task === undefined) return errand.isAccepted && errand.endedMs === undefined;
       if (isTerminal(task.state)) errand.endedMs ??= this.#nowMs;
+      // Workers return the payload, which is the id. The plain agent has results of its own.
+      if (task.result?.startsWith('"errand-') === true)
+        hold(task.result === task.payload, 'results-are-their-own', () => `${task.id} has the result ${task.result}`);
       return !isTerminal(task.state);
     });
   }
@@ -180,17 +185,33 @@ export class People {
     if (!this.#isOpen) return;
     const state = this.#anyState();
     if (state !== undefined && this.#openErrands(state).length > maxOpen * this.#workers) return;
-    const errands = Array.from({ length: this.#below(10) === 0 ? 40 : 1 }, (): Errand => {
+    const alike = this.#areQuick ? { maxAttempts: 1 + this.#below(5), leaseMs: 2000 + this.#below(2000) } : undefined;
+    const errands = Array.from({ length: this.#below(this.#areQuick ? 4 : 10) === 0 ? 40 : 1 }, (): Errand => {
       const id = taskId(`errand-${this.#errands.size}`);
-      const errand = { id, maxAttempts: 1 + this.#below(5), begun: 0, isAccepted: false, signal: undefined, endedMs: undefined };
+      const errand = {
+        id,
+        maxAttempts: alike?.maxAttempts ?? 1 + this.#below(5),
+        begun: 0,
+        isAccepted: false,
+        signal: undefined,
+        endedMs: undefined,
+      };
       this.#errands.set(id, errand);
       return errand;
     });
     for (const errand of errands) {
       const { id, maxAttempts } = errand;
       // With a long lease, a task that no worker has would not come back in time.
-      const leaseMs = this.#below(3) === 0 ? 3_600_000 : 2000 + this.#below(6000);
-      const task = { id, type: 'errand', requires: ['people'], maxAttempts, leaseMs, backoff: { baseMs: 100, factor: 2, maxMs: 1000 } };
+      const leaseMs = alike?.leaseMs ?? (this.#below(3) === 0 ? 3_600_000 : 2000 + this.#below(6000));
+      const task = {
+        id,
+        type: 'errand',
+        payload: id,
+        requires: ['people'],
+        maxAttempts,
+        leaseMs,
+        backoff: { baseMs: 100, factor: 2, maxMs: 1000 },
+      };
       void this.#hand(errand, client, () => client.tasks.submit(task, { timeoutMs }));
     }
   }
@@ -259,9 +280,13 @@ export class People {
     };
     worker.onTask('errand', async (task, { signal }) => {
       const errand = this.#begin(id, task.id, signal);
+      if (this.#areQuick && this.#below(12) > 0) {
+        errand.signal = undefined;
+        return task.payload;
+      }
       take(1);
       this.#disturb(id, uplink);
-      const isLong = this.#below(15) === 0;
+      const isLong = this.#below(this.#areQuick ? 5 : 15) === 0;
       if (isLong && this.#below(2) === 0) void this.#cancel(errand, signal);
       if (isLong && this.#sleepMs > 0) this.#sleep(errand, signal, () => (sleptMs += isThere ? this.#sleepMs : 0));
       await this.#pause(isLong ? 5000 : 10 + this.#below(800), signal);
@@ -269,7 +294,7 @@ export class People {
       take(-1);
       if (errand.signal === signal) errand.signal = undefined;
       if (this.#below(10) === 0) throw new Error('the handler failed');
-      return 'done';
+      return task.payload;
     });
     while (!(await this.#call(`start ${id}`, () => worker.start().then(() => true)))) await this.#pause(500);
     take(0);

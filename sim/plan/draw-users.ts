@@ -1,10 +1,12 @@
 import type { Below } from './draw-machines.ts';
 import type { Plan } from './plan.ts';
 
-/** One of three plans with people has lagging workers. One of 16 without people and tenants has rivals. */
+const habits = [{ areLagging: true }, { areQuick: true }, {}] as const;
+
+/** People lag in one plan of three, and are quick in another. One of 16 without people and tenants has rivals. */
 export function withUsers(plan: Plan, below: Below): Plan {
   const { clients } = plan;
-  if (clients.people > 0) return below(3) > 0 ? plan : { ...plan, clients: { ...clients, areLagging: true } };
+  if (clients.people > 0) return { ...plan, clients: { ...clients, ...habits[below(habits.length)] } };
   if (clients.tenants !== undefined || below(16) > 0) return plan;
   const { maxSessions: _sessions, maxClaims: _claims, ...kept } = plan.limits ?? {};
   const limits = { ...kept, maxTasks: 3 + below(8), ...(below(2) === 0 ? { idempotencyMs: 500 + below(8000) } : {}) };

@@ -136,6 +136,7 @@ function formatClients({
   people,
   areLagging,
   areSleepy,
+  areQuick,
   rivals,
   areImpatient,
   ...more
@@ -147,6 +148,7 @@ function formatClients({
     people === 0 ? '' : ` people ${people}`,
     areLagging ? ' lagging' : '',
     areSleepy ? ' sleepy' : '',
+    areQuick ? ' quick' : '',
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
     ...(['tenants', 'sessions', 'claimers', 'keys'] as const).map((name) => count(name, more[name])),
@@ -261,6 +263,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           people: count('people'),
           ...(r.maybe('lagging') ? { areLagging: true } : {}),
           ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
+          ...(r.maybe('quick') ? { areQuick: true } : {}),
           ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
           ...(r.maybe('impatient') ? { areImpatient: true } : {}),
           ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),

@@ -257,6 +257,8 @@ export interface Clients {
   readonly areLagging?: true;
   /** Their clocks jump while handlers run, as when a machine with workers and nodes has slept. */
   readonly areSleepy?: true;
+  /** People submit runs of alike tasks, and most handlers end at once. So their workers claim ahead. */
+  readonly areQuick?: true;
   /** Users of the client library that submit in bulk. With any, others compete for ids, and one reads slowly. */
   readonly rivals?: number;
   /** The rivals instead read at all nodes what they write, and give up on calls. */

@@ -108,6 +108,37 @@ describe('end to end: clients and workers', function () {
       await whole();
     });
 
+    it('completes each of 2,000 quick, slow and failing tasks once with its own result, although the leader is killed', async () => {
+      const leader = await cluster.leader();
+      const numbers = [...Array(2000).keys()];
+      const succeeded: number[] = [];
+      const errors: unknown[] = [];
+      const agent = { id: 'runner', capabilities: ['runs'], concurrency: 50, ttlMs: 60_000 };
+      const worker = createWorker({ client, agent, onError: (error) => errors.push(error) });
+      worker.onTask('run', async ({ payload }, { attempt }) => {
+        const number = Number(payload);
+        if (number % 199 === 0 && attempt === 1) throw new Error('the first attempt fails');
+        if (number % 97 === 0) await pause(200);
+        if (succeeded.push(number) === 700) process.kill(cluster.pid(leader), 'SIGKILL');
+        return { number };
+      });
+      const alike = { type: 'run', requires: ['runs'], leaseMs: 60_000, backoff: { baseMs: 100, factor: 1, maxMs: 100 } };
+      await client.tasks.submitAll(numbers.map((payload) => Object.assign({ id: `run-${payload}`, payload }, alike)));
+
+      await worker.start();
+      await until('all handlers to succeed', async () => new Set(succeeded).size === numbers.length || undefined);
+      await worker.drain({ deadlineMs: 30_000 });
+      expect((await cluster.dev('restart', leader)).code).to.equal(0);
+      await whole();
+
+      const results: unknown[] = [];
+      for await (const { id, result } of client.tasks.list({ type: 'run', state: 'succeeded' })) results.push([id, result]);
+      expect(results).to.deep.equal(numbers.map((number) => [`run-${number}`, { number }]));
+      expect(succeeded).to.have.length(numbers.length);
+      // The repeat of a failure whose answer was lost may be refused.
+      expect(errors.map(codeOf).filter((code) => code !== 'outcome_unknown')).to.deep.equal([]);
+    });
+
     it('hands tasks to a worker, and its results to the cluster', async () => {
       const worker = createWorker({ client, agent: { id: 'w1', capabilities: ['double'], concurrency: 4 } })
         .onTask('double', (task) => Promise.resolve(Number(task.payload) * 2))

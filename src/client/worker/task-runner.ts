@@ -187,7 +187,13 @@ export class TaskRunner {
       if (nowMs - sinceMs > prefetchMs) slow++;
     }
     const { refused, room: linkRoom } = this.#reporter;
-    return this.#prefetch.roomWithin(withinMs, { concurrency: this.#parts.concurrency, held: this.#slots.size + inLine, slow, refused, linkRoom });
+    return this.#prefetch.roomWithin(withinMs, {
+      concurrency: this.#parts.concurrency,
+      held: this.#slots.size + inLine,
+      slow,
+      refused,
+      linkRoom,
+    });
   }
 
   #where(matches: (attempt: Attempt) => boolean): Attempt[] {
