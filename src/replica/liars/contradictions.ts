@@ -62,12 +62,13 @@ class Contradictions {
     expect(hasOnly(record, kind === 'task' || kind === 'queue' ? Number.isFinite : isCount), 'a number is out of range');
     if (named.has(kind)) this.#checkName(kind, name);
     const { index, ts, tasks, registry } = this.#state;
-    const task = (kind === 'task' || kind === 'sibling') && typeof name === 'string' ? tasks.record(taskId(name)) : undefined;
+    const task = kind === 'task' && typeof name === 'string' ? tasks.record(taskId(name)) : undefined;
     const agent = kind === 'agent' && typeof name === 'string' ? registry.get(agentId(name)) : undefined;
     if (kind === 'state') expect(ts <= maxDateTs, 'its time is out of range');
     if (kind === 'key') expect(name !== '' && String(name).length <= maxKeyLength, 'the name of a key is empty or too long');
     if (kind === 'session' || kind === 'message') expect(Number(name) <= index, `a ${kind} is newer than the state`);
     if (kind === 'reservation') expect(Number(name) < fenceOf(index + 1, 0), 'a reservation is newer than the state');
+    if (kind === 'sibling') expect(Number(record[4]) < fenceOf(index + 1, 0), 'a task is newer than the state');
     if (task !== undefined) this.#checkTask(task);
     if (agent !== undefined) {
       expect(agent.generation <= index && agent.registeredIndex <= index, 'an agent is newer than the state');

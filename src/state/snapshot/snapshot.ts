@@ -24,6 +24,7 @@ import { placementKinds, placementRecords, readPlacement } from './placement-rec
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readSibling, readTask, writeRuns, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
+import type { Run } from '../../tasks/runs.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { isHeld } from '../../tasks/task.ts';
 import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
@@ -60,7 +61,7 @@ export const recordKinds = [
   'idempotent',
   'end',
 ] as const;
-type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'end' | (typeof workKinds | typeof teamworkKinds)[number]>;
+type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds)[number]>;
 
 const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kind is Kind => kinds.some((one) => one === kind);
 
@@ -275,6 +276,8 @@ export class RecordReader {
   #hasEnded = false;
   /** The current session. Its results follow it, and it joins the table once they are complete. */
   #session: Session | undefined;
+  /** The siblings of the newest task. They join the table together, at the next record of another kind. */
+  #siblings: [StoredTask, ...StoredTask[]] | undefined;
 
   /** @param begin receives the snapshot's index, time and state version before all other records. */
   constructor(parts: Parts, begin: Begin) {
@@ -288,6 +291,20 @@ export class RecordReader {
     const kind = fields.word(recordKinds);
     if (this.#hasEnded || (kind === 'state') !== (this.#count === 0))
       throw new RangeError(`unexpected ${kind} record: a snapshot begins with one state record and ends with one end record`);
+    if (kind === 'sibling') this.#takeSibling(fields);
+    else this.#takeOther(kind, fields);
+    this.#count += 1;
+  }
+
+  #takeSibling(fields: RecordFields): void {
+    const task = readSibling(fields, this.#siblings?.at(-1) ?? this.#parts.tasks.newest);
+    if (this.#siblings === undefined) this.#siblings = [task];
+    else this.#siblings.push(task);
+  }
+
+  #takeOther(kind: Exclude<(typeof recordKinds)[number], 'sibling'>, fields: RecordFields): void {
+    if (this.#siblings !== undefined) restoreRun(this.#parts, this.#siblings);
+    this.#siblings = undefined;
     if (kind === 'results') {
       readResults(fields, this.#session);
     } else {
@@ -299,7 +316,6 @@ export class RecordReader {
     else if (isAmong(workKinds, kind)) readWork(this.#parts, kind, fields);
     else if (isAmong(teamworkKinds, kind)) readTeamwork(this.#parts, kind, fields);
     else readPart(this.#parts, kind, fields);
-    this.#count += 1;
   }
 
   /** @throws RangeError if records are missing. */
@@ -374,8 +390,7 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       tasks.addOrphan(readOrphan(fields), limits);
       break;
     case 'task':
-    case 'sibling':
-      restoreTask(parts, kind === 'task' ? readTask(fields) : readSibling(fields, tasks.newest));
+      restoreRun(parts, [readTask(fields)]);
       break;
     case 'idempotent':
       idempotency.restore(fields.text(), readFirstAnswer(fields));
@@ -385,10 +400,11 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
   }
 }
 
-function restoreTask({ tasks, registry }: Parts, task: StoredTask): void {
-  tasks.add([task]);
+function restoreRun({ tasks, registry }: Parts, run: Run): void {
+  const [task] = run;
+  tasks.add(run);
   // An agent's load is not in its record: it follows from the tasks.
-  if (isHeld(task.state) && task.agent !== undefined) registry.changeLoad(task.agent, 1);
+  if (isHeld(task.state) && task.agent !== undefined) registry.changeLoad(task.agent, run.length);
 }
 
 const readFirstAnswer = (fields: RecordFields): FirstAnswer => ({

@@ -3,7 +3,7 @@ import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
-import { defaultQueue, historyItem, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
+import { defaultQueue, historyItem, maxTasksPerCommand, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
 import { json } from '../json-field.ts';
 import { optionsShape } from '../work-fields.ts';
@@ -49,7 +49,7 @@ function writeSibling(before: StoredTask, { id, payload, digest, fence, result, 
 
 /** @throws RangeError if the task can't be a sibling of the one before. */
 export function readSibling(fields: RecordFields, before: StoredTask | undefined): StoredTask {
-  if (before === undefined) throw new RangeError('a sibling follows no task');
+  if (before === undefined || before.place + 1 >= maxTasksPerCommand) throw new RangeError('a sibling has no place');
   const own = {
     id: taskId(fields.text()),
     place: before.place + 1,
