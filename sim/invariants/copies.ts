@@ -54,7 +54,9 @@ export class OneCopy implements Invariant {
     this.#rate = Math.max(this.#rate, 1 + percent / 100);
   }
 
-  onCommand(_node: NodeView, { index, command: sent, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { index, command: sent, isFirst, place = 0 }: Deed): void {
+    // A batch is sent as a whole, so its first command stands for it.
+    if (place > 0) return;
     // Liars repeat what they have heard.
     const attempts = isFirst && !this.#ports.hadLiars() ? this.#attempts.get(requestOf(sent) ?? '') : undefined;
     if (attempts === undefined) return;

@@ -79,6 +79,10 @@ export interface Deed {
   readonly result: CommandResult;
   readonly effects: readonly StateEvent[];
   readonly isFirst: boolean;
+  /** Its position, if it came in a batch. */
+  readonly place?: number;
+  /** True if the node's state has the effects of later commands of that batch too. */
+  readonly isStateAhead?: boolean;
 }
 
 /** A client's read of a key. */

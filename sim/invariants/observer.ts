@@ -13,6 +13,7 @@ import type { Requests } from '../../src/replica/requests/requests.ts';
 import type { Question, Reply } from '../../src/wire/questions.ts';
 import { AgreedLog, fingerprint } from './agreed-log.ts';
 import { allInvariants } from './all.ts';
+import { deedsIn } from './batch-deeds.ts';
 import { Coverage } from './coverage.ts';
 import { Disk } from './disk.ts';
 import type { Invariant, KeyRead, NodeView, ReplicaView } from './invariant.ts';
@@ -160,7 +161,7 @@ export class Observer {
         if (node.isRewritten) return;
         const deed = { index, command, result, effects, isFirst: index > this.#agreed.lastIndex };
         if (deed.isFirst) this.coverage.applied(deed);
-        for (const each of onCommand) each.onCommand?.(node, deed);
+        for (const one of deedsIn(deed)) for (const each of onCommand) each.onCommand?.(node, one);
       },
       onGuarded: (entry, result) => {
         for (const each of onGuarded) each.onGuarded?.(node, entry, result);

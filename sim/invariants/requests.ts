@@ -6,6 +6,7 @@ import type { SaveBatch } from '../../src/storage/store.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { forgedSeq } from '../attacks/lies.ts';
 import { hold } from '../violation.ts';
+import { callsIn } from './batch-deeds.ts';
 import { doKeysExpire } from './idempotency.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
@@ -29,13 +30,13 @@ export class Dedupe implements Invariant {
     this.#areValuesUnique = areValuesUnique;
   }
 
-  onCommand({ id, replica }: NodeView, { index, command, effects, isFirst }: Deed): void {
+  onCommand({ id, replica }: NodeView, { index, command, effects, isFirst, place = 0 }: Deed): void {
     if (!isFirst || effects.length === 0) return;
     if (command.session !== 0) {
       const name = command.session * 2 ** 26 + command.seq;
       const known = this.#sessions.get(name);
       hold(
-        known === undefined,
+        known === undefined || (known === index && place > 0),
         this.name,
         () => `${id} applies command ${command.seq} of session ${command.session} at ${known} and at ${index}`,
       );
@@ -59,9 +60,9 @@ export class RepeatsAreAnsweredAlike implements Invariant {
   readonly name = 'repeats-are-answered-alike';
   readonly #results = new Map<string, CommandResult>();
 
-  onCommand(_node: NodeView, { command: { session, seq }, result, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { session, seq }, result, isFirst, place = 0 }: Deed): void {
     if (!isFirst || session === 0 || seq < 1 || (!result.ok && result.failure.code === 'session_expired')) return;
-    const name = `command ${seq} of session ${session}`;
+    const name = `command ${seq}${place === 0 ? '' : `.${place}`} of session ${session}`;
     const first = this.#results.get(name);
     if (first === undefined) this.#results.set(name, result);
     else
@@ -110,7 +111,8 @@ export class UnknownHasAReason implements Invariant {
 
   onUnknown(request: string): void {
     for (const data of this.#unread.splice(0))
-      for (const command of decodeEntry(data)?.commands ?? []) if (!(command instanceof Flaw)) this.#written.add(requestOf(command));
+      for (const command of decodeEntry(data)?.commands ?? [])
+        if (!(command instanceof Flaw)) for (const call of callsIn(command)) this.#written.add(requestOf(call));
     hold(this.#written.has(request), this.name, () => `the leader answered outcome_unknown to ${request}, which it never wrote to its log`);
   }
 }

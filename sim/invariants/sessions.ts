@@ -89,13 +89,14 @@ export class SessionsEnd implements Invariant {
   }
 
   /** A new leader finds the sessions by the state's index of them. So that must equal a recount. */
-  onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+  onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst, isStateAhead = false }: Deed): void {
     if (!isFirst || !isRealState(state)) return;
     for (const event of effects) {
       if (event.kind !== 'key') continue;
       const isSession = event.version !== undefined && command.op === 'PutKey' && command.ttlMs !== undefined;
       this.#keys[isSession ? 'add' : 'delete'](event.key);
     }
+    if (isStateAhead) return;
     const { size } = state.keys.expiring;
     hold(size === this.#keys.size, this.name, () => `${size} keys are to expire, but there are ${this.#keys.size} sessions`);
   }

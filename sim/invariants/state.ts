@@ -48,14 +48,15 @@ const hashEvery = (index: LogIndex): number => (index <= 1024 ? 64 : 1024);
  */
 export class SameLogSameState implements Invariant {
   readonly name = 'same-log-same-state';
-  /** Results by index. */
-  readonly #results: string[] = [];
+  /** Results by index and place. */
+  readonly #results: string[][] = [];
   readonly #hashes = new Map<LogIndex, Uint8Array>();
 
-  onCommand({ id }: NodeView, { index, result, effects }: Deed): void {
+  onCommand({ id }: NodeView, { index, result, effects, place = 0 }: Deed): void {
     const print = `${JSON.stringify(writeResult(result))} with ${effects.length} effects`;
-    const known = this.#results[index];
-    if (known === undefined) this.#results[index] = print;
+    const results = (this.#results[index] ??= []);
+    const known = results[place];
+    if (known === undefined) results[place] = print;
     else hold(known === print, this.name, () => `the result of the command at ${index} differs on ${id}: ${print}, not ${known}`);
   }
 

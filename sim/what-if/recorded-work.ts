@@ -2,7 +2,7 @@ import type { AgentId, LogIndex, TaskId } from '../../src/core/ids.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
 import { maxAhead, maxConcurrency } from '../../src/state/bounds.ts';
-import type { Command, CommandOf, SessionCommand } from '../../src/state/commands.ts';
+import { type Command, type CommandOf, commandsIn, type SessionCommand } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
@@ -10,6 +10,8 @@ import type { StateEvent } from '../../src/tasks/events.ts';
 import { defaultQueue } from '../../src/tasks/task.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
+import { deedsIn } from '../invariants/batch-deeds.ts';
+import type { Deed } from '../invariants/invariant.ts';
 
 /** A command with its place and time in the log. */
 export interface Logged {
@@ -108,7 +110,7 @@ export class RecordedWork {
 
   /** The entries must follow each other without a gap. */
   static of(entries: readonly Entry[]): RecordedWork {
-    const log = commandsIn(entries);
+    const log = loggedIn(entries);
     const first = new RecordedWork(
       log,
       guessEarlier(log, () => maxConcurrency),
@@ -143,7 +145,12 @@ export class RecordedWork {
 
   #apply({ index, ts, command, idempotencyKey }: Logged): void {
     const events: StateEvent[] = [];
-    const { ok } = this.#state.apply(index, ts, { session: 0, seq: 0, acked: 0, idempotencyKey, command }, events);
+    const sent = { session: 0, seq: 0, acked: 0, idempotencyKey, command };
+    const result = this.#state.apply(index, ts, sent, events);
+    for (const deed of deedsIn({ index, command: sent, result, effects: events, isFirst: true })) this.#record(deed);
+  }
+
+  #record({ index, command: { command, idempotencyKey }, result: { ok }, effects: events }: Deed): void {
     const now = this.#state.ts;
     if (inputs.has(command.op)) this.#inputs.push({ index, ts: now, command, idempotencyKey });
     if (command.op === 'ReceiveTasks') for (const { fence } of command.tasks) this.#onReceived(this.#byFence.get(fence));
@@ -241,7 +248,7 @@ export class RecordedWork {
 }
 
 /** The commands of the entries. Of those that a session sent twice, only the first took effect. */
-function commandsIn(entries: readonly Entry[]): readonly Logged[] {
+function loggedIn(entries: readonly Entry[]): readonly Logged[] {
   const seen = new Set<string>();
   const isNew = ({ session, seq }: SessionCommand): boolean => session === 0 || seen.size < seen.add(`${session} ${seq}`).size;
   return entries.flatMap(({ kind, index, count, data }) => {
@@ -262,7 +269,7 @@ function guessEarlier(log: readonly Logged[], concurrencyOf: (agent: AgentId) =>
   const agents = new Map<number, { readonly agent: AgentId; readonly capabilities: Set<string>; readonly swarms: Set<string> }>();
   const queues = new Set<string>();
   const known = new Set([defaultQueue]);
-  for (const { command } of log) {
+  for (const command of log.flatMap((logged) => commandsIn(logged.command))) {
     if (command.op === 'PutQueue') known.add(command.queue);
     for (const one of command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' ? command.tasks : [])
       submitted.set(one.task, one);

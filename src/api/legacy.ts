@@ -5,7 +5,7 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { NodeService } from '../node/service.ts';
-import { type CommandOf, fingerprint, type SessionCommand } from '../state/commands.ts';
+import { type CommandOf, commandsIn, fingerprint, firstIn, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { ClusterState } from '../state/state.ts';
 import { digestsOfReleases } from '../state/legacy.ts';
@@ -28,10 +28,19 @@ export function withFirstDigest({ tasks, idempotency }: ClusterState, command: S
 
 /** @deprecated The same for any write over a stream. Returns `write` itself unless its digest changes. */
 export function asFirstWritten(state: ClusterState, write: SessionCommand): SessionCommand {
-  if (write.command.op !== 'SubmitTask') return write;
-  const [owner, key] = [state.sessions.ownerOf(write.session), write.idempotencyKey];
-  const command = withFirstDigest(state, write.command, owner === undefined || key === undefined ? key : `${owner}/${key}`);
-  if (command === write.command) return write;
+  const { command: given, idempotencyKey: key } = write;
+  if (firstIn(given).op !== 'SubmitTask') return write;
+  const owner = state.sessions.ownerOf(write.session);
+  const [written, keys] = [commandsIn(given), given.op === 'Batch' ? given.idempotencyKeys : [key]];
+  const commands = written.map((each, at) => {
+    const own = keys?.[at];
+    return each.op === 'SubmitTask'
+      ? withFirstDigest(state, each, owner === undefined || own === undefined ? own : `${owner}/${own}`)
+      : each;
+  });
+  const changed = commands.find((each, at) => each !== written[at]);
+  if (changed === undefined) return write;
+  const command = given.op === 'Batch' ? { ...given, commands } : changed;
   // Without the checksum of the client's bytes.
   return { session: write.session, seq: write.seq, acked: write.acked, idempotencyKey: key, command };
 }

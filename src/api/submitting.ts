@@ -7,9 +7,11 @@ import { type TaskId, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import { dayMs, maxDelayMs, maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
-import type { Command, CommandOf } from '../state/commands.ts';
+import type { CommandOf, SingleCommand } from '../state/commands.ts';
+import type { Joinable } from '../state/joining.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
+import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
 import { indexHeader, resultOf, type RouteAnswer, type Submit } from './route.ts';
 import { taskView } from './views.ts';
@@ -31,7 +33,7 @@ export interface Submitter {
 export async function submitOne(submitter: Submitter, body: TaskRequest, turn: () => Promise<void>): Promise<RouteAnswer> {
   const { node, key } = submitter;
   const command = withContext(submitter, submissionFor(node, body, key));
-  const { index, value } = resultOf(await submitTask(submitter, body, command, key));
+  const { index, value } = resultOf(await submitCall(submitter, body.id, { command, idempotencyKey: key }));
   const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending', created: true };
   const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
   if (created) return { status: 201, headers: { ...headers, location: encodeURI(`/v1/tasks/${id}`) }, body: { id, state, index } };
@@ -53,17 +55,13 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
   const keyOf = (i: number): string | undefined => (key === undefined ? undefined : `${key}/${i}`);
   const commands = bodies.map((body, i) => withContext(submitter, submissionFor(node, body, keyOf(i), `${i}.payload`)));
   const ties = tiesOf(commands);
-  const sent = new Map<number, Promise<CommandResult>>();
-  for (const [first, tied] of ties.entries()) {
-    if (tied !== first) continue;
-    const tasks = commands.filter((_, i) => ties[i] === first);
-    const [only] = tasks;
-    const result =
-      only !== undefined && tasks.length === 1
-        ? submitTask(submitter, bodies[first] ?? {}, only, keyOf(first))
-        : submitPatiently(submitter, { op: 'SubmitTasks', tasks }, keyOf(first));
-    sent.set(first, result.catch(withoutIndex));
-  }
+  const groups = new Map<number, SubmitTask[]>(ties.map((first) => [first, []]));
+  for (const [i, command] of commands.entries()) groups.get(ties[i] ?? i)?.push(command);
+  const calls = [...groups].map(([first, tasks]) => ({ first, command: commandFor(tasks), idempotencyKey: keyOf(first) }));
+  const firstTries = submitJoined(submitter.submit, calls, node.state().version);
+  const sent = new Map(
+    calls.map((call, at) => [call.first, submitCall(submitter, bodies[call.first]?.id, call, firstTries[at]).catch(withoutIndex)]),
+  );
   const results = await Promise.all(ties.flatMap((first) => sent.get(first) ?? []));
   // `overloaded` is temporary, also if it comes from the log: the cluster had no room for the task.
   const isFinal = (why: Failure, index: number): boolean => index > 0 && why.code !== 'overloaded';
@@ -126,26 +124,29 @@ function tiesOf(commands: readonly SubmitTask[]): readonly number[] {
   return commands.map((_, i) => firstOf(i));
 }
 
-async function submitTask(
+const commandFor = (tied: readonly SubmitTask[]): SingleCommand =>
+  (tied.length === 1 ? tied[0] : undefined) ?? { op: 'SubmitTasks', tasks: tied };
+
+/** `id`: the task's own, if its request has one. */
+async function submitCall(
   submitter: Submitter,
-  { id }: Partial<TaskRequest>,
-  command: Command,
-  key: string | undefined,
+  id: string | undefined,
+  call: Joinable,
+  firstTry = submitter.submit(call.command, call.idempotencyKey),
 ): Promise<CommandResult> {
-  const result = await submitPatiently(submitter, command, key);
+  const result = await retriedForRoom(submitter, call, firstTry);
   const conflict = result.ok && result.value.kind === 'task' ? keyConflict(id, result.value.task) : undefined;
   return conflict === undefined ? result : { ok: false, index: result.index, failure: conflict };
 }
 
 /** Submits again whenever the queue that had no room may have some, until the request's wait is over. */
-async function submitPatiently(
+async function retriedForRoom(
   { node, submit, by, waitMs, signal }: Submitter,
-  command: Command,
-  key: string | undefined,
+  { command, idempotencyKey }: Joinable,
+  firstTry: Promise<CommandResult>,
 ): Promise<CommandResult> {
   const endMs = waitMs === 0 ? 0 : node.now() + waitMs;
-  for (;;) {
-    const result = await submit(command, key);
+  for (let result = await firstTry; ; result = await submit(command, idempotencyKey)) {
     if (result.ok || waitMs === 0 || result.failure.code !== 'overloaded') return result;
     const { queue, count } = result.failure.data ?? {};
     if (typeof queue !== 'string' || typeof count !== 'number') return result;

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../core/errors.ts';
 import { watchedJsonOf } from '../core/exact-json.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
+import { isObject } from '../core/object-of.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
 import type { CommandOf } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
@@ -15,7 +16,8 @@ import { ownFields } from './legacy.ts';
 
 const sha256 = (text: string): string => hash('sha256', text);
 
-const taskFields = ['type', 'payload', 'id', 'requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames];
+const optionalFields = new Set(['requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames]);
+const taskFields = ['type', 'payload', 'id', ...optionalFields];
 const callFields = ['idempotencyKey', 'signal', 'timeoutMs', 'cell'];
 const writeFields = ['ifVersion', ...callFields];
 const purgeFields = ['queue', 'type', ...callFields];
@@ -39,19 +41,24 @@ const agentFields = [
 /** The command that submits a task. `made`: its id if it has none. */
 export function submission(task: TaskSubmission, made: string): CommandOf<'SubmitTask'> {
   if (typeof task !== 'object' || task === null) throw new QuorateError(failure('invalid_argument', 'the task is not an object'));
-  const payload: unknown = JSON.parse(jsonOf('payload', task.payload, maxPayloadLength));
+  const text = jsonOf('payload', task.payload, maxPayloadLength);
+  const payload: unknown = typeof task.payload === 'string' ? task.payload : JSON.parse(text);
   checkSpelling('task', task, taskFields);
   // A node may check the digest, so it covers only what is sent: no null, and no other fields of the backoff.
   const body: { -readonly [Name in keyof TaskBody]: TaskBody[Name] } = { type: task.type, payload };
-  for (const [name, value] of Object.entries(task))
-    if (value !== null && name !== 'payload' && taskFields.includes(name)) Reflect.set(body, name, value);
+  for (const name of Object.keys(task)) if (optionalFields.has(name)) Reflect.set(body, name, Reflect.get(task, name) ?? undefined);
+  if (Array.isArray(body.requires)) body.requires = [...body.requires];
+  if (body.labels !== undefined) body.labels = copied(body.labels);
   if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
   if (body.after !== undefined && !Array.isArray(body.after))
     throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
   const id = taskNamed(task.id ?? made);
   // The digest of a value that is nested thousands of levels deep overflows the stack.
-  return named(() => submissionOf(id, body, sha256));
+  return named(() => submissionOf(id, body, sha256, text));
 }
+
+/** A command is encoded at the end of the turn. By then its caller may have changed an object for the next call. */
+export const copied = <T>(value: T): T => (isObject(value) ? { ...value } : value);
 
 /** @throws QuorateError if the amounts or their units are not valid. */
 export function checkUsage(usage: Usage): void {
@@ -146,6 +153,7 @@ function checkFields(what: string, given: object, known: readonly string[], own:
 
 /** The same, but fields of the program's own may stay. */
 function checkSpelling(what: string, given: object, known: readonly string[]): void {
+  if (isObject(given) && Object.keys(given).every((field) => known.includes(field))) return;
   checkFields(what, given, known, typeof given === 'object' && given !== null ? ownFields(what, given, known) : []);
 }
 

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import { uptime } from 'node:os';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
@@ -83,6 +83,18 @@ export function sleeplessClock(monotonicMs: () => number, wallMs: () => number, 
   };
 }
 
+/** Draws the bytes for 256 ids at once, because each call of the system's source takes microseconds. */
+function randomIds(): () => string {
+  const [idBytes, pool] = [16, Buffer.alloc(4096)];
+  let at = 0;
+  return () => {
+    if (at === 0) randomFillSync(pool);
+    const id = pool.toString('hex', at, at + idBytes);
+    at = (at + idBytes) % pool.length;
+    return id;
+  };
+}
+
 export const realSurroundings: Surroundings = {
   ...systemTimers,
   connect: (url, headers) => openSocket(url, { headers }),
@@ -92,7 +104,7 @@ export const realSurroundings: Surroundings = {
     () => Date.now(),
     () => 1000 * uptime(),
   ),
-  id: () => randomUUID().replaceAll('-', ''),
+  id: randomIds(),
   random: () => Math.random(),
   stackOf: ({ stack }) => stack,
 };

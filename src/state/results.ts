@@ -34,15 +34,18 @@ export interface ResultSpan {
 export const weightOfResult = (result: CommandResult): number =>
   result.ok && result.value.kind === 'batch' ? result.value.spans.length : 1;
 
+/** Changes the results within that of a batch. Any other result stays the same object. */
+export function mapSpans(result: CommandResult, change: (each: CommandResult) => CommandResult): CommandResult {
+  if (!result.ok || result.value.kind !== 'batch') return result;
+  const spans = result.value.spans.map((span) => ({ count: span.count, result: change(span.result) }));
+  return { ...result, value: { kind: 'batch', spans } };
+}
+
 const maxFailureText = 200;
 
 /** The result for a repeat of the command. A failure may quote a key of 1,024 characters twice. */
 export function shortened(result: CommandResult): CommandResult {
-  if (result.ok) {
-    if (result.value.kind !== 'batch') return result;
-    const spans = result.value.spans.map((span) => ({ count: span.count, result: shortened(span.result) }));
-    return { ...result, value: { kind: 'batch', spans } };
-  }
+  if (result.ok) return mapSpans(result, shortened);
   const { code, detail, data = {} } = result.failure;
   const text = Object.values(data).reduce((sum: number, value) => sum + (typeof value === 'string' ? value.length : 0), detail.length);
   if (text <= maxFailureText) return result;

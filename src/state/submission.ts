@@ -26,26 +26,37 @@ export const optionNames = [
   'attemptTimeoutMs',
 ] as const;
 
+const noTags: readonly string[] = [];
+const usualBackoff = canonical(defaultSettings.task.backoff);
+
 /**
  * The command that submits a task. Its digest doesn't depend on the interface, so that a repeat through another one is
- * recognised.
+ * recognised. `payload`: the text of the body's payload, if the caller has it.
  */
-export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string) => string): CommandOf<'SubmitTask'> {
+export function submissionOf(
+  task: TaskId,
+  body: TaskBody,
+  sha256: (text: string) => string,
+  payload = JSON.stringify(body.payload),
+): CommandOf<'SubmitTask'> {
   const usual = defaultSettings.task;
   // One by one, because spreads would take longer than all the rest.
-  const { type, requires = [], swarm, deadlineMs, delayMs = 0, queue } = body;
+  const { type, requires = noTags, swarm, deadlineMs, delayMs = 0, queue } = body;
   const { priority = usual.priority, maxAttempts = usual.maxAttempts, leaseMs = usual.leaseMs, backoff = usual.backoff } = body;
   const options = optionsOf(body);
-  const { payload } = body;
-  // In the order of the digest, so that sorting them costs little.
-  const sent = { backoff, deadlineMs, delayMs, leaseMs, maxAttempts, options, payload, priority, queue, requires, swarm, type };
-  const named = queuedFields.filter((field) => body[field] !== undefined && hasDefault(sent, field));
+  // The same as `canonical` gives for an object with these fields, in a fraction of its time.
+  const sent =
+    `{"backoff":${backoff === usual.backoff ? usualBackoff : canonical(backoff)}${member('deadlineMs', deadlineMs)}` +
+    `,"delayMs":${delayMs},"leaseMs":${leaseMs},"maxAttempts":${maxAttempts}${member('options', options)}` +
+    `,"payload":${isSorted(body.payload) ? payload : canonical(body.payload)},"priority":${priority}${member('queue', queue)}` +
+    `,"requires":${JSON.stringify(requires)}${member('swarm', swarm)},"type":${JSON.stringify(type)}}`;
+  const named = queuedFields.filter((field) => body[field] !== undefined && hasDefault({ priority, maxAttempts, leaseMs, backoff }, field));
   return {
     op: 'SubmitTask',
     task,
     type,
-    payload: JSON.stringify(payload),
-    digest: sha256(canonical(sent)),
+    payload,
+    digest: sha256(sent),
     requires,
     swarm,
     priority,
@@ -62,8 +73,9 @@ export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string
 
 /** Undefined if the task has none. */
 function optionsOf(body: TaskOptions): TaskOptions | undefined {
-  if (optionNames.every((name) => body[name] === undefined)) return undefined;
   const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = body;
+  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder;
+  if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined) return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
   return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs };
 }
@@ -77,15 +89,22 @@ export const keyConflict = (id: string | undefined, answered: string): Failure |
     ? undefined
     : failure('idempotency_conflict', `the idempotency key was used for the task ${answered}, so ${id} was not submitted; use a new key`);
 
+const member = (name: string, value: unknown): string => (value === undefined ? '' : `,"${name}":${canonical(value)}`);
+
+/** Whether `JSON.stringify` gives the canonical text of this plain JSON. */
+function isSorted(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return true;
+  if (Array.isArray(value)) return value.every((item) => isSorted(item));
+  return Object.keys(value).every((name, at, names) => (at === 0 || (names[at - 1] ?? '') < name) && isSorted(Reflect.get(value, name)));
+}
+
 /** JSON with sorted fields, so that equal bodies give equal text. */
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`;
   if (typeof value === 'number' && Number.isFinite(value)) return String(value);
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
   let fields = '';
-  for (const name of Object.keys(value).toSorted()) {
-    const field: unknown = Reflect.get(value, name);
-    if (field !== undefined) fields += `${fields && ','}${JSON.stringify(name)}:${canonical(field)}`;
-  }
+  const names = Object.keys(value).filter((name) => Reflect.get(value, name) !== undefined);
+  for (const name of names.toSorted()) fields += `${fields && ','}${JSON.stringify(name)}:${canonical(Reflect.get(value, name))}`;
   return `{${fields}}`;
 }

@@ -8,7 +8,9 @@ import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { WorkLog } from '../state/work-log.ts';
 
-const bodies = [tasksBody.parse([{ type: 'work' }, { type: 'work' }, { type: 'work' }])].flat();
+/** So large that each is a command of its own. */
+const large = { type: 'work', payload: 'x'.repeat(40_000) };
+const bodies = [tasksBody.parse([large, large, large])].flat();
 
 /** A node that accepts the first `room` commands and rejects the rest. */
 function nodeWithRoomFor(room: number, code: FailureCode = 'overloaded') {

@@ -13,7 +13,7 @@ import type { Agent } from '../../src/registry/agent.ts';
 import { handedLength, textsOf } from '../../src/tasks/handed-texts.ts';
 import { claimed, type HandedTask, type ClaimRequest } from '../../src/replica/work/claims.ts';
 import type { CommandResult } from '../../src/state/results.ts';
-import type { Command, SessionCommand } from '../../src/state/commands.ts';
+import { type Command, commandsIn, type SessionCommand } from '../../src/state/commands.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { isHeld, type Task } from '../../src/tasks/task.ts';
 import { ClusterState } from '../../src/state/state.ts';
@@ -40,6 +40,8 @@ export class MemoryNode {
   readonly room: StreamRoom;
   /** Names of the commands that reached it. */
   readonly asked: string[] = [];
+  /** The commands themselves, with batches as they came. */
+  readonly written: Command[] = [];
 
   constructor(url: string, timers: Timers) {
     this.room = streamRoom(timers, 16 * 2 ** 20);
@@ -228,7 +230,8 @@ export class MemoryCluster implements Surroundings {
         }) as unknown as NodeStatus,
       state: () => this.state,
       submitEncoded: (command, bytes, done) => {
-        node.asked.push(command.command.op);
+        node.asked.push(...commandsIn(command.command).map(({ op }) => op));
+        node.written.push(command.command);
         if (node.isSilent) return;
         if (node.breaks && command.session !== 0) {
           node.crash();

@@ -78,13 +78,13 @@ export class WorkIsInOrder implements Invariant {
     this.#invariants = invariants;
   }
 
-  onCommand({ replica: { state } }: NodeView, { index, command: { command }, result, effects, isFirst }: Deed): void {
+  onCommand({ replica: { state } }: NodeView, { index, command: { command }, result, effects, isFirst, isStateAhead }: Deed): void {
     // A repeat gets the result of the first time.
-    if (isFirst && result.ok && result.index === index && isRealState(state)) this.take(command, effects, state);
+    if (isFirst && result.ok && result.index === index && isRealState(state)) this.take(command, effects, state, isStateAhead);
   }
 
-  /** Books an accepted command. `state` is the one right after it. */
-  take(command: Command, effects: readonly StateEvent[], state: ClusterState): void {
+  /** Books an accepted command. `state` is the one right after it, or after its batch. */
+  take(command: Command, effects: readonly StateEvent[], state: ClusterState, isStateAhead = false): void {
     const book = this.#book;
     evaluated(this.name);
     this.#check('onCommand', (each) => each.onCommand?.(book, command, effects));
@@ -99,6 +99,7 @@ export class WorkIsInOrder implements Invariant {
       book.onEvent(event, command);
       for (const mark of marksOf(event, command)) this.seen.add(mark);
     }
+    if (isStateAhead) return;
     book.afterCommand();
     this.#check('afterCommand', (each) => each.afterCommand?.(book, state));
     if (++this.#commands % compareEvery === 0) this.compare(state);

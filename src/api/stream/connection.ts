@@ -1,7 +1,6 @@
 import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, type NodeId, taskId } from '../../core/ids.ts';
-import { parsedBytesOf } from '../../core/json-text.ts';
 import type { Logger } from '../../core/logger.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
@@ -9,7 +8,7 @@ import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
 import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
-import { commandsIn, jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
+import type { SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
@@ -114,6 +113,8 @@ export class ClientConnection {
   readonly #agents = new Map<AgentId, { generation: number; readonly end: () => void }>();
   /** The leader that the client was last told of; null: there is none. */
   #leader: NodeId | null | undefined;
+  /** The same for the state version. */
+  #stateVersion: number | undefined;
   #isHeard = true;
   #endPings = (): void => {};
 
@@ -184,14 +185,17 @@ export class ClientConnection {
     this.#endPings = this.#timers.after(pingMs, () => this.#ping());
   }
 
-  /** Tells the client who leads: in the first message, and after every change. */
+  /** Tells the client who leads, and the state version: in the first message, and after every change. */
   #sayHello(): void {
+    const stateVersion = this.#node.state().version;
+    const isTold = stateVersion === this.#stateVersion;
     // Check this first: building a status for every batch of replies took a third of a busy node's time.
-    if ((this.#node.leader ?? null) === this.#leader) return;
+    if (isTold && (this.#node.leader ?? null) === this.#leader) return;
     const status = this.#node.status();
-    if (status.leader === null && this.#leader === null) return;
+    if (isTold && status.leader === null && this.#leader === null) return;
     this.#leader = status.leader?.nodeId ?? null;
-    this.#replies.send([0, 'hello', { ...greetingOf(status), ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
+    this.#stateVersion = stateVersion;
+    this.#replies.send([0, 'hello', { ...greetingOf(status), stateVersion, ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
   }
 
   /** Called with all that the socket reads. */
@@ -317,8 +321,6 @@ export class ClientConnection {
       );
       return;
     }
-    // It is parsed to check it. Eight bytes of the result take as long as a value of msgpack.
-    for (const each of commandsIn(command.command)) this.#room.values.charge(parsedBytesOf(jsonOfCommand(each)?.text ?? '') >> 3);
     // Copies the command, which would otherwise keep the whole message in memory while it waits.
     if (this.#sessions.size === 0 && command.session !== 0) this.#resume(id, command, Buffer.from(bytes));
     else this.#submit(id, command, Buffer.from(bytes), this.#sessions.has(command.session));

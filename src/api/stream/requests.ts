@@ -2,6 +2,7 @@ import { type Cell, cellOfKey } from '../../core/cell.ts';
 import { wrongCell } from '../../state/cells.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId } from '../../core/ids.ts';
+import { parsedBytesOf } from '../../core/json-text.ts';
 import { type Logger, silentLogger } from '../../core/logger.ts';
 import { merged } from '../../core/merged.ts';
 import { isObject } from '../../core/object-of.ts';
@@ -10,7 +11,7 @@ import type { ClaimRequest } from '../../replica/work/claims.ts';
 import type { Subject } from '../../state/subject.ts';
 import { answerLength } from '../../tasks/handed-texts.ts';
 import { maxKeyLength, maxNameLength, maxOutputBytes, maxProgress, maxProgressNoteLength, maxTags } from '../../state/bounds.ts';
-import type { SessionCommand } from '../../state/commands.ts';
+import { type Command, commandsIn, jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { runsOf } from '../../wire/claimed-runs.ts';
 import { decodeSessionCommand } from '../../wire/commands.ts';
@@ -34,6 +35,8 @@ const maxMessageValues = 300_000;
 const valueBytes = 32;
 /** Prices of a write, counted in values: to decode and check it, and for each of its bytes. */
 const [writePrice, writtenBytePrice] = [20, 1 / 16];
+/** The price of each command in a batch. */
+const batchedPrice = 5;
 
 /** Approximate memory of a request in flight besides its arguments. */
 const requestBytes = 2048;
@@ -81,7 +84,16 @@ export function memoryOf(kind: string, args: readonly unknown[], turn: Pick<Clie
 export function commandIn(bytes: unknown, turn: Pick<ClientTurns, 'charge'>): SessionCommand | Flaw {
   const length = bytes instanceof Uint8Array ? bytes.length : 0;
   turn.charge(writePrice + writtenBytePrice * length);
-  return bytes instanceof Uint8Array ? decodeSessionCommand(bytes, 0, length, true) : new Flaw('the command is not binary');
+  const sent = bytes instanceof Uint8Array ? decodeSessionCommand(bytes, 0, length, true) : new Flaw('the command is not binary');
+  if (!(sent instanceof Flaw)) turn.charge(priceOfChecks(sent.command));
+  return sent;
+}
+
+/** JSON is parsed to check it. Eight bytes of the result take as long as a value of msgpack. */
+function priceOfChecks(command: Command): number {
+  let price = command.op === 'Batch' ? batchedPrice * command.commands.length + writtenBytePrice * (command.textLength ?? 0) : 0;
+  for (const each of commandsIn(command)) price += parsedBytesOf(jsonOfCommand(each)?.text ?? '') >> 3;
+  return price;
 }
 
 /** @throws QuorateError if a field is not valid, or if the client's token does not permit the request. */

@@ -21,75 +21,122 @@ interface BulkParts {
   readonly submit: (task: TaskSubmission, options: WriteOptions) => Promise<SubmittedTask>;
 }
 
+type BulkOptions = WriteOptions & { readonly timeoutMs: number };
+
 /** Submits any number of tasks (`submitAll` of the client). */
 export async function submitInBulk(
   tasks: Iterable<TaskSubmission>,
-  { idempotencyKey: key, timeoutMs, signal }: WriteOptions & { readonly timeoutMs: number },
-  { surroundings, closed, isCrowded, submit }: BulkParts,
+  options: BulkOptions,
+  parts: BulkParts,
 ): Promise<readonly SubmittedTask[]> {
-  const answers: SubmittedTask[] = [];
-  const failures: QuorateError[] = [];
   if (typeof tasks?.[Symbol.iterator] !== 'function')
     throw new QuorateError(failure('invalid_argument', 'the tasks must be an array, or another iterable that is not asynchronous'));
-  const all = [...tasks];
-  const rest = all.entries();
-  const isAborted = (): boolean => signal?.aborted === true;
-  /** Tasks with an id that are in flight. Their successors wait for them. */
-  const inFlight = new Map<string | undefined, Promise<unknown>>();
-  /** The same for the last task of each key that has an order. One that is refused for a moment would be overtaken. */
-  const lastOfKey = new Map<string | undefined, Promise<unknown>>();
-  const orderedKeys = new Set(all.flatMap((task) => (task?.inOrder === true ? (task.key ?? []) : [])));
-  let acceptedMs = 0;
-
-  /** Retries while the cluster is overloaded, as long as it takes some of the tasks. */
-  const submitPatiently = async (task: TaskSubmission, at: number): Promise<SubmittedTask | undefined> => {
-    // Before any wait: then it would also find later tasks, which may be waiting for this one.
-    const earlier = Array.isArray(task.after) ? task.after.flatMap((id) => inFlight.get(id) ?? []) : [];
-    const last = lastOfKey.get(task.key);
-    if (last !== undefined) earlier.push(last);
-    if (earlier.length > 0) await Promise.all(earlier);
-    while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
-    if (failures.length > 0) return undefined;
-    const startMs = surroundings.now();
-    // Null means no key, and what is empty or no text is refused. As text, each batch would be a repeat of the first.
-    const idempotencyKey = typeof key === 'string' && key !== '' ? `${key}/${at}` : (key ?? undefined);
-    for (let tries = 1; ; tries++) {
-      const pauseMs = retryPauseMs(whileOverloaded, tries);
-      try {
-        return await submit(task, { idempotencyKey, timeoutMs, signal });
-      } catch (error) {
-        const isBusy = error instanceof QuorateError && error.code === 'overloaded';
-        const endMs = Math.max(startMs, acceptedMs) + timeoutMs;
-        if (!isBusy || surroundings.now() + pauseMs > endMs || isAborted()) throw error;
-      }
-      await pause(surroundings, jittered(pauseMs, surroundings.random()), signal, closed);
-      if (failures.length > 0) return undefined;
-    }
-  };
-
-  const submitSome = async (): Promise<void> => {
-    for (const [at, task] of rest) {
-      const submitted = submitPatiently(task, at);
-      if (task?.id !== undefined) inFlight.set(task.id, submitted);
-      if (task?.key !== undefined && orderedKeys.has(task.key)) lastOfKey.set(task.key, submitted);
-      try {
-        const answer = await submitted;
-        if (answer === undefined) return;
-        answers[at] = answer;
-        acceptedMs = surroundings.now();
-        inFlight.delete(task.id);
-      } catch (error) {
-        const why = error instanceof QuorateError ? error.failure : failure('invalid_argument', String(error));
-        failures.push(new QuorateError({ ...why, data: { ...why.data, at } }, { cause: error }));
-      }
-    }
-  };
-
-  await Promise.all(Array.from({ length: Math.min(all.length, maxSubmitting) }, submitSome));
+  const bulk = new BulkSubmission([...tasks], options, parts);
+  await bulk.run();
+  const { answers, failures } = bulk;
   const [first] = failures;
   if (first === undefined) return answers;
   if (answers.length === 0 && failures.every((error) => error.isDefinite)) throw first;
   throw new QuorateError({ ...first.failure, data: { ...first.failure.data, isPartial: true } }, { cause: first.cause });
+}
+
+/** A task of a bulk submission that has begun. */
+interface Item {
+  readonly task: TaskSubmission;
+  readonly at: number;
+  /** When it was first sent. */
+  startMs: number | undefined;
+  tries: number;
+}
+
+/** Keeps `maxSubmitting` tasks in flight, until all are answered or one has failed. */
+class BulkSubmission {
+  readonly answers: SubmittedTask[] = [];
+  readonly failures: QuorateError[] = [];
+  readonly #all: readonly TaskSubmission[];
+  readonly #options: BulkOptions;
+  readonly #parts: BulkParts;
+  /** For each id that is named in `after`: the end of its task, once that has begun. Its successors wait for it. */
+  readonly #predecessors = new Map<string | undefined, Promise<void> | undefined>();
+  /** The same for the last task of each key that has an order. One that is refused for a moment would be overtaken. */
+  readonly #lastOfKey = new Map<string | undefined, Promise<void> | undefined>();
+  #inFlight = 0;
+  #acceptedMs = 0;
+  #wake: (() => void) | undefined;
+
+  constructor(all: readonly TaskSubmission[], options: BulkOptions, parts: BulkParts) {
+    this.#all = all;
+    this.#options = options;
+    this.#parts = parts;
+    for (const task of all) {
+      if (Array.isArray(task?.after)) for (const id of task.after) this.#predecessors.set(id, undefined);
+      if (task?.inOrder === true && task.key !== undefined) this.#lastOfKey.set(task.key, undefined);
+    }
+  }
+
+  async run(): Promise<void> {
+    let at = 0;
+    for (const task of this.#all) {
+      if (this.#inFlight >= maxSubmitting) await this.#nextEnd();
+      if (this.failures.length > 0) break;
+      this.#begin({ task, at: at++, startMs: undefined, tries: 0 });
+    }
+    while (this.#inFlight > 0) await this.#nextEnd();
+  }
+
+  #nextEnd(): Promise<void> {
+    return new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  #begin(item: Item): void {
+    const { id, key, after }: Partial<TaskSubmission> = item.task ?? {};
+    const earlier = Array.isArray(after) ? after.flatMap((before) => this.#predecessors.get(before) ?? []) : [];
+    const last = this.#lastOfKey.get(key);
+    if (last !== undefined) earlier.push(last);
+    this.#inFlight++;
+    const end = earlier.length === 0 ? this.#submit(item) : Promise.all(earlier).then(() => this.#submit(item));
+    if (this.#predecessors.has(id)) this.#predecessors.set(id, end);
+    if (this.#lastOfKey.has(key)) this.#lastOfKey.set(key, end);
+  }
+
+  /** Resolves at the item's end, also if that is a failure. */
+  #submit(item: Item): Promise<void> {
+    const { surroundings, isCrowded, submit } = this.#parts;
+    const { idempotencyKey: key, timeoutMs, signal } = this.#options;
+    if (this.failures.length > 0) return Promise.resolve(this.#end());
+    if (isCrowded() && signal?.aborted !== true) return pause(surroundings, crowdedMs).then(() => this.#submit(item));
+    item.startMs ??= surroundings.now();
+    // A key that is empty or no text is refused. As text, each submission would be a repeat of the first.
+    const idempotencyKey = typeof key === 'string' && key !== '' ? `${key}/${item.at}` : key;
+    return submit(item.task, { idempotencyKey, timeoutMs, signal }).then(
+      (answer) => {
+        this.answers[item.at] = answer;
+        this.#acceptedMs = surroundings.now();
+        return this.#end();
+      },
+      (error: unknown) => this.#onRefused(item, error),
+    );
+  }
+
+  /** Retries while the cluster is overloaded, as long as it takes some of the tasks. */
+  async #onRefused(item: Item, error: unknown): Promise<void> {
+    const [{ surroundings, closed }, { timeoutMs, signal }, { startMs = 0, at }] = [this.#parts, this.#options, item];
+    const why = error instanceof QuorateError ? error.failure : failure('invalid_argument', String(error));
+    const pauseMs = retryPauseMs(whileOverloaded, ++item.tries);
+    const endMs = Math.max(startMs, this.#acceptedMs) + timeoutMs;
+    if (why.code === 'overloaded' && surroundings.now() + pauseMs <= endMs && signal?.aborted !== true) {
+      await pause(surroundings, jittered(pauseMs, surroundings.random()), signal, closed);
+      return await this.#submit(item);
+    }
+    this.failures.push(new QuorateError({ ...why, data: { ...why.data, at } }, { cause: error }));
+    return this.#end();
+  }
+
+  #end(): void {
+    this.#inFlight--;
+    this.#wake?.();
+    this.#wake = undefined;
+  }
 }
 
 /** Writes again while the task's queue has no room, until the call's time is over. */

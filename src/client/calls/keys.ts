@@ -40,13 +40,14 @@ export async function* watchKey<T extends { readonly version: number }>(
 export const keyCalls = (via: Requester) =>
   withPutWith({
     /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
-    put: async (key: string, value: string, options: PutOptions = {}) => {
-      checkKeyName(key);
-      checkLength(`value of ${key}`, value, maxValueLength);
-      checkWrite(options, 'ttlMs');
-      const { index } = await via.write({ op: 'PutKey', key, value, ifVersion: options.ifVersion, ttlMs: options.ttlMs }, options);
-      return { version: index };
-    },
+    put: (key: string, value: string, options: PutOptions = {}): Promise<{ version: number }> =>
+      via.call(options, () => {
+        checkKeyName(key);
+        checkLength(`value of ${key}`, value, maxValueLength);
+        checkWrite(options, 'ttlMs');
+        const { ifVersion, ttlMs } = options;
+        return { command: { op: 'PutKey', key, value, ifVersion, ttlMs }, answer: ({ index }) => ({ version: index }) };
+      }),
     get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {
       checkKeyName(key);
       const record = await via.request<Omit<KeyRecord, 'key'> | null>('get', [key, ...streamFreshnessOf(options)], options);

@@ -1,7 +1,7 @@
 import { type Backoff, jittered, retryPauseMs } from '../../core/backoff.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
-import type { Command } from '../../state/commands.ts';
+import type { SingleCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { isOfEarlierRelease, orNone } from '../answers.ts';
 import { freshnessOf, headerKey } from '../arguments.ts';
@@ -25,6 +25,14 @@ const betweenReads: Backoff = { firstMs: 250, maxMs: 5000 };
 
 type Accepted = CommandResult & { readonly ok: true };
 
+export interface WritePlan<T> {
+  /** A function if it depends on the cells. */
+  readonly command: SingleCommand | (() => SingleCommand);
+  /** Sent in its place if the cluster doesn't know all its fields yet. */
+  readonly earlier?: SingleCommand | undefined;
+  readonly answer: (result: Accepted) => T;
+}
+
 /**
  * The kinds of request from which the client's public methods are made. `write` and `request` use the stream, all
  * others HTTP. Each finds its cell, and gets the client's time limit unless it names its own.
@@ -43,16 +51,27 @@ export class Requester {
     this.closed = closed;
   }
 
-  /** `earlier` is sent in its place if the cluster doesn't know all fields of the command yet. */
-  write(command: Command | (() => Command), options: WriteOptions, earlier?: Command): Promise<Accepted> {
-    const { idempotencyKey, cell, signal, timeoutMs = this.timeoutMs } = options;
+  write(command: SingleCommand, options: WriteOptions, earlier?: SingleCommand): Promise<Accepted> {
+    return this.call(options, () => ({ command, earlier, answer: (result) => result }));
+  }
+
+  /** A write with its checks and its answer in one promise, which rejects if `plan` or its `answer` throws. */
+  call<T>(options: WriteOptions, plan: () => WritePlan<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.cells.write(command, idempotencyKey, { signal, timeoutMs, cell }, (result) => {
-        if (result.ok) return resolve(result);
+      const { command, earlier, answer } = plan();
+      const { idempotencyKey, cell, signal, timeoutMs = this.timeoutMs } = options;
+      // Untyped programs pass null for no key.
+      this.cells.write(command, idempotencyKey ?? undefined, { signal, timeoutMs, cell }, (result) => {
+        try {
+          if (result.ok) return resolve(answer(result));
+        } catch (error) {
+          return reject(error);
+        }
         const error = new QuorateError(result.failure);
         // The log has rejected it for another reason.
         const isKnown = 'index' in result && error.code === 'invalid_argument';
-        return earlier !== undefined && !isKnown && isOfEarlierRelease(error) ? resolve(this.write(earlier, options)) : reject(error);
+        if (earlier === undefined || isKnown || !isOfEarlierRelease(error)) return reject(error);
+        return resolve(this.call(options, () => ({ command: earlier, answer })));
       });
     });
   }

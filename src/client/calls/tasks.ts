@@ -2,11 +2,11 @@ import { QuorateError } from '../../core/errors.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
 import { maxErrorLength, maxOutputBytes, maxProgressNoteLength, maxResultLength, maxStackLength } from '../../state/bounds.ts';
-import type { Command } from '../../state/commands.ts';
+import type { SingleCommand } from '../../state/commands.ts';
 import { keyConflict } from '../../state/submission.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import { failedWith, isOfEarlierRelease, ofKind } from '../answers.ts';
-import { checkLength, checkPurge, checkUsage, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
+import { checkLength, checkPurge, checkUsage, copied, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
 import type { LegacyAnswer } from '../legacy.ts';
 import type {
   ClaimedTask,
@@ -26,7 +26,7 @@ import type {
   WriteOptions,
 } from '../types.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
-import { patientReadMs, type Requester } from './requester.ts';
+import { patientReadMs, type Requester, type WritePlan } from './requester.ts';
 
 type Changed = TaskAnswer & LegacyAnswer;
 type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
@@ -34,19 +34,8 @@ type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly r
 export function taskCalls(via: Requester) {
   const tasks = {
     /** Submits a task. With an id of your own or an idempotency key, a repeat has no effect. */
-    submit: async (task: TaskSubmission, options: SubmitTaskOptions = {}): Promise<SubmittedTask> => {
-      const drawn = via.surroundings.id();
-      const command = submission(task, drawn);
-      const placed = () => via.cells.placed(command, task.id === undefined ? drawn : undefined, options.idempotencyKey);
-      const write = () => via.write(placed, options, command.own && { ...command, own: undefined });
-      const { index, value } = await (options.whenFull === 'wait'
-        ? untilRoom(write, via, options.timeoutMs ?? via.timeoutMs, options.signal)
-        : write());
-      const { task: id, state, created } = ofKind(value, 'task');
-      const conflict = keyConflict(task.id, id);
-      if (conflict !== undefined) throw new QuorateError(conflict);
-      return { id, state, index, created };
-    },
+    submit: (task: TaskSubmission, options: SubmitTaskOptions = {}): Promise<SubmittedTask> =>
+      options?.whenFull === 'wait' ? submitWhenRoom(via, task, options) : via.call(options, () => submitting(via, task, options)),
     /**
      * Submits any number of tasks, as fast as the cluster accepts them, and returns the answers in order. `timeoutMs`
      * applies to each task; while the cluster is overloaded, to the time since it took one. The first failure stops the
@@ -97,10 +86,8 @@ export function taskCalls(via: Requester) {
 
 /** For agents that hold a task. `Worker` does all of this. */
 const holderCalls = (via: Requester) => ({
-  complete: async (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> => {
-    const text = resultText(id, result, options);
-    return await change(via, id, (task) => ({ op: 'CompleteTask', task, fence, result: text }), options);
-  },
+  complete: (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> =>
+    change(via, id, (task) => ({ op: 'CompleteTask', task, fence, result: resultText(id, result, options) }), options),
   /** `error` is truncated to 4096 characters. */
   fail: async (id: string, fence: number, error: string, retryable: boolean, options: FailOptions = {}): Promise<Changed> => {
     const fail = (stack?: string) =>
@@ -112,7 +99,7 @@ const holderCalls = (via: Requester) => ({
   },
   /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
   release: (id: string, fence: number, { to, rest, ...options }: ReleaseOptions = {}): Promise<Changed> =>
-    change(via, id, (task) => ({ op: 'ReleaseTask', task, fence, to, rest }), options),
+    change(via, id, (task) => ({ op: 'ReleaseTask', task, fence, to, rest: copied(rest) }), options),
   /**
    * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
    * leases. If one of them is no longer the agent's, this fails and has no effect.
@@ -130,14 +117,45 @@ const holderCalls = (via: Requester) => ({
   },
 });
 
-async function change(via: Requester, id: string, commandOf: (task: TaskId) => Command, options: ReleaseOptions): Promise<Changed> {
-  const [command, { usage, begun }] = [commandOf(taskNamed(id)), options];
+function submitting(via: Requester, task: TaskSubmission, { idempotencyKey }: WriteOptions): WritePlan<SubmittedTask> {
+  const given = task?.id;
+  const id = given ?? via.surroundings.id();
+  const command = submission(task, id);
+  return {
+    command: given === undefined ? () => via.cells.placed(command, id, idempotencyKey) : command,
+    earlier: command.own && merged(command, { own: undefined }),
+    answer({ index, value }) {
+      const { task: answered, state, created } = ofKind(value, 'task');
+      const conflict = keyConflict(given, answered);
+      if (conflict !== undefined) throw new QuorateError(conflict);
+      return { id: answered, state, index, created };
+    },
+  };
+}
+
+async function submitWhenRoom(via: Requester, task: TaskSubmission, options: WriteOptions): Promise<SubmittedTask> {
+  const plan = submitting(via, task, options);
+  return await untilRoom(() => via.call(options, () => plan), via, options.timeoutMs ?? via.timeoutMs, options.signal);
+}
+
+function change(via: Requester, id: string, commandOf: (task: TaskId) => SingleCommand, options: ReleaseOptions): Promise<Changed> {
+  return via.call(options, () => {
+    const command = commandOf(taskNamed(id));
+    const later = withLaterFields(command, options);
+    return {
+      command: later ?? command,
+      earlier: later && command,
+      answer: ({ index, value }) => ({ id, state: ofKind(value, 'task').state, index, ok: true, value }),
+    };
+  });
+}
+
+/** A report with the fields that release 0.1.0 doesn't know, if it has any. */
+function withLaterFields(command: SingleCommand, { usage, begun }: ReleaseOptions): SingleCommand | undefined {
   const isReport = command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask';
-  if (isReport && usage !== undefined) checkUsage(usage);
-  const later =
-    isReport && (usage !== undefined || begun === false) && merged(command, { usage, begun: begun === false ? begun : undefined });
-  const { index, value } = await (later ? via.write(later, options, command) : via.write(command, options));
-  return { id, state: ofKind(value, 'task').state, index, ok: true, value };
+  if (!isReport || (usage === undefined && begun !== false)) return undefined;
+  if (usage !== undefined) checkUsage(usage);
+  return merged(command, { usage: copied(usage), begun: begun === false ? begun : undefined });
 }
 
 /** @throws QuorateError if the result is not JSON, or too long. */

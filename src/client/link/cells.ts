@@ -2,7 +2,7 @@ import { anySignal } from '../../core/any-signal.ts';
 import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom, drawnId, maxCells } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { cellOfCommand } from '../../state/cells.ts';
-import type { Command, CommandOf } from '../../state/commands.ts';
+import type { CommandOf, SingleCommand } from '../../state/commands.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { taskNamed } from '../arguments.ts';
 import type { Surroundings } from '../surroundings.ts';
@@ -13,8 +13,8 @@ import type { HttpOptions } from './http-options.ts';
 import { Http } from './http.ts';
 import { merged } from './merge.ts';
 import { Nodes } from './nodes.ts';
-import type { WriteDone } from './session.ts';
 import { ClientStream } from './stream.ts';
+import type { WriteDone } from './write-calls.ts';
 
 interface CellParts extends HttpOptions {
   readonly surroundings: Surroundings;
@@ -95,15 +95,15 @@ export class ClientCells {
   }
 
   /** Gives a task without an id one of its cell: that of its predecessors or its idempotency key, if it has any. */
-  placed(command: CommandOf<'SubmitTask'>, drawn: string | undefined, idempotencyKey: string | undefined): Command {
+  placed(command: CommandOf<'SubmitTask'>, drawn: string, idempotencyKey: string | undefined): SingleCommand {
     const [home, after] = [this.home, command.options?.after];
-    if (home === undefined || drawn === undefined || (after ?? idempotencyKey) === undefined) return command;
+    if (home === undefined || (after ?? idempotencyKey) === undefined) return command;
     const cell = { ...home, number: cellOfSubmission({ after }, idempotencyKey, home) };
     return { ...command, task: taskNamed(drawnId(drawn, cell, after)) };
   }
 
   /** `command` may be a function, if it depends on the cells. */
-  write(command: Command | (() => Command), idempotencyKey: string | undefined, limits: CellLimits, done: WriteDone): void {
+  write(command: SingleCommand | (() => SingleCommand), idempotencyKey: string | undefined, limits: CellLimits, done: WriteDone): void {
     const made = typeof command === 'function' ? command() : command;
     if (made.op === 'RegisterAgent' && made.group !== undefined) this.#groups.set(made.agent, made.group);
     else if (made.op === 'RegisterAgent') this.#groups.delete(made.agent);

@@ -91,6 +91,10 @@ export class Dialer {
     if (this.isOpen) this.#state.connection?.send(request);
   }
 
+  beforeSending(job: () => void): void {
+    this.#state.connection?.beforeSending(job);
+  }
+
   /** Makes the node prove that it still answers. */
   doubt(): void {
     this.#watch.doubt();

@@ -31,6 +31,7 @@ export class StreamConnection {
   readonly #surroundings: Surroundings;
   readonly #socket: StreamSocket;
   #requests: Uint8Array[] = [];
+  #lastJobs: (() => void)[] = [];
   /** When the next part of a long message is due; undefined between messages. */
   #receivesUntilMs: number | undefined;
   #endGoodbye = (): void => {};
@@ -82,8 +83,14 @@ export class StreamConnection {
 
   /** `request`: encoded by `encodeStreamRequest`. */
   send(request: Uint8Array): void {
+    this.#flushSoon();
     this.#requests.push(request);
-    if (this.#requests.length === 1) this.#surroundings.defer(() => this.#flush());
+  }
+
+  /** Runs the job at the end of this turn. Its requests leave with the others, so they lose no time. */
+  beforeSending(job: () => void): void {
+    this.#flushSoon();
+    this.#lastJobs.push(job);
   }
 
   /** Disconnects at once from a node that doesn't respond. */
@@ -97,7 +104,13 @@ export class StreamConnection {
     this.#endGoodbye = this.#surroundings.after(goodbyeMs, () => this.#socket.terminate());
   }
 
+  #flushSoon(): void {
+    if (this.#requests.length + this.#lastJobs.length === 0) this.#surroundings.defer(() => this.#flush());
+  }
+
   #flush(): void {
+    for (const job of this.#lastJobs) job();
+    this.#lastJobs = [];
     const requests = this.#requests;
     this.#requests = [];
     if (!this.isOpen) return;

@@ -1,16 +1,18 @@
 import { failure, type Failure, QuorateError } from '../../core/errors.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
-import type { Command } from '../../state/commands.ts';
+import type { SingleCommand } from '../../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../../wire/stream.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { checkLimits, limit, type Limits } from '../timers.ts';
 import { Dialer } from './dialer.ts';
 import { nextStep } from './failover.ts';
 import type { Nodes } from './nodes.ts';
-import { ClientSession, encoded, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
+import { ClientSession, encoded, type SessionReply } from './session.ts';
 import { SharedTimer } from './shared-timer.ts';
 import { replyOf } from './stream-connection.ts';
 import type { Expected } from './stream-watch.ts';
+import type { WriteDone } from './write-calls.ts';
 
 interface PendingRequest {
   /**
@@ -73,6 +75,8 @@ export class ClientStream {
   /** Called with an agent when messages wait for it at the node. */
   readonly onCall = new Set<(agent: unknown, inherited: unknown) => void>();
   #nextId = 1;
+  /** As the node's greeting has it. Releases up to 1.0.0 tell none. */
+  #stateVersion: number | undefined;
 
   constructor(nodes: Nodes, surroundings: Surroundings, token?: string, hooks: CellHooks = {}) {
     this.#hooks = hooks;
@@ -92,9 +96,17 @@ export class ClientStream {
     });
     this.#session = new ClientSession({
       id: () => surroundings.id(),
+      now: () => surroundings.now(),
+      after: (ms, job) => this.#timer.after(ms, job),
       isConnected: () => this.#dialer.isOpen,
       nextRequestId: () => this.#nextId++,
       send: (request) => this.#send(request),
+      beforeSending: (job) => this.#dialer.beforeSending(job),
+      takesBatches: () => this.#stateVersion !== undefined && this.#stateVersion >= versionWith.batches,
+      onGivenUp: (why) => {
+        this.#dialer.doubt();
+        return why.code === 'timeout' ? this.#dialer.explain(why) : unsent;
+      },
       ask: (kind, args, done) => void this.#ask('due', kind, args, done),
       moveOn: () => this.#dialer.moveOn(),
     });
@@ -104,21 +116,13 @@ export class ClientStream {
    * Retries a write until it is answered or its limits end the wait. The write itself may still take effect. `done` is
    * called once.
    */
-  write(command: Command, idempotencyKey: string | undefined, limits: Limits, done: WriteDone): void {
+  write(command: SingleCommand, idempotencyKey: string | undefined, limits: Limits, done: WriteDone): void {
     if (this.#dialer.isClosed || limits.signal?.aborted === true) {
       done({ ok: false, failure: this.#dialer.isClosed ? closed : unsent });
       return;
     }
     this.#dialer.connect();
-    let write: PendingWrite | undefined;
-    const end = limit(this.#timer, limits, (why) => {
-      this.#dialer.doubt();
-      if (write !== undefined) this.#session.giveUp(write, why, why.code === 'timeout' ? this.#dialer.explain(why) : unsent);
-    });
-    write = this.#session.write(command, idempotencyKey, (result) => {
-      end();
-      done(result);
-    });
+    this.#session.write(command, idempotencyKey, limits, done);
   }
 
   get isCrowded(): boolean {
@@ -304,6 +308,7 @@ export class ClientStream {
     if (name === 'events' && Array.isArray(value)) this.#subscriptions.get(Number(more))?.onEvents(value);
     if (name === 'beat') for (const listener of this.onCall) listener(value, more);
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
+    this.#stateVersion = 'stateVersion' in value ? Number(value.stateVersion) : undefined;
     this.#hooks.onHello?.(value);
     this.#dialer.follow(value.leader);
   }

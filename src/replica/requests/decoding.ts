@@ -2,13 +2,15 @@ import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { isObject } from '../../core/object-of.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
-import type { SessionCommand } from '../../state/commands.ts';
+import type { Batch, SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { decodeSessionCommand } from '../../wire/commands.ts';
 import type { Queued } from './waiting-commands.ts';
 
 /** The numbers and lengths of a usual command. */
 const freeBytes = 64;
+/** To make one command of a batch takes as long as to decode so many values. */
+const batchedValues = 2;
 
 /** Small commands have a purse of their own, because a single large one may leave a debt of a second. */
 const purseOf = (node: NodeId, { length }: Uint8Array): string => (length <= 16 * 1024 ? node : `${node} large`);
@@ -46,8 +48,20 @@ export class Decoding {
   }
 }
 
-const priceOfValues = ({ length }: Uint8Array, command: SessionCommand | undefined): number =>
-  prices.value * Math.max(0, length - freeBytes - textBytesOf(command));
+function priceOfValues({ length }: Uint8Array, sent: SessionCommand | undefined): number {
+  if (sent?.command.op !== 'Batch') return prices.value * Math.max(0, length - freeBytes - textBytesOf(sent));
+  return prices.value * (batchedValues * sent.command.commands.length + Math.max(0, length - textOfBatch(sent.command)));
+}
+
+/** The length of the texts that a batch has for each command. A text that all commands share is written once. */
+function textOfBatch({ commands, idempotencyKeys }: Batch): number {
+  let length = textBytesOf(idempotencyKeys);
+  for (const [name, first] of Object.entries(commands[0] ?? {})) {
+    if (typeof first !== 'string' || commands.every((command) => Reflect.get(command, name) === first)) continue;
+    for (const command of commands) length += String(Reflect.get(command, name) ?? '').length;
+  }
+  return length;
+}
 
 function textBytesOf(value: unknown): number {
   // A byte that isn't UTF-8 would count as three.

@@ -45,6 +45,8 @@ const maxPendingBytes = 128 * 1024 * 1024;
  * node could end those of all others.
  */
 const maxOpened = 1000;
+/** The size in the window of each command of a batch, besides its text. */
+const batchedBytes = 128;
 
 /**
  * Carries commands into the log. It keeps each command until this node has applied it. It packs commands into entries
@@ -498,9 +500,11 @@ const late = 'no leader accepted the command in time';
 const overloaded = failure('overloaded', 'too many commands are waiting at this node; try again later');
 const unnumbered = (command: Command): SessionCommand => ({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command });
 
-/** A registration may take a hundred times its bytes in the state. No node refuses what is on its way. */
-const sizeInWindow = ({ bytes, sent: { command } }: Pending): { readonly length: number } =>
-  command.op === 'RegisterAgent' ? { length: bytes.length + registrationLength(command) } : bytes;
+/** A registration or a batch may take a hundred times its bytes in the state. No node refuses what is on its way. */
+function sizeInWindow({ bytes, sent: { command } }: Pending): { readonly length: number } {
+  if (command.op === 'Batch') return { length: (command.textLength ?? bytes.length) + batchedBytes * command.commands.length };
+  return command.op === 'RegisterAgent' ? { length: bytes.length + registrationLength(command) } : bytes;
+}
 
 const keyOf = ({ seq, by, command }: SessionCommand): number | string =>
   command.op === 'OpenSession' ? openingOf(command.nonce, by) : seq;

@@ -423,7 +423,7 @@ describe('client: much at once @slow', () => {
     client.reconnect();
     const versions = (await cluster.outcome(Promise.all(puts))).map(({ version }) => version);
 
-    expect(new Set(versions).size).to.equal(5000);
+    expect(cluster.events.flatMap((event) => (event.kind === 'key' ? [event.version] : []))).to.deep.equal(versions);
     client.close();
   });
 
