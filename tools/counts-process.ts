@@ -27,7 +27,7 @@ async function become(role: Role): Promise<Run> {
   const { endpoints } = role;
   if (role.is === 'writer') {
     const { kv } = (await import('../src/client/client.ts')).createClient({ endpoints });
-    return inLanes(role.inFlight, 1, (left) => kv.put(`bench-${left % keys}`, text));
+    return inLanes(role.inFlight, 1, (left) => kv.put(`bench-${left % keys}`, String(left).padEnd(text.length, 'x')));
   }
   const queue = (await import('../daemon/commands/bench/job-queues.ts')).openQueue({ kind: 'quorate', endpoints }, 'counts');
   if (role.is === 'submitter') {

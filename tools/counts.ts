@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { someOf, wholeNumber } from '../daemon/cli/arguments.ts';
 import type { Context } from '../daemon/cli/context.ts';
-import { CliError, exitCodes } from '../daemon/cli/errors.ts';
+import { CliError, exitCodes, interrupted } from '../daemon/cli/errors.ts';
 import { pause } from '../daemon/cli/http.ts';
 import { colorsFor, tableText } from '../daemon/cli/output.ts';
 import { benchFolder } from '../daemon/commands/bench/bench-folder.ts';
@@ -186,12 +186,16 @@ async function withSubjects<T>(
   }
 }
 
-/** Waits until a new cluster takes writes, and returns the URL of its leader. */
+/** Waits until a new cluster has a leader, and returns its URL. */
 async function leaderOf(endpoints: readonly string[], signal: AbortSignal): Promise<string | undefined> {
   const client = createClient({ endpoints });
   try {
-    await client.kv.put('first', '', { signal, timeoutMs: 60_000 });
-    return (await client.status()).leader?.http;
+    for (let tries = 0; tries < 600 && !signal.aborted; tries++) {
+      const status = await client.status().catch(() => undefined);
+      if (status?.leader) return status.leader.http;
+      await pause(100, signal);
+    }
+    throw signal.aborted ? interrupted() : new CliError(exitCodes.error, 'the new cluster has elected no leader');
   } finally {
     client.close();
   }
