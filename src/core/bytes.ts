@@ -3,6 +3,20 @@ export const emptyBytes = new Uint8Array(0);
 /** Copies bytes, so that a few kept bytes don't retain the large buffer that they arrived in. */
 export const copyBytes = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 
+const slabBytes = 16 * 1024;
+let slab = { buffer: new ArrayBuffer(slabBytes), used: 0 };
+
+/**
+ * Zeros, for bytes that are soon garbage. Small ones share a buffer, and each keeps all of it in memory. A buffer for
+ * each would take a call of `malloc`, and work in the next collection.
+ */
+export function transientBytes(length: number): Uint8Array {
+  if (length > slabBytes / 4) return new Uint8Array(length);
+  if (slab.used + length > slabBytes) slab = { buffer: new ArrayBuffer(slabBytes), used: 0 };
+  slab.used += length;
+  return new Uint8Array(slab.buffer, slab.used - length, length);
+}
+
 /** A view, not a copy. */
 export const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,35 +1,42 @@
-const encoder = new TextEncoder();
+import { transientBytes } from '../core/bytes.ts';
+
 const decoder = new TextDecoder('utf-8', { fatal: true });
+const doubleBits = new DataView(new ArrayBuffer(8));
+
+/** Big-endian. A `DataView` for each record would cost more than all its fields. */
+export function setUint32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
+}
 
 /** Appends fields to a record; grows as needed. Numbers up to 2^53 are stored as doubles, which hold them exactly. */
 export class ByteFieldWriter {
   #bytes: Uint8Array;
-  #view: DataView;
   #length = 0;
 
   constructor(capacity = 256) {
-    this.#bytes = new Uint8Array(capacity);
-    this.#view = new DataView(this.#bytes.buffer);
+    this.#bytes = transientBytes(capacity);
   }
 
   u8(value: number): this {
-    // First, because growing replaces the view.
+    // First, because growing replaces the bytes.
     const at = this.#grow(1);
-    this.#view.setUint8(at, value);
+    this.#bytes[at] = value;
     return this;
   }
 
   u32(value: number): this {
-    // First, because growing replaces the view.
     const at = this.#grow(4);
-    this.#view.setUint32(at, value);
+    setUint32(this.#bytes, at, value);
     return this;
   }
 
   int(value: number): this {
-    // First, because growing replaces the view.
     const at = this.#grow(8);
-    this.#view.setFloat64(at, value);
+    doubleBits.setFloat64(0, value);
+    for (let i = 0; i < 8; i++) this.#bytes[at + i] = doubleBits.getUint8(i);
     return this;
   }
 
@@ -40,7 +47,7 @@ export class ByteFieldWriter {
   }
 
   text(value: string): this {
-    const bytes = encoder.encode(value);
+    const bytes = Buffer.from(value);
     return this.u32(bytes.length).raw(bytes);
   }
 
@@ -53,10 +60,9 @@ export class ByteFieldWriter {
     const at = this.#length;
     this.#length += by;
     if (this.#length > this.#bytes.length) {
-      const larger = new Uint8Array(2 * this.#length);
+      const larger = transientBytes(2 * this.#length);
       larger.set(this.#bytes.subarray(0, at));
       this.#bytes = larger;
-      this.#view = new DataView(larger.buffer);
     }
     return at;
   }

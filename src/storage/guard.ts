@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { ByteFieldReader, ByteFieldWriter } from './bytes-cursor.ts';
+import { ByteFieldReader, ByteFieldWriter, setUint32 } from './bytes-cursor.ts';
 import type { Operation, SlotNumber } from './engine.ts';
 
 /**
@@ -28,7 +28,8 @@ export const slotOf = (sequence: number): SlotNumber => (sequence % 2 === 0 ? 0 
 
 /** The bytes of a slot, in parts to write one after the other. */
 export function encodeSlot({ sequence, previous, head, operations }: GuardSlot): readonly Uint8Array[] {
-  const table = new ByteFieldWriter().int(sequence).u32(previous).u32(head);
+  // The checksum and the two lengths are filled in below.
+  const table = new ByteFieldWriter().u32(magic).u32(0).u32(0).u32(0).int(sequence).u32(previous).u32(head);
   const values: Uint8Array[] = [];
   table.u8(operations === undefined ? kinds.mark : kinds.copy).u32(operations?.length ?? 0);
   for (const operation of operations ?? []) {
@@ -40,16 +41,15 @@ export function encodeSlot({ sequence, previous, head, operations }: GuardSlot):
       .raw(operation.key);
     if (isPut) values.push(operation.value);
   }
-  const body = [table.finish(), ...values];
-  const length = body.reduce((sum, part) => sum + part.length, 0);
-  const lengths = new ByteFieldWriter()
-    .u32(length)
-    .u32(body[0]?.length ?? 0)
-    .finish();
+  const first = table.finish();
+  const tableLength = first.length - frontBytes;
+  const length = values.reduce((sum, value) => sum + value.length, tableLength);
+  setUint32(first, 8, length);
+  setUint32(first, 12, tableLength);
   // Covers the lengths too: a flipped bit in one must not make the reader use the wrong bytes.
-  const checksum = [lengths, ...body].reduce((crc, part) => crc32(part, crc), 0);
-  const front = new ByteFieldWriter(frontBytes).u32(magic).u32(checksum).raw(lengths);
-  return [front.finish(), ...body];
+  const checksum = values.reduce((crc, value) => crc32(value, crc), crc32(first.subarray(8)));
+  setUint32(first, 4, checksum);
+  return [first, ...values];
 }
 
 /** The intact slots, newest first. Torn, damaged and missing ones are left out. */

@@ -1,4 +1,6 @@
+import { transientBytes } from '../core/bytes.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { setUint32 } from './bytes-cursor.ts';
 
 /**
  * The keys in LevelDB: a letter for the kind, then big-endian numbers of fixed width, so that keys sort like the log.
@@ -61,9 +63,8 @@ export function entryIndex(bytes: Uint8Array): LogIndex | undefined {
 }
 
 function key(kind: number, numbers: readonly number[]): Uint8Array {
-  const bytes = new Uint8Array(1 + 4 * numbers.length);
-  const view = new DataView(bytes.buffer);
+  const bytes = transientBytes(1 + 4 * numbers.length);
   bytes[0] = kind;
-  numbers.forEach((number, i) => view.setUint32(1 + 4 * i, number));
+  numbers.forEach((number, i) => setUint32(bytes, 1 + 4 * i, number));
   return bytes;
 }

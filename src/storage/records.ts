@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { copyBytes } from '../core/bytes.ts';
 import { type LogIndex, nodeId, type NodeId, type Term } from '../core/ids.ts';
 import type { Configuration, Entry, EntryKind, HardState, SnapshotMeta } from '../raft/messages.ts';
-import { ByteFieldReader, ByteFieldWriter } from './bytes-cursor.ts';
+import { ByteFieldReader, ByteFieldWriter, setUint32 } from './bytes-cursor.ts';
 import type { Operation } from './engine.ts';
 import { kinds, type SnapshotId } from './keys.ts';
 
@@ -81,22 +81,16 @@ const seeds = { identity: 1, head: 2, snapshot: 3, chunk: 4, vote: 5 } as const;
 type Sealed = Exclude<keyof typeof seeds, 'vote'>;
 
 /** The checksum that a record begins with. */
-export const checksumOf = (record: Uint8Array): number => new DataView(record.buffer, record.byteOffset, record.byteLength).getUint32(0);
+export const checksumOf = (record: Uint8Array): number =>
+  (((record[0] ?? 0) << 24) | ((record[1] ?? 0) << 16) | ((record[2] ?? 0) << 8) | (record[3] ?? 0)) >>> 0;
 
 /**
  * Encodes an entry. Its checksum continues its predecessor's, so that a missing entry, or one of another log, is
  * detected.
  */
 export function encodeEntryRecord(entry: Entry, previousChain: number): Uint8Array {
-  const record = new Uint8Array(entryHeaderBytes + entry.data.length);
-  const view = new DataView(record.buffer);
-  view.setUint8(4, entryKinds.indexOf(entry.kind));
-  view.setUint32(5, entry.count);
-  view.setFloat64(9, entry.term);
-  view.setFloat64(17, entry.index);
-  record.set(entry.data, entryHeaderBytes);
-  view.setUint32(0, crc32(record.subarray(4), previousChain));
-  return record;
+  const w = new ByteFieldWriter(entryHeaderBytes + entry.data.length).u32(0);
+  return seal(w.u8(entryKinds.indexOf(entry.kind)).u32(entry.count).int(entry.term).int(entry.index).raw(entry.data), previousChain);
 }
 
 /** Undefined if the record doesn't follow `previousChain`. The data is a view of the record. */
@@ -159,7 +153,7 @@ export function encodeHead(head: Head): Uint8Array {
   if (snapshot !== undefined) w.u32(snapshot.id.boot).u32(snapshot.id.number).u32(snapshot.checksum);
   if (head.votes !== undefined) w.int(head.life).u32(head.votes.count).u32(head.votes.sum);
   if (hardState.held !== undefined) w.int(hardState.held.index).int(hardState.held.term);
-  return seal(w, 'head');
+  return seal(w, seeds.head);
 }
 
 export function decodeHead(record: Uint8Array): Head | undefined {
@@ -193,7 +187,7 @@ export function decodeHead(record: Uint8Array): Head | undefined {
 }
 
 export function encodeIdentity(identity: StoreIdentity): Uint8Array {
-  return seal(new ByteFieldWriter().u32(0).u32(formatVersion).text(identity.clusterId).text(identity.nodeId), 'identity');
+  return seal(new ByteFieldWriter().u32(0).u32(formatVersion).text(identity.clusterId).text(identity.nodeId), seeds.identity);
 }
 
 /** Returns only the format if this release doesn't know it, because the layout is then unknown. */
@@ -218,7 +212,7 @@ export function encodeSnapshot({ meta, chunks, digest, lengths }: SnapshotHead):
     .u32(meta.chain.length)
     .raw(meta.chain);
   for (const length of lengths ?? []) w.u32(length);
-  return seal(w, 'snapshot');
+  return seal(w, seeds.snapshot);
 }
 
 export function decodeSnapshot(record: Uint8Array): SnapshotHead | undefined {
@@ -249,9 +243,9 @@ function nodeIds(r: ByteFieldReader): readonly NodeId[] {
 }
 
 /** Writes the checksum into the four bytes reserved for it. */
-function seal(w: ByteFieldWriter, kind: Sealed): Uint8Array {
+function seal(w: ByteFieldWriter, seed: number): Uint8Array {
   const record = w.finish();
-  new DataView(record.buffer, record.byteOffset).setUint32(0, crc32(record.subarray(4), seeds[kind]));
+  setUint32(record, 0, crc32(record.subarray(4), seed));
   return record;
 }
 
