@@ -14,6 +14,9 @@ const [minCompareMs, maxCompareMs] = [1000, 60_000];
 /** The interval for `hurryForMs` after a link came up or a loss was noticed. */
 const hurriedMs = 50;
 const hurryForMs = 2000;
+/** The interval once this node has seen no write for `calmAfterMs`. Nodes with a new one ask at the usual pace. */
+const calmMs = 1000;
+const calmAfterMs = 10_000;
 
 /** The last comparison of whole buckets with a peer. */
 interface Comparison {
@@ -41,11 +44,13 @@ export class AntiEntropy {
   #isMember: (node: NodeId) => boolean = () => false;
   #dueMs: number;
   #hurriedUntilMs = 0;
+  #stirredMs: number;
 
   constructor(store: Store, random: Random, budgets: Budgets<NodeId>, nowMs: number) {
     this.#store = store;
     this.#random = random;
     this.#budgets = budgets;
+    this.#stirredMs = nowMs;
     this.#dueMs = nowMs + this.#pause(nowMs);
   }
 
@@ -75,7 +80,18 @@ export class AntiEntropy {
     return this.#linked.includes(peer);
   }
 
+  /** Notes a write of any node. */
+  stir(nowMs: number): void {
+    if (this.#isCalm(nowMs)) this.#dueMs = Math.min(this.#dueMs, nowMs + intervalMs);
+    this.#stirredMs = nowMs;
+  }
+
+  #isCalm(nowMs: number): boolean {
+    return nowMs - this.#stirredMs >= calmAfterMs;
+  }
+
   hurry(nowMs: number): void {
+    this.stir(nowMs);
     this.#hurriedUntilMs = nowMs + hurryForMs;
     this.#dueMs = Math.min(this.#dueMs, nowMs + this.#pause(nowMs));
   }
@@ -193,7 +209,7 @@ export class AntiEntropy {
 
   /** Varies the interval by up to 20%, so that nodes that started together don't ask at the same time. */
   #pause(nowMs: number): number {
-    const mean = nowMs < this.#hurriedUntilMs ? hurriedMs : intervalMs;
+    const mean = nowMs < this.#hurriedUntilMs ? hurriedMs : this.#isCalm(nowMs) ? calmMs : intervalMs;
     return mean * 0.8 + (mean * 0.4 * this.#random.below(1000)) / 1000;
   }
 }

@@ -250,6 +250,7 @@ export class Gossip {
 
   #take(from: NodeId, message: GossipMessage, now: Moment): GossipVerdict {
     this.#hear(now);
+    if (message.type !== 'digest') this.#antiEntropy.stir(now.ms);
     switch (message.type) {
       case 'batch':
         return this.#takeBatch(from, message.batch, now);
@@ -289,6 +290,7 @@ export class Gossip {
   #flush(now: Moment): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     this.#pace.onFlush(now.ms);
+    this.#antiEntropy.stir(now.ms);
     const stamp = this.#clock.stamp(now.unixMs);
     for (const { low, high, updates } of this.#outbox.take()) {
       const header = { origin: this.#self, epoch: this.#members.epoch, low, high, stamp, count: updates.length };

@@ -184,6 +184,22 @@ describe('gossip: anti-entropy', () => {
     expect(new Set(pauses).size).to.be.above(3);
   });
 
+  it('asks once a second after ten seconds without a write, and as usual after the next', () => {
+    const gossip = new Circle([n1, n2]).node(n1);
+    gossip.linkUp(n2, at(0));
+    const digestsIn = (fromMs: number, toMs: number): number => {
+      for (let ms = fromMs; ms < toMs; ms += 10) gossip.tick(at(ms));
+      return gossip.takeReady()?.messages.length ?? 0;
+    };
+    digestsIn(0, 11_000);
+    expect(digestsIn(11_000, 16_000)).to.be.within(4, 7);
+
+    gossip.write('a', Uint8Array.of(1), { generation: 1, role: 'owner' }, at(16_000));
+
+    expect(digestsIn(16_000, 16_300)).to.be.above(0);
+    expect(digestsIn(16_300, 21_300)).to.be.within(16, 25);
+  });
+
   it('hurries for two seconds after a link came up', () => {
     const circle = new Circle([n1, n2]);
     const gossip = circle.node(n1);
