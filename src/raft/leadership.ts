@@ -16,6 +16,9 @@ import { encodeRejoin, endsRejoining } from './rejoin.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { MemberStatus, ProposeResult } from './status.ts';
 
+/** Entries of this size are worth a frame and a write of their own. */
+const maxNoticeBytes = 16 * 1024;
+
 /** The state and duties of a leader during one term. Created when the node is elected, discarded when it steps down. */
 export class Leadership {
   readonly #id: NodeId;
@@ -194,7 +197,7 @@ export class Leadership {
     // The follower has the snapshot, but the log was compacted beyond it meanwhile. Send the next one at once (openraft
     // afd6508b).
     else if (progress.chunks !== undefined && progress.match >= progress.chunks.snapshot.index) progress.becomeProbe();
-    if (isNews) this.#maybeCommit();
+    if (isNews && index > this.#log.committed) this.#maybeCommit();
     if (isNews || isDone) this.#continueTransfer(from, progress);
   }
 
@@ -233,12 +236,13 @@ export class Leadership {
     for (const [id, progress] of this.#progress) {
       if (id === this.#id) continue;
       while (!progress.isPaused && this.#sendAppend(id, progress));
-      this.#sendChunk(id, progress);
+      if (progress.state === 'snapshot') this.#sendChunk(id, progress);
     }
   }
 
   /** False if there is nothing more to send. */
   #sendAppend(to: NodeId, progress: Progress): boolean {
+    if (progress.state === 'replicate' && progress.next > this.#log.lastIndex && progress.sentCommit >= this.#log.committed) return false;
     const prevLogIndex = progress.next - 1;
     const prevLogTerm = this.#log.termAt(prevLogIndex);
     if (prevLogTerm === undefined) {
@@ -249,16 +253,19 @@ export class Leadership {
       prevLogIndex < this.#log.released ? this.#takeStored(to, progress) : this.#log.after(prevLogIndex, this.#options.maxSizePerMessage);
     if (entries === undefined) return false;
     const last = entries.at(-1);
-    if (last === undefined && progress.state === 'replicate' && !this.#isCommitDue(to, progress)) return false;
-    progress.wasNotified ||= last === undefined;
+    const bytes = dataBytes(entries);
+    if (progress.state === 'replicate' && this.#isNotice(to, progress, last, bytes)) {
+      if (progress.wasNotified) return false;
+      progress.wasNotified = true;
+    }
     progress.sentCommit = this.#log.committed;
     progress.sentAfter = this.#rounds.last;
-    if (last !== undefined) progress.onSent(last.index, dataBytes(entries));
+    if (last !== undefined) progress.onSent(last.index, bytes);
     if (progress.state === 'probe') {
       progress.probeSent = true;
     } else if (last !== undefined) {
       progress.next = last.index + 1;
-      progress.inflights.add(last.index, dataBytes(entries));
+      progress.inflights.add(last.index, bytes);
     }
     this.#outbox.send(to, {
       type: 'AppendEntries',
@@ -294,10 +301,14 @@ export class Leadership {
     if (progress !== undefined) progress.fromStore = entries;
   }
 
-  /** A message and its answer for each commit would double what a write costs. Changes of the members never wait. */
-  #isCommitDue(to: NodeId, { sentCommit, wasNotified }: Progress): boolean {
-    if (sentCommit >= this.#log.committed) return false;
-    return !wasNotified || sentCommit < this.#pendingChangeIndex || (this.#options.hasClients?.(to) ?? true);
+  /**
+   * True for a message that no commit and no client waits for. A member gets one of those in a tick, because each costs
+   * as much as a write. It has only a commit index, or the last few entries for a member that a majority is ahead of.
+   * Changes of the members and of the leader never wait.
+   */
+  #isNotice(to: NodeId, { match, sentCommit }: Progress, last: Entry | undefined, bytes: number): boolean {
+    if (last !== undefined && (match >= this.#log.committed || last.index < this.#log.lastIndex || bytes > maxNoticeBytes)) return false;
+    return sentCommit >= this.#pendingChangeIndex && to !== this.#transferee && this.#options.hasClients?.(to) === false;
   }
 
   #broadcastHeartbeat(): void {

@@ -16,12 +16,14 @@ const maxTruncated = 256;
 
 export const dataBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entry.data.length, 0);
 
-/** Place of the first entry that ends at or after `index`. Mostly that is the last one, or there is none. */
+/** Nearly every index that is looked up is in one of so many last entries. */
+const nearEnd = 16;
+
+/** Place of the first entry that ends at or after `index`. */
 function placeOf(entries: readonly Entry[], index: LogIndex): number {
-  const { length } = entries;
-  const isReached = (at: number): boolean => (entries[at]?.index ?? 0) >= index;
-  if (length < 2 || isReached(length - 2)) return firstIndex(length, isReached);
-  return isReached(length - 1) ? length - 1 : length;
+  const searched = Math.max(0, entries.length - nearEnd);
+  for (let at = entries.length; at > searched; at--) if ((entries[at - 1]?.index ?? 0) < index) return at;
+  return firstIndex(searched, (at) => (entries[at]?.index ?? 0) >= index);
 }
 
 /**

@@ -565,6 +565,7 @@ export class Raft {
   takeReady(nowMs?: number): Ready | undefined {
     this.#log.release(this.#options.tailBytes ?? Infinity);
     this.#leadership?.finishTurn(nowMs);
+    if (this.#isSettled) return undefined;
     const entries = this.#log.takeUnsaved();
     const last = entries.at(-1);
     if (last !== undefined) this.#leadership?.acknowledgeOwn(last.index);
@@ -577,17 +578,26 @@ export class Raft {
     return this.#outbox.take({ hardState, entries, committedEntries });
   }
 
+  /** True if there is nothing to save, apply or send, as in most turns. */
+  get #isSettled(): boolean {
+    const log = this.#log;
+    return this.#outbox.isEmpty && !log.hasUnsaved && log.applied === log.committed && this.#loss.number === 0 && !this.#isVoteChanged;
+  }
+
+  get #isVoteChanged(): boolean {
+    const { currentTerm, votedFor, rejoining } = this.#savedHardState;
+    return this.#term !== currentTerm || this.#votedFor !== votedFor || this.#loss.number !== rejoining;
+  }
+
   /**
    * A new commit index alone is not worth a write, but every entry is saved with it. It may prove that a configuration
    * was committed. A node that forgot this in a crash could win an election with the previous configuration's voters.
    */
   #takeHardState(isSaving: boolean): HardState | undefined {
-    const now: HardState = { currentTerm: this.#term, votedFor: this.#votedFor, commitIndex: this.#log.committed, ...this.#loss.saved };
-    const saved = this.#savedHardState;
-    const isVoteChanged = now.currentTerm !== saved.currentTerm || now.votedFor !== saved.votedFor || now.rejoining !== saved.rejoining;
-    if (!isVoteChanged && !(isSaving && now.commitIndex !== saved.commitIndex)) return undefined;
-    this.#savedHardState = now;
-    return now;
+    const commitIndex = this.#log.committed;
+    if (!this.#isVoteChanged && !(isSaving && commitIndex !== this.#savedHardState.commitIndex)) return undefined;
+    this.#savedHardState = { currentTerm: this.#term, votedFor: this.#votedFor, commitIndex, ...this.#loss.saved };
+    return this.#savedHardState;
   }
 
   /** Only a leader's messages may leave before the save (thesis §10.2.1). All others promise what must be durable. */
