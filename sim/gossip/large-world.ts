@@ -233,6 +233,7 @@ export class LargeWorld implements GossipListener {
         publish: (row) => rows.tellRow(gossip.driver, row),
         keys: simulatedKeys(self),
         gossip: gossip.driver,
+        members: () => viewOf(this.#at(self)).members,
         view: () => viewOf(this.#at(self)),
         clock: this.#clock,
         random: this.#random,

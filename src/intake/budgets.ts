@@ -92,16 +92,21 @@ export class Budgets<Sender> {
 
   /** True if the sender has something left; otherwise it is refused. */
   admits(sender: Sender): boolean {
-    const isAdmitted = this.#purseOf(sender).bucket.tokens > 0;
+    return this.#admits(sender, this.#purseOf(sender));
+  }
+
+  #admits(sender: Sender, purse: Purse): boolean {
+    const isAdmitted = purse.bucket.tokens > 0;
     if (!isAdmitted) this.#onRefused(sender);
     return isAdmitted;
   }
 
   /** Does a job for a sender, which pays all that is charged meanwhile. Returns false if it has nothing left. */
   serve(sender: Sender, price: number, job: () => void): boolean {
-    if (!this.admits(sender)) return false;
+    const purse = this.#purseOf(sender);
+    if (!this.#admits(sender, purse)) return false;
     const before = this.#payer;
-    this.#payer = this.#purseOf(sender);
+    this.#payer = purse;
     this.charge(price);
     job();
     this.#payer = before;

@@ -106,6 +106,10 @@ export class FairTokens<Sender, Item extends Waiting<Sender> & { readonly token:
   /** In the order of their turns. Each has at least one item. A large item leaves a debt for the next turns. */
   readonly #lines = new Map<string, { readonly items: FairQueue<Sender, Item>; credit: number }>();
 
+  get isEmpty(): boolean {
+    return this.#lines.size === 0;
+  }
+
   add(item: Item): void {
     const line = this.#lines.get(item.token) ?? { items: new FairQueue<Sender, Item>(Infinity, Infinity), credit: bytesPerTurn };
     this.#lines.set(item.token, line);

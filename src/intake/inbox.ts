@@ -58,12 +58,12 @@ export class Inbox<Sender> {
     const endMs = clock.monotonicMs() + readingMs;
     let read = 0;
     this.#isOver = false;
-    while (!this.#isOver && read < bytesPerTurn && clock.monotonicMs() < endMs) {
+    do {
       const next = this.#queue.take();
       if (next === undefined) return;
       const { from, bytes } = next;
       if (!this.#budgets.serve(from, priceOf(bytes), () => take(from, bytes))) this.#counters.framesDropped++;
       read += bytes.length;
-    }
+    } while (!this.#queue.isEmpty && !this.#isOver && read < bytesPerTurn && clock.monotonicMs() < endMs);
   }
 }

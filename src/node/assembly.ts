@@ -88,13 +88,14 @@ export class Assembly {
    * silent (Lifeguard).
    */
   tick(lateMs: number): void {
-    this.replica.tick();
     if (this.#options.isUnwatched !== true) this.partition.tick(lateMs);
     this.peers.tick();
     this.#placement.tick();
     this.#epochs?.follow();
     this.votes?.tick();
     this.service.tick();
+    // Last, so that the frames of the other parts leave in one write with its heartbeats.
+    this.replica.tick();
   }
 
   /** Resolves when nothing is sent any more. */

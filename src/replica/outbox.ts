@@ -27,12 +27,18 @@ const frameBytes = 1024 * 1024;
  */
 const maxFrameText = 1024 * 1024;
 
+/** The messages of Raft for a peer's next frame. */
+interface RaftDraft {
+  readonly to: NodeId;
+  readonly messages: RaftMessage[];
+  bytes: number;
+}
+
 /** The frames that one turn sends, gathered so that each peer gets few of them. */
 export class FrameOutbox {
   readonly #clusterTag: number;
   readonly #ports: OutboxPorts;
-  readonly #messages = new Map<NodeId, RaftMessage[]>();
-  readonly #bytes = new Map<NodeId, number>();
+  readonly #drafts = new Map<NodeId, RaftDraft>();
   /** A leader's replies. */
   readonly #replies = new Map<NodeId, { readonly id: number; readonly reply: Reply }[]>();
   #ticks = 0;
@@ -47,12 +53,15 @@ export class FrameOutbox {
   }
 
   raft(to: NodeId, message: RaftMessage): void {
-    const size = sizeOf(message);
-    if ((this.#bytes.get(to) ?? 0) + size > frameBytes) this.#flushTo(to);
-    const messages = this.#messages.get(to);
-    if (messages === undefined) this.#messages.set(to, [message]);
-    else messages.push(message);
-    this.#bytes.set(to, (this.#bytes.get(to) ?? 0) + size);
+    const bytes = sizeOf(message);
+    const draft = this.#drafts.get(to);
+    if (draft !== undefined && draft.bytes + bytes <= frameBytes) {
+      draft.messages.push(message);
+      draft.bytes += bytes;
+      return;
+    }
+    if (draft !== undefined) this.#send(draft);
+    this.#drafts.set(to, { to, messages: [message], bytes });
   }
 
   reply(to: NodeId, id: number, reply: Reply): void {
@@ -89,23 +98,21 @@ export class FrameOutbox {
   }
 
   flushReplies(): void {
+    if (this.#replies.size === 0) return;
     for (const [to, all] of this.#replies)
       for (const replies of inFrames(all, ({ reply }) => bytesOf(reply))) this.frame(to, { kind: 'reply', replies });
-    empty(this.#replies);
+    this.#replies.clear();
   }
 
   /** Sends the messages of Raft at once: the peers can work on them while this node saves and applies entries. */
   flush(): void {
-    if (this.#messages.size === 0) return;
-    for (const to of this.#messages.keys()) this.#flushTo(to);
+    if (this.#drafts.size === 0) return;
+    for (const draft of this.#drafts.values()) this.#send(draft);
     this.#ports.flush?.();
   }
 
-  #flushTo(to: NodeId): void {
-    const messages = this.#messages.get(to);
-    this.#messages.delete(to);
-    this.#bytes.delete(to);
-    if (messages === undefined) return;
+  #send({ to, messages }: RaftDraft): void {
+    this.#drafts.delete(to);
     const election = this.#ports.electionFor?.(to, messages);
     const shortage = this.#ports.diskShortage?.();
     this.frame(to, { kind: 'raft', unixMs: this.#ports.clock.unixMs(), messages, election, shortage });

@@ -158,8 +158,8 @@ export class Replica {
 
   tick(): void {
     this.#tickPending = true;
-    this.#context.turns.ask();
     this.#context.turns.run(() => this.requests.patrolDuringWrite());
+    this.#context.turns.take();
   }
 
   /** Handles a frame of a member. The caller may reuse the bytes afterwards. */
@@ -259,8 +259,8 @@ export class Replica {
     this.counters.turns++;
     const nowMs = clock.monotonicMs();
     this.liveness.listen(nowMs);
-    this.#inbox.read(clock, (from, frame) => this.#take(from, frame, nowMs));
-    for (const peer of this.#lostLinks.splice(0)) raft.reportUnreachable(peer);
+    if (!this.#inbox.isEmpty) this.#inbox.read(clock, (from, frame) => this.#take(from, frame, nowMs));
+    if (this.#lostLinks.length > 0) for (const peer of this.#lostLinks.splice(0)) raft.reportUnreachable(peer);
     const isTick = this.#tickPending;
     if (isTick) {
       this.#tickPending = false;
@@ -268,6 +268,7 @@ export class Replica {
       this.#onTick(nowMs);
     }
     this.#work(nowMs);
+    if (this.snapshots.hasNews || (isTick && this.#ticks % ticksPerHeartbeat === 0)) this.snapshots.maybeTake();
     if (isTick) outbox.ping(pinged(this.id, members(raft.configuration), raft.configuration.voters), ticksPerHeartbeat);
     this.counters.turnMs += clock.monotonicMs() - nowMs;
     if (!this.#inbox.isEmpty) turns.ask();
@@ -290,7 +291,6 @@ export class Replica {
       this.#finish(ready);
     }
     outbox.flush();
-    this.snapshots.maybeTake();
   }
 
   /** Does everything in a Ready that doesn't wait for the disk, and starts the write. */
@@ -429,7 +429,7 @@ export class Replica {
 
   #askLeader(nowMs: number): void {
     const { id: leader, isServing } = this.#leader;
-    if (leader === undefined || (leader === this.id && !isServing)) return;
+    if (!this.#questions.hasUnsent || leader === undefined || (leader === this.id && !isServing)) return;
     if (leader !== this.id) return this.#questions.flush(leader, nowMs);
     for (const { id, question } of this.#questions.takeUnsent(nowMs)) this.leadership.onQuestion(leader, id, question, nowMs);
   }

@@ -31,14 +31,19 @@ export class Turns {
     return this.#isSaving ? this.#ports.clock.monotonicMs() - this.#savingSinceMs : 0;
   }
 
-  /** Requests a turn. */
+  /** Requests a turn. One follows each write anyway. */
   ask(): void {
-    if (this.#isDue || this.#isStopped) return;
+    if (this.#isDue || this.#isSaving || this.#isStopped) return;
     this.#isDue = true;
     this.defer(() => {
       this.#isDue = false;
       if (!this.#isSaving) this.#turn();
     });
+  }
+
+  /** Runs a turn at once, unless one follows anyway. Only for callers that no turn has called. */
+  take(): void {
+    if (!this.#isDue && !this.#isSaving) this.run(this.#turn);
   }
 
   /** Marks the start of a write, which ends the turn. */

@@ -50,7 +50,7 @@ export class PeerLink {
   #outgoing: FrameSender | undefined;
   #incoming: FrameReceiver | undefined;
   #acceptedOn: Connection | undefined;
-  #flushScheduled = false;
+  #dueFlush: NodeJS.Immediate | undefined;
   #framesReceived = 0;
   #version = defined(linkVersions.at(-1), 'a release speaks some version');
   #silent = false;
@@ -113,8 +113,10 @@ export class PeerLink {
 
   /** Writes the queued frames, as far as the peer takes them. */
   flush(): void {
+    clearImmediate(this.#dueFlush);
+    this.#dueFlush = undefined;
     // While the way is full, the queue keeps the newest frames. Its 'drain' event continues here.
-    for (;;) {
+    while (this.#queue.frames > 0) {
       const outgoing = this.#outgoing;
       if (outgoing === undefined || outgoing.isFull) return;
       const batch = this.#queue.takeBatch();
@@ -266,12 +268,7 @@ export class PeerLink {
   // setImmediate runs after all other work of this turn of the event loop, including microtasks, and before the loop
   // waits for I/O again.
   #scheduleFlush(): void {
-    if (this.#flushScheduled) return;
-    this.#flushScheduled = true;
-    setImmediate(() => {
-      this.#flushScheduled = false;
-      this.flush();
-    });
+    this.#dueFlush ??= setImmediate(() => this.flush());
   }
 }
 

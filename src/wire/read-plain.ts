@@ -3,6 +3,7 @@ import { objectOf } from '../core/object-of.ts';
 
 /** Longer texts are faster by a call of Node.js, and V8 would keep them in pieces. */
 const maxJoinedLength = 12;
+const doubleBits = new DataView(new ArrayBuffer(8));
 
 /**
  * Reads one value of plain msgpack from `start` on. The caller has checked that it is whole and has no extensions.
@@ -41,7 +42,7 @@ class PlainReader {
     if (first < 0xc4) return first === 0xc3;
     if (first < 0xca) return this.#buffer.subarray(this.#pass(this.#uint(1 << (first - 0xc4))), this.#at);
     if (first === 0xca) return this.#buffer.readFloatBE(this.#pass(4));
-    if (first === 0xcb) return this.#buffer.readDoubleBE(this.#pass(8));
+    if (first === 0xcb) return this.#double();
     if (first < 0xd0) return this.#uint(1 << (first - 0xcc));
     if (first < 0xd4) return this.#int(1 << (first - 0xd0));
     // `undefined`, with its type and a byte without meaning.
@@ -61,6 +62,13 @@ class PlainReader {
     let value = 0;
     for (let at = this.#pass(size); at < this.#at; at++) value = (value << 8) | (this.#bytes[at] ?? 0);
     return value >>> 0;
+  }
+
+  /** Without `#buffer`, because each frame of Raft has one: the sender's time. */
+  #double(): number {
+    doubleBits.setUint32(0, this.#uint(4));
+    doubleBits.setUint32(4, this.#uint(4));
+    return doubleBits.getFloat64(0);
   }
 
   #int(size: number): number {

@@ -53,9 +53,12 @@ export class Shortage {
     this.#parts = parts;
   }
 
+  get #space(): Pick<DiskStatus, 'freeBytes' | 'neededBytes'> {
+    return { freeBytes: this.seemsFull ? 0 : this.freeBytes, neededBytes: Math.max(leastBytes, 2 * this.#parts.snapshotBytes()) };
+  }
+
   get status(): DiskStatus {
-    const neededBytes = Math.max(leastBytes, 2 * this.#parts.snapshotBytes());
-    const free = this.seemsFull ? 0 : this.freeBytes;
+    const { freeBytes: free, neededBytes } = this.#space;
     return {
       freeBytes: free,
       neededBytes,
@@ -84,7 +87,7 @@ export class Shortage {
 
   /** 1 if the disk has no space for new data, 2 if it has none for results of tasks either; otherwise 0. */
   get shortage(): number {
-    return shortageOf(this.status);
+    return shortageOf(this.#space);
   }
 
   get detail(): string {

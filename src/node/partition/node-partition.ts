@@ -92,6 +92,7 @@ export class NodePartition {
           const at = { index: replica.appliedIndex, ts: clock.unixMs() };
           replica.events.note({ kind: 'partition', ...at, ...standing, sides, report });
         },
+        members: () => members(replica.raft.configuration),
         view: () => partitionView(replica, ports.ownNames(), ports.votes()),
         clock,
         random,

@@ -68,6 +68,8 @@ export interface PartitionPorts {
   readonly keys: Pick<NodeKeys, 'sign' | 'verify'>;
   readonly gossip: SplitGossip;
   view(): PartitionView;
+  /** Those of the view, which is too costly for each tick. */
+  members(): readonly NodeId[];
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -227,7 +227,7 @@ export class Partition {
   // Members.
 
   #followMembers(nowMs: number): void {
-    const { members } = this.#ports.view();
+    const members = this.#ports.members();
     const before = this.#rows.places.members;
     if (this.#rows.hasMembers(members)) return;
     // Handles the last changes of a detector before it is replaced.

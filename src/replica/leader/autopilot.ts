@@ -51,6 +51,8 @@ export class Autopilot {
   #approved: { readonly exchange: Exchange | undefined; readonly atMs: number } | undefined;
   #refused: { readonly detail: string; readonly atMs: number } | undefined;
   #report: AutopilotReport | undefined;
+  /** The applied index and the time of that report. */
+  #decided = { index: 0, atMs: 0 };
   /** The finding of the last event. */
   #told = '';
   readonly #asking = new Map<NodeId, ((reply: Reply) => void)[]>();
@@ -100,15 +102,24 @@ export class Autopilot {
     this.#health.look(passedMs, nowMs);
     if (!leader.isServing) return;
     this.#servedMs += passedMs;
-    const report = applier.state.version < versionWith.autopilot ? beforeAutopilot : this.#decide(passedMs, nowMs);
+    this.#watchSplit(passedMs);
+    if (this.#isSettled(nowMs)) return;
+    this.#decided = { index: applier.index, atMs: nowMs };
+    const report = applier.state.version < versionWith.autopilot ? beforeAutopilot : this.#decide(nowMs);
     this.#report = report;
     this.#tell(report);
     for (const respond of [...this.#asking.values()].flat()) respond({ kind: 'autopilot', ...report });
     empty(this.#asking);
   }
 
-  #decide(passedMs: number, nowMs: number): AutopilotReport {
-    const view = this.#view(passedMs, nowMs);
+  /** True if all was well within the last second, and the log, the links and the members are as they were. */
+  #isSettled(nowMs: number): boolean {
+    const isRecent = this.#decided.index === this.#context.applier.index && nowMs - this.#decided.atMs < pauseMs;
+    return isRecent && this.#report?.reason === 'healthy' && this.#asking.size === 0 && this.#uncleanMs === 0 && this.#health.missesNone;
+  }
+
+  #decide(nowMs: number): AutopilotReport {
+    const view = this.#view(nowMs);
     const planned = plan(view);
     const finding = planned.reason === 'exchange' && planned.exchange !== undefined ? this.#act(planned.exchange, nowMs) : undefined;
     const observed = view.members.filter(({ role }) => role !== 'learner');
@@ -146,12 +157,16 @@ export class Autopilot {
     return undefined;
   }
 
-  #view(passedMs: number, nowMs: number): LeaderView {
-    const { id, raft, applier, placing, electionTimeoutMs } = this.#context;
-    const { pipeline, membership } = this.#parts;
+  #watchSplit(passedMs: number): void {
+    const { placing, electionTimeoutMs } = this.#context;
     const split = placing?.split() ?? 'none';
     this.#uncleanMs = isClean(split) ? 0 : this.#uncleanMs + passedMs;
     this.#calmMs = split === 'flapping' || this.#uncleanMs >= electionTimeoutMs ? 0 : Math.min(this.#calmMs + passedMs, this.#servedMs);
+  }
+
+  #view(nowMs: number): LeaderView {
+    const { id, raft, applier, placing } = this.#context;
+    const { pipeline, membership } = this.#parts;
     const ts = pipeline.now();
     return merged(this.#memberView(ts), {
       leader: id,
@@ -159,7 +174,7 @@ export class Autopilot {
       isChanging: membership.isBusy || isJoint(raft.configuration),
       hasGuardLapsed: this.#context.guard?.hasLapsed === true,
       permit: permitOf(applier.state.keys, ts)?.node,
-      split,
+      split: placing?.split() ?? 'none',
       calmMs: this.#calmMs,
       approved: this.#approvedExchange(nowMs),
     });

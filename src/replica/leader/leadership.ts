@@ -191,6 +191,7 @@ export class Leader {
   }
 
   #answerEarly(nowMs: number): void {
+    if (this.#early.length === 0) return;
     const { index: applied } = this.#context.applier;
     const waiting = this.#early.findIndex(({ index }) => index > applied);
     for (const { from, id, question } of this.#early.splice(0, waiting < 0 ? Infinity : waiting)) this.#answer(from, id, question, nowMs);
@@ -303,10 +304,10 @@ export class Leader {
 
   /** Follows up on commands in the same write as the commands themselves. */
   onProposed(proposed: readonly Proposed[], nowMs: number): void {
+    if (proposed.length === 0) return;
     const { leader, applier } = this.#context;
     for (const { commands } of proposed) for (const command of commands) this.#onRecord(command);
-    if (leader.isServing && proposed.length > 0)
-      this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
+    if (leader.isServing) this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
   }
 
   /**

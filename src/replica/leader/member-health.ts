@@ -41,6 +41,11 @@ export class MemberHealth {
     return this.#watched.get(node) ?? unknown;
   }
 
+  get missesNone(): boolean {
+    for (const { missedMs } of this.#watched.values()) if (missedMs > 0) return false;
+    return true;
+  }
+
   /** Called once per heartbeat interval, with the time that this node has listened since. */
   look(passedMs: number, nowMs: number): void {
     const { id, raft, links, electionTimeoutMs } = this.#context;

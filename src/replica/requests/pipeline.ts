@@ -257,8 +257,13 @@ export class Pipeline implements Proposer {
     const isLeader = leader === id;
     if (!isLeader) this.#forget();
     // Once this leader serves, it gets the commands again that it has sent to others before.
-    if (leader !== undefined && (!isLeader || known.isServing)) while (!this.#isRefused && this.#passOn(leader)) continue;
-    return isLeader ? this.#propose() : [];
+    if (leader !== undefined && (!isLeader || known.isServing))
+      while (!this.#clients.isEmpty && !this.#isRefused && this.#passOn(leader)) continue;
+    return isLeader && this.#hasProposals ? this.#propose() : [];
+  }
+
+  get #hasProposals(): boolean {
+    return !this.#queue.isEmpty || this.#refused.length > 0;
   }
 
   /** Sends all commands again after a snapshot has replaced the state, which may already include some of them. */
@@ -284,6 +289,7 @@ export class Pipeline implements Proposer {
 
   /** Fails commands that have waited too long, and retries those that may have been lost. Called once per heartbeat. */
   patrol(nowMs: number, mayBeLost: boolean): void {
+    if (this.size === 0) return;
     this.expire(nowMs);
     for (const pending of this.#all()) {
       if (this.#hasWaitedLong(pending, nowMs)) this.#end(pending, { ok: false, failure: overloaded });
@@ -327,7 +333,7 @@ export class Pipeline implements Proposer {
       isUnchecked === true && isForeignSession(applier.state.sessions, sent.session, from);
     const weigh = (item: Queued) => (isForeign(item) ? 0 : this.#unapplied.weigh(item.sent.command));
     const take = (isWanted: (item: Queued) => boolean) => this.#queue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
-    while (!this.#isRefused && !this.#unapplied.isFull) {
+    while (this.#hasProposals && !this.#isRefused && !this.#unapplied.isFull) {
       const taken = this.#refused.length > 0 ? this.#refused : batchOf(applier.state, maxEntryBytes, take);
       if (taken.length === 0) break;
       this.#refused = [];
@@ -357,7 +363,7 @@ export class Pipeline implements Proposer {
     this.#unapplied.clear();
     empty(this.#added);
     this.#refused = [];
-    while (this.#queue.take() !== undefined) continue;
+    while (!this.#queue.isEmpty) this.#queue.take();
   }
 
   /**

@@ -137,6 +137,10 @@ export class Questions implements LeaderLine {
     for (const questions of inFrames(taken, ({ bytes }) => bytes.length)) this.#context.outbox.frame(leader, { kind: 'ask', questions });
   }
 
+  get hasUnsent(): boolean {
+    return !this.#unsent.isEmpty;
+  }
+
   takeUnsent(nowMs: number, hasTime?: (open: Open) => boolean): readonly Open[] {
     const taken: Open[] = [];
     for (let open = this.#unsent.take(hasTime); open !== undefined; open = this.#unsent.take(hasTime)) {

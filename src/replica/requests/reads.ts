@@ -139,6 +139,7 @@ export class Reads {
    * slow leader would confirm no read at all.
    */
   onTick(nowMs: number, lostAfterMs: number): readonly number[] {
+    if (this.#queued.length + this.#rounds.size + this.#waiting.length === 0) return [];
     this.expire(nowMs, lostAfterMs);
     const again: number[] = [];
     for (const [context, { reads, began, askedMs }] of this.#rounds) {

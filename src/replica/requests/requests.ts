@@ -289,6 +289,7 @@ export class Requests {
 
   /** Stands in for `patrol`, which can't run during a write. If the disk hangs, all pending requests fail. */
   patrolDuringWrite(): void {
+    if (!this.#context.turns.isSaving && !this.#wasHung) return;
     const { isHung } = this;
     const { logger } = this.#context;
     if (isHung && !this.#wasHung) logger.warn({}, "the disk doesn't answer, and this node refuses requests until it does: check the disk");

@@ -95,6 +95,7 @@ export class SnapshotKeeper {
   readonly #log: LogChain;
   #newest: SnapshotMeta | undefined;
   #isTaking = false;
+  #consideredIndex: LogIndex = 0;
   #isWrong = false;
   /** Size of the newest snapshot in bytes. */
   #size = 0;
@@ -136,9 +137,15 @@ export class SnapshotKeeper {
     return this.#isDiskShort && this.#context.clock.monotonicMs() - this.#takenMs >= shortPauseMs;
   }
 
+  /** True if entries were applied since `maybeTake`. Its other reasons can wait for a heartbeat. */
+  get hasNews(): boolean {
+    return this.#context.applier.index !== this.#consideredIndex;
+  }
+
   /** Takes a snapshot if the log has grown enough, or if a request waits for one. */
   maybeTake(): void {
     const { store, applier, clock } = this.#context;
+    this.#consideredIndex = applier.index;
     if (this.#isTaking || applier.isStopped || applier.index === 0 || clock.monotonicMs() < this.#pausedUntilMs) return;
     if (applier.isUpToDate ? this.#isWanted || this.#isDue(store.logBytes) : this.#isUrgent && !applier.hasChangeWaiting) this.#take();
   }

@@ -216,7 +216,8 @@ export class Claims {
    */
   onTick(): void {
     const nowMs = this.#context.clock.monotonicMs();
-    this.#endAndTell(new Set(), nowMs);
+    this.#noteTs(nowMs);
+    if (this.#claims.size > 0) this.#endAndTell(new Set(), nowMs);
     this.#tellAgain(nowMs);
     this.#deliveries.onTick(nowMs);
   }

@@ -1,4 +1,3 @@
-import { empty } from '../../core/empty.ts';
 import type { AgentId, NodeId, TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { prices } from '../../intake/budgets.ts';
@@ -57,6 +56,7 @@ export class Pulse {
    * member could make the leader send any number of frames to all others.
    */
   flush(): void {
+    if (this.#heard.size === 0) return;
     const { id, leader, raft, outbox } = this.#context;
     for (const [node, heard] of this.#heard) {
       const receivers = leader.id === id ? members(raft.configuration) : node === id && leader.id !== undefined ? [leader.id] : [];
@@ -64,7 +64,7 @@ export class Pulse {
       for (const agents of inFrames(all, ({ agent }) => agentBytes + agent.length))
         for (const peer of receivers) if (peer !== id && peer !== node) outbox.frame(peer, { kind: 'alive', node, agents });
     }
-    empty(this.#heard);
+    this.#heard.clear();
   }
 
   /** A node, or the leader on its behalf, reports agents. Unknown ones would fill the memory of all nodes. */

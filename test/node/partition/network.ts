@@ -104,6 +104,7 @@ export class PartitionNetwork {
             () => gossip,
             () => this.#now,
           ),
+          members: () => this.#view(id).members,
           view: () => this.#view(id),
           clock: { monotonicMs: () => this.#now.ms, unixMs: () => this.#now.unixMs },
           random,
