@@ -3,12 +3,13 @@ import type { LogIndex } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { CommandResult } from '../../src/state/results.ts';
-import type { Command } from '../../src/state/commands.ts';
+import type { SingleCommand } from '../../src/state/commands.ts';
 import type { ClientHistory, Open } from './client-history.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { doKeysExpire } from '../invariants/idempotency.ts';
 import { requestOf } from '../invariants/requests.ts';
 import type { Observer } from '../invariants/observer.ts';
+import { type SimulatedWrite, submitTogether } from './joined-writes.ts';
 
 export interface ClientPorts {
   readonly queue: EventQueue;
@@ -35,6 +36,10 @@ export interface WorkloadCounts {
   failures: number;
 }
 
+/** Sends a command to this node, if one is up, by adding it to `writes`. */
+type Attempt = (replica: Replica | undefined, writes: SimulatedWrite[]) => void;
+
+const gatherUs = 100_000;
 /** Longer than any node takes to answer. */
 const clientTimeoutUs = 8_000_000;
 
@@ -43,6 +48,9 @@ export class Connection {
   readonly #ports: ClientPorts;
   #acknowledged: LogIndex = 0;
   #requests = 0;
+  /** If set, `send` gathers the commands of a while and sends them to one node, like a busy program in one turn. */
+  joins = false;
+  readonly #gathered: Attempt[] = [];
 
   constructor(ports: ClientPorts) {
     this.#ports = ports;
@@ -93,9 +101,10 @@ export class Connection {
   }
 
   /**
-   * Sends a command. The answer takes a moment to reach the client, and by then the node has applied the whole entry.
+   * Adds a command to the `writes` for a node. The answer takes a moment to reach the client, and by then the node has
+   * applied the whole entry.
    */
-  #ask(replica: Replica, command: Command, idempotencyKey: string | undefined, done: (answer: Answer<CommandResult>) => void): void {
+  #ask(replica: Replica, command: SingleCommand, idempotencyKey: string | undefined, writes: SimulatedWrite[], done: (answer: Answer<CommandResult>) => void): void {
     const { role, term } = replica.raft;
     const request = requestOf({ idempotencyKey, command });
     const answered = (answer: Answer<CommandResult>): void => {
@@ -108,10 +117,10 @@ export class Connection {
     this.ask<CommandResult>(
       replica,
       (once) =>
-        replica.requests.submit(command, idempotencyKey, 2000, (answer) => {
+        void writes.push({ command, idempotencyKey, done: (answer) => {
           ended?.();
           this.after(1, () => once(answer));
-        }),
+        }}),
       answered,
     );
   }
@@ -140,7 +149,7 @@ export class Connection {
    * with the last answer; `outputOf` extracts the output for the history.
    */
   send<Input, Output>(
-    command: Command,
+    command: SingleCommand,
     {
       open,
       idempotencyKey,
@@ -151,16 +160,15 @@ export class Connection {
   ): void {
     const again = (): void => {
       if (open.attempts >= attempts) done(undefined);
-      else this.after(100_000 + this.below(300_000), attempt);
+      else this.after(100_000 + this.below(300_000), () => this.#begin(attempt));
     };
-    const attempt = (): void => {
+    const attempt: Attempt = (replica, writes) => {
       open.attempts++;
-      const replica = this.anyReplica();
       if (replica === undefined) return again();
       // A key that may have expired doesn't make a retry safe.
       if (open.sent > 0 && idempotencyKey !== undefined && doKeysExpire(replica.state.limits)) return done(undefined);
       open.sent++;
-      this.#ask(replica, command, idempotencyKey, (answer) => {
+      this.#ask(replica, command, idempotencyKey, writes, (answer) => {
         const failed = answer.ok ? sessionFailure(answer.value) : answer.failure;
         if (!answer.ok || failed !== undefined) {
           if (failed !== undefined) open.failed(failed);
@@ -172,15 +180,29 @@ export class Connection {
       });
       return undefined;
     };
-    attempt();
+    this.#begin(attempt);
+  }
+
+  #begin(attempt: Attempt): void {
+    if (!this.joins) this.#make([attempt]);
+    else if (this.#gathered.push(attempt) === 1) this.after(gatherUs, () => this.#make(this.#gathered.splice(0)));
+  }
+
+  #make(attempts: readonly Attempt[]): void {
+    const replica = this.anyReplica();
+    const writes: SimulatedWrite[] = [];
+    for (const attempt of attempts) attempt(replica, writes);
+    if (replica !== undefined) submitTogether(replica, writes);
   }
 
   /** Sends a command once, without recording it in the history. */
-  submit(replica: Replica, command: Command, done: (result: CommandResult | undefined) => void): void {
-    this.#ask(replica, command, undefined, (answer) => {
+  submit(replica: Replica, command: SingleCommand, done: (result: CommandResult | undefined) => void): void {
+    const writes: SimulatedWrite[] = [];
+    this.#ask(replica, command, undefined, writes, (answer) => {
       if (answer.ok && answer.value.ok) this.#acknowledge(answer.value.index);
       done(answer.ok ? answer.value : undefined);
     });
+    submitTogether(replica, writes);
   }
 
   #acknowledge(index: LogIndex): void {

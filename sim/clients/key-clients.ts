@@ -1,6 +1,6 @@
 import type { ReadConsistency, ReadPoint } from '../../src/replica/requests/reads.ts';
 import type { Answer } from '../../src/core/errors.ts';
-import type { Command } from '../../src/state/commands.ts';
+import type { SingleCommand } from '../../src/state/commands.ts';
 import type { KeyEntry } from '../../src/state/key-value.ts';
 import { type ClientHistory, keysOutput } from './client-history.ts';
 import type { Connection, WorkloadCounts } from './clients.ts';
@@ -95,7 +95,7 @@ export class KeyClients {
   }
 }
 
-function commandOf(writes: Readonly<Record<string, Write>>): Command {
+function commandOf(writes: Readonly<Record<string, Write>>): SingleCommand {
   const changes = Object.entries(writes).map(([key, write]) => ({
     key,
     value: write.kind === 'put' ? write.value : undefined,

@@ -4,7 +4,7 @@ import type { Answer } from '../../src/core/errors.ts';
 import type { HandedTask } from '../../src/replica/work/claims.ts';
 import type { ReadPoint } from '../../src/replica/requests/reads.ts';
 import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
-import type { Command } from '../../src/state/commands.ts';
+import type { SingleCommand } from '../../src/state/commands.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import { type ClientHistory, taskOutput, taskRead } from './client-history.ts';
 import type { Connection, WorkloadCounts } from './clients.ts';
@@ -54,14 +54,15 @@ export class TaskClients {
   submit(others: readonly string[]): void {
     const connection = this.#connection;
     connection.after(300_000 + connection.below(500_000), () => this.submit(others));
-    if (this.#isSubmitting) this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
+    if (!this.#isSubmitting) return;
+    for (let left = connection.joins ? connection.below(4) : 1; left > 0; left--) this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
   }
 
   submitOne(requires: readonly string[], payload: string): void {
     const connection = this.#connection;
     const task = taskId(`task-${this.#counts.tasksSubmitted++}`);
     const digest = String(task);
-    const command: Command = {
+    const command: SingleCommand = {
       op: 'SubmitTask',
       task,
       type: 'work',
@@ -109,7 +110,7 @@ export class TaskClients {
     const replica = connection.anyReplica(this.#homes.get(number));
     if (replica === undefined) return retry();
     const isThorough = number % 3 === 1;
-    const command: Command = {
+    const command: SingleCommand = {
       op: 'RegisterAgent',
       agent,
       capabilities: ['a'],
@@ -217,7 +218,7 @@ export class TaskClients {
     // A repeated failure needs a key: once the first has been applied, the agent no longer holds the task.
     const idempotencyKey = connection.newRequest();
     const open = this.#history.task(number + 2, task, { kind: 'fail', fence, retryable }, idempotencyKey);
-    const command: Command = { op: 'FailTask', task, fence, error: 'broken', retryable };
+    const command: SingleCommand = { op: 'FailTask', task, fence, error: 'broken', retryable };
     connection.send(command, { open, idempotencyKey, attempts: 5 }, taskOutput, (answer) => {
       if (answer?.ok === true) this.#counts.failures++;
     });

@@ -42,7 +42,8 @@ export class Workload {
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0, claimers = 0, keys }: Clients): void {
+  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0, claimers = 0, keys, areJoined = false }: Clients): void {
+    this.#connection.joins = areJoined;
     if (keys !== undefined) this.#keys.size = keys;
     this.#sessions.start(sessions);
     const soon = (withinUs: number, job: () => void): void => this.#connection.after(this.#connection.below(withinUs), job);

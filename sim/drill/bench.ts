@@ -6,6 +6,7 @@ import type { StateEvent } from '../../src/tasks/events.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
 import type { Task, TaskState } from '../../src/tasks/task.ts';
 import type { Desk } from '../clients/work/office.ts';
+import { deedsIn } from '../invariants/batch-deeds.ts';
 
 /** A state machine without a cluster. It applies each command at once. */
 export class Bench implements Desk {
@@ -13,7 +14,7 @@ export class Bench implements Desk {
   readonly state: ClusterState;
   /** The time of the next command. */
   ts = 1_800_000_000_000;
-  onAccepted: ((command: Command, events: readonly StateEvent[]) => void) | undefined;
+  onAccepted: ((command: Command, events: readonly StateEvent[], isStateAhead?: boolean) => void) | undefined;
 
   constructor(random: Random, limits: Partial<StateLimits> = {}) {
     this.random = random;
@@ -49,12 +50,9 @@ export class Bench implements Desk {
   send(command: Command, sender: Partial<SessionCommand> = {}): void {
     const events: StateEvent[] = [];
     const index = this.state.index + 1;
-    const result = this.state.apply(
-      index,
-      this.ts,
-      { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, ...sender, command },
-      events,
-    );
-    if (result.ok && result.index === index) this.onAccepted?.(command, events);
+    const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, ...sender, command };
+    const whole = { index, command: sent, result: this.state.apply(index, this.ts, sent, events), effects: events, isFirst: true };
+    for (const { command: each, result, effects, isStateAhead } of deedsIn(whole))
+      if (result.ok && result.index === index) this.onAccepted?.(each.command, effects, isStateAhead);
   }
 }

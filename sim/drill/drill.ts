@@ -6,6 +6,7 @@ import { checkIndexes } from '../invariants/tables/indexes.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { maxJudged, Rounds } from '../invariants/tables/rounds.ts';
 import { workInvariants, WorkIsInOrder } from '../invariants/work/all.ts';
+import { sendBatches } from './batch-steps.ts';
 import { Bench } from './bench.ts';
 import { drillIntake } from './intake.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
@@ -27,8 +28,8 @@ function drillWork(bench: Bench, steps: number): void {
   const rounds = new Rounds(random);
   // Here leases end by chance, and not by a leader's judgement.
   const book = new WorkIsInOrder(workInvariants().filter(({ name }) => name !== 'thinkers-are-left-alone'));
-  bench.onAccepted = (command, events) => {
-    book.take(command, events, state);
+  bench.onAccepted = (command, events, isStateAhead) => {
+    book.take(command, events, state, isStateAhead);
     rounds.onApplied(events, state);
   };
   const budget = { perMs: 2000, units: { usd: { limit: 8 } } };
@@ -50,6 +51,7 @@ function drawMix(bench: Bench, assign: () => void): readonly (() => void)[] {
     [3, () => steerTask(bench)],
     [3, () => actAsAgent(bench)],
     [3, () => bench.send(drawAgent(bench, agents), senderOf(bench))],
+    [isFailing ? 0 : 2, () => sendBatches(bench, rarity)],
     [1, () => endAgent(bench, agents)],
     [1, () => changeQueue(bench)],
     [1, () => plan(bench)],

@@ -61,7 +61,7 @@ export function submit(bench: Bench, rarity: number): void {
   bench.send({ op: 'SubmitTasks', tasks }, senderOf(bench));
 }
 
-function drawTask(bench: Bench, id: TaskId, rarity: number): CommandOf<'SubmitTask'> {
+export function drawTask(bench: Bench, id: TaskId, rarity: number): CommandOf<'SubmitTask'> {
   const key = bench.maybe(rarity, bench.pick(['k1', 'k2']));
   const before = bench.oneIn(2 * rarity) ? bench.one(bench.state.tasks) : undefined;
   const after = [before, before && bench.maybe(2, bench.one(bench.state.tasks))].flatMap((task) => task?.id ?? []);

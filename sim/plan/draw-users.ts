@@ -30,3 +30,7 @@ export function withImpatience(plan: Plan, below: Below): Plan {
 /** One plan of four has from 1 to 10,000 keys, on a logarithmic scale. */
 export const withKeys = (plan: Plan, below: Below): Plan =>
   below(4) > 0 ? plan : { ...plan, clients: { ...plan.clients, keys: Math.round(10 ** (below(17) / 4)) } };
+
+/** In one plan of six, writers and agents send batches. */
+export const withBatches = (plan: Plan, below: Below): Plan =>
+  below(6) > 0 ? plan : { ...plan, clients: { ...plan.clients, areJoined: true } };

@@ -152,6 +152,7 @@ function formatClients({
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
     ...(['tenants', 'sessions', 'claimers', 'keys'] as const).map((name) => count(name, more[name])),
+    more.areJoined === true ? ' joined' : '',
   ].join('');
 }
 
@@ -270,6 +271,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
           ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
           ...(r.maybe('keys') ? { keys: r.whole(1, 10_000) } : {}),
+          ...(r.maybe('joined') ? { areJoined: true } : {}),
         },
       };
     }

@@ -273,6 +273,8 @@ export interface Clients {
   readonly claimers?: number;
   /** The keys of the writers and readers; 8 by default. */
   readonly keys?: number;
+  /** Writers and agents send their commands in batches. */
+  readonly areJoined?: boolean;
 }
 
 /**

@@ -6,6 +6,7 @@ import { failure, type FailureCode, QuorateError } from '../../src/core/errors.t
 import type { Command } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { Log } from '../state/support.ts';
 import { WorkLog } from '../state/work-log.ts';
 
 /** So large that each is a command of its own. */
@@ -83,6 +84,39 @@ describe('api: many tasks in one request', () => {
 
       expect(error).to.be.instanceOf(QuorateError).and.to.include({ code: 'overloaded' });
     });
+});
+
+describe('api: small tasks in one request', () => {
+  const small = [tasksBody.parse([{ type: 'a' }, { type: 'b', queue: 'unknown' }, { type: 'c' }])].flat();
+
+  async function itemsOf(log: Log, take = async (command: Command, key?: string) => log.apply(command, key)) {
+    const request = { key: 'once', header: () => undefined, waitMs: 0, signal: new AbortController().signal };
+    const { body } = await submitMany({ ...request, node: { ...node, state: () => log.state }, submit: take }, small);
+    return (Object(body).items as { code?: string; index?: number }[]).map(({ code, index }) => code ?? index);
+  }
+
+  it('are one command, in which each has its own answer', async () => {
+    expect(await itemsOf(new Log())).to.deep.equal([1, 'not_found', 1]);
+  });
+
+  it('are sent singly before state version 6, and a repeat after it gets the same answers', async () => {
+    const log = new Log({}, 5);
+    const first = await itemsOf(log);
+
+    log.must({ op: 'SetStateVersion', version: 6 });
+
+    expect(await itemsOf(log)).to.deep.equal(first).and.to.deep.equal([1, 'not_found', 3]);
+  });
+
+  it('do not fail because the node refuses one of them', async () => {
+    const log = new Log();
+    const take = async (command: Command): Promise<CommandResult> => {
+      if (JSON.stringify(command).includes('unknown')) throw new QuorateError(failure('forbidden', 'not for this queue'));
+      return log.apply(command);
+    };
+
+    expect(await itemsOf(log, take)).to.deep.equal([1, 'forbidden', 2]);
+  });
 });
 
 describe('api: a repeated submission', () => {

@@ -27,6 +27,7 @@ export class MemoryNode {
   refusal: FailureCode | undefined;
   /** Rejects the fields that state version 1 doesn't know. */
   isEarlier = false;
+  refusesBatches = false;
   /** Accepts requests and answers none, until this ends; it never carries out the writes. */
   isSilent = false;
   /** Reads nothing from its connections, not even a request for its status. */
@@ -91,8 +92,8 @@ export class MemoryCluster implements Surroundings {
   /** Number of events sent to watchers. */
   pushed = 0;
 
-  constructor(nodes = 3, limits: ConstructorParameters<typeof ClusterState>[0] = {}) {
-    this.state = new ClusterState(limits);
+  constructor(nodes = 3, limits: ConstructorParameters<typeof ClusterState>[0] = {}, version?: number) {
+    this.state = new ClusterState(limits, version);
     this.nodes = Array.from({ length: nodes }, (_, i) => new MemoryNode(`http://n${i + 1}:7401`, this));
   }
 
@@ -237,6 +238,7 @@ export class MemoryCluster implements Surroundings {
           node.crash();
           return;
         }
+        if (node.refusesBatches && command.command.op === 'Batch') return done({ ok: false, failure: failure('too_large', 'no batch') });
         const refusal = node.refusal ?? (node.isEarlier && isLater(command.command) ? 'upgrade_unfinished' : undefined);
         if (refusal !== undefined) return done({ ok: false, failure: failure(refusal, `${node.url} said so`) });
         const answer = (): void => done({ ok: true, value: this.apply(command) });

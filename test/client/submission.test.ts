@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'chai';
+import * as fc from 'fast-check';
 import { submission } from '../../src/client/arguments.ts';
 import type { TaskSubmission } from '../../src/client/types.ts';
 import { taskBody } from '../../src/contract/requests/tasks.ts';
@@ -49,6 +50,28 @@ describe("client: a submission's digest", () => {
     expect(() => submission({ type: 't', payload }, 'one'))
       .to.throw()
       .with.property('code', 'invalid_argument');
+  });
+
+  it('is the hash of its fields as JSON, with the names of every object in order', () => {
+    const sorted = (value: unknown): string => {
+      if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+      if (Array.isArray(value)) return `[${value.map(sorted).join()}]`;
+      const names = Object.keys(value).toSorted();
+      return `{${names.map((name) => `${JSON.stringify(name)}:${sorted(Reflect.get(value, name))}`).join()}}`;
+    };
+    const [text, number] = [fc.string(), fc.nat()];
+    const payloads = fc.oneof(fc.jsonValue(), fc.dictionary(fc.constantFrom('9', '10', 'a', 'b'), number));
+    const backoff = fc.record({ maxMs: number, factor: number, baseMs: number });
+    const texts = { type: text, swarm: text, queue: text, title: text, requires: fc.array(text), labels: fc.dictionary(text, text) };
+    const tasks = fc.record({ ...texts, payload: payloads, backoff, priority: number, deadlineMs: number }, { requiredKeys: ['type'] });
+
+    fc.assert(
+      fc.property(tasks, (task) => {
+        const { op: _op, task: _id, own: _own, digest, payload, ...fields } = submission(task, 'one');
+
+        expect(digest).to.equal(sha256(sorted({ ...JSON.parse(JSON.stringify(fields)), payload: JSON.parse(payload) })));
+      }),
+    );
   });
 
   it('covers only what is sent, because a node may check it', () => {
