@@ -41,7 +41,7 @@ interface Subject {
 
 type Prepare = (directory: string, port: number, context: Context) => Promise<Subject>;
 
-const writeOf = (i: number): readonly [key: string, value: string] => [`bench-${i % keys}`, 'v'.repeat(256)];
+const writeOf = (i: number): readonly [key: string, value: string] => [`bench-${i % keys}`, String(i).padEnd(256, 'v')];
 
 const quorate: Prepare = async (directory, port, { executable, interrupt }) => {
   const { members } = await initCluster({ nodes, directory, httpPort: port, peerPort: port + nodes, isToy: true });

@@ -54,8 +54,7 @@ export async function benchRestart(
     node = start();
     await until(({ ok }) => ok);
     const client = createClient({ endpoints: [url] });
-    const value = 'v'.repeat(valueBytes);
-    await inParallel(commands, (i) => client.kv.put(`key-${i % keys}`, value)).finally(() => client.close());
+    await inParallel(commands, (i) => client.kv.put(`key-${i % keys}`, String(i).padEnd(valueBytes, 'v'))).finally(() => client.close());
     for (let round = 0; round < rounds; round++) {
       node.kill('SIGKILL');
       await exitOf(node);

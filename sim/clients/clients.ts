@@ -104,7 +104,13 @@ export class Connection {
    * Adds a command to the `writes` for a node. The answer takes a moment to reach the client, and by then the node has
    * applied the whole entry.
    */
-  #ask(replica: Replica, command: SingleCommand, idempotencyKey: string | undefined, writes: SimulatedWrite[], done: (answer: Answer<CommandResult>) => void): void {
+  #ask(
+    replica: Replica,
+    command: SingleCommand,
+    idempotencyKey: string | undefined,
+    writes: SimulatedWrite[],
+    done: (answer: Answer<CommandResult>) => void,
+  ): void {
     const { role, term } = replica.raft;
     const request = requestOf({ idempotencyKey, command });
     const answered = (answer: Answer<CommandResult>): void => {
@@ -117,10 +123,14 @@ export class Connection {
     this.ask<CommandResult>(
       replica,
       (once) =>
-        void writes.push({ command, idempotencyKey, done: (answer) => {
-          ended?.();
-          this.after(1, () => once(answer));
-        }}),
+        void writes.push({
+          command,
+          idempotencyKey,
+          done: (answer) => {
+            ended?.();
+            this.after(1, () => once(answer));
+          },
+        }),
       answered,
     );
   }

@@ -55,7 +55,8 @@ export class TaskClients {
     const connection = this.#connection;
     connection.after(300_000 + connection.below(500_000), () => this.submit(others));
     if (!this.#isSubmitting) return;
-    for (let left = connection.joins ? connection.below(4) : 1; left > 0; left--) this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
+    for (let left = connection.joins ? connection.below(4) : 1; left > 0; left--)
+      this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
   }
 
   submitOne(requires: readonly string[], payload: string): void {

@@ -268,17 +268,17 @@ export class ClusterState {
   }
 
   #execute(machine: Machine, command: SingleCommand, token: Token | undefined, request: KeyedRequest | undefined): CommandResult {
-    const known = this.#screen(machine, command, token, request);
-    if (known !== undefined) return known;
+    const first = this.#firstAnswerTo(request);
+    if (first !== undefined) return first;
     const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
-    const outcome = execute(machine, command);
+    const outcome = this.#beyondToken(machine, command, token) ?? execute(machine, command);
     // The successors of a task go on in the command that ends it.
     if (outcome.ok) passOnEnds(machine, moves);
     return this.#conclude(machine, command, token, request, outcome);
   }
 
   /**
-   * The same steps, each for all commands. They may be screened first, because each has its own target and idempotency
+   * The same steps, each for all commands. They may be checked first, because each has its own target and idempotency
    * key, and none changes who may give another.
    */
   #executeBatch(
@@ -288,18 +288,19 @@ export class ClusterState {
     owner: string | undefined,
   ): CommandResult {
     const requests = idempotencyKeys && commands.map((command, at) => this.#requestOf(command, idempotencyKeys[at], owner));
-    const known = commands.map((command, at) => this.#screen(machine, command, token, requests?.[at]));
+    const firsts = requests?.map((request) => this.#firstAnswerTo(request));
+    const refusals = machine.by === undefined ? undefined : commands.map((command) => this.#beyondToken(machine, command, token));
     const moves = Math.min(commands.length * this.#movesOfNext, maxMovesPerBatch);
-    const outcomes = executeRun(
-      machine,
-      commands.filter((_, at) => known[at] === undefined),
-    );
+    const run = commands.filter((_, at) => (firsts?.[at] ?? refusals?.[at]) === undefined);
+    const outcomes = executeRun(machine, run);
     if (outcomes.some(({ ok }) => ok)) passOnEnds(machine, moves);
     let next = 0;
-    const results = commands.map(
-      (command, at) =>
-        known[at] ?? this.#conclude(machine, command, token, requests?.[at], defined(outcomes[next++], 'each has an outcome')),
-    );
+    const results = commands.map((command, at) => {
+      const first = firsts?.[at];
+      if (first !== undefined) return first;
+      const outcome = refusals?.[at] ?? defined(outcomes[next++], 'each command of a run has an outcome');
+      return this.#conclude(machine, command, token, requests?.[at], outcome);
+    });
     return { ok: true, index: this.#index, value: batchValueOf(commands, results) };
   }
 
@@ -320,21 +321,15 @@ export class ClusterState {
     return { key, fingerprint: fingerprint(isDated ? { ...command, nextTs: 0 } : command) };
   }
 
-  /** The result of a command that must not be executed, because it is a repeat or beyond its token. */
-  #screen(
-    machine: Machine,
-    command: SingleCommand,
-    token: Token | undefined,
-    request: KeyedRequest | undefined,
-  ): CommandResult | undefined {
-    const { by } = machine;
-    const first = request && this.idempotency.admit(request.key, request.fingerprint, this.#index);
-    if (first !== undefined || by === undefined || by === operatorId) return first;
-    const forbidden =
-      token === undefined
-        ? failure('unauthorized', `token ${by} has expired or was revoked`)
-        : refusalBeyond(token, () => subjectOf(command), this);
-    return forbidden && this.#conclude(machine, command, token, request, { ok: false, failure: forbidden });
+  #firstAnswerTo(request: KeyedRequest | undefined): CommandResult | undefined {
+    return request && this.idempotency.admit(request.key, request.fingerprint, this.#index);
+  }
+
+  #beyondToken({ by }: Machine, command: SingleCommand, token: Token | undefined): CommandOutcome | undefined {
+    if (by === undefined || by === operatorId) return undefined;
+    if (token === undefined) return { ok: false, failure: failure('unauthorized', `token ${by} has expired or was revoked`) };
+    const forbidden = refusalBeyond(token, () => subjectOf(command), this);
+    return forbidden && { ok: false, failure: forbidden };
   }
 
   /** The result as the token may see it, which is remembered under the idempotency key. */

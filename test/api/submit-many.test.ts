@@ -105,7 +105,9 @@ describe('api: small tasks in one request', () => {
 
     log.must({ op: 'SetStateVersion', version: 6 });
 
-    expect(await itemsOf(log)).to.deep.equal(first).and.to.deep.equal([1, 'not_found', 3]);
+    expect(await itemsOf(log))
+      .to.deep.equal(first)
+      .and.to.deep.equal([1, 'not_found', 3]);
   });
 
   it('do not fail because the node refuses one of them', async () => {

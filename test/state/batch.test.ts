@@ -4,7 +4,16 @@ import { taskId } from '../../src/core/ids.ts';
 import { permitKey } from '../../src/core/permit.ts';
 import { deedsOf } from '../../src/node/disk/audited-log.ts';
 import { countRejected, resultsIn } from '../../src/state/batch-results.ts';
-import { type Batch, batchTargetOf, type Command, commandsIn, readCommand, refusalOf, type SingleCommand, writeCommand } from '../../src/state/commands.ts';
+import {
+  type Batch,
+  batchTargetOf,
+  type Command,
+  commandsIn,
+  readCommand,
+  refusalOf,
+  type SingleCommand,
+  writeCommand,
+} from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { type CommandResult, weightOfResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
@@ -71,7 +80,9 @@ describe('state: the layout of a batch', () => {
 
     const read = decoded(batch(...tasks)).filter((each) => each.op === 'SubmitTask');
 
-    expect((['requires', 'backoff', 'options'] as const).map((name) => new Set(read.map((each) => each[name])).size)).to.deep.equal([1, 1, 2]);
+    expect((['requires', 'backoff', 'options'] as const).map((name) => new Set(read.map((each) => each[name])).size)).to.deep.equal([
+      1, 1, 2,
+    ]);
   });
 
   const flawed: readonly (readonly [string, Batch])[] = [
@@ -89,7 +100,12 @@ describe('state: the layout of a batch', () => {
     });
 
   it('has no other batch, no other kind, and no column of another length', () => {
-    const layouts = [[78, 78, 1, null, []], [78, 8, 1, null, [['t']]], [78, 3, 3, null, [['a', 'b'], [null]]], [78, 3, 1, null, [['a']]]];
+    const layouts = [
+      [78, 78, 1, null, []],
+      [78, 8, 1, null, [['t']]],
+      [78, 3, 3, null, [['a', 'b'], [null]]],
+      [78, 3, 1, null, [['a']]],
+    ];
 
     for (const values of layouts) expect(readCommand(values, 0)).to.be.instanceOf(Flaw);
   });
@@ -165,10 +181,18 @@ describe('state: a batch', () => {
 
   it('is rejected as a whole before state version 6, with a key of its own, or if the rules would take too long', () => {
     const log = new Log();
-    log.must({ op: 'PutRoutes', rules: [{ id: 'r', when: { a: { re: '[a-z]{60}' } }, to: 'default', by: undefined }], ifVersion: undefined });
+    log.must({
+      op: 'PutRoutes',
+      rules: [{ id: 'r', when: { a: { re: '[a-z]{60}' } }, to: 'default', by: undefined }],
+      ifVersion: undefined,
+    });
     const slow = many(1000, (name) => submission({ task: taskId(name), options: { labels: { a: name.padEnd(256, 'x') } } }));
 
-    expect([new Log({}, 5).refusal(mixed), log.refusal(slow), log.apply(mixed, 'once').ok]).to.deep.equal(['upgrade_unfinished', 'too_large', false]);
+    expect([new Log({}, 5).refusal(mixed), log.refusal(slow), log.apply(mixed, 'once').ok]).to.deep.equal([
+      'upgrade_unfinished',
+      'too_large',
+      false,
+    ]);
   });
 
   it('has a line in the audit for each command', () => {

@@ -39,13 +39,16 @@ const written = 10_000;
 const prepared = 1000;
 const keyOf = (i: number): string => `bench-${i}`;
 
+/** A value of the same length that differs from its neighbours. A batch would have equal values only once. */
+const distinctValue = (value: string, i: number): string => `${i}${value}`.slice(0, value.length);
+
 export const loadNames = ['writes', 'reads', 'http', 'heartbeats', 'watchers'] as const;
 export type LoadName = (typeof loadNames)[number];
 
 export const loads: Readonly<Record<LoadName, Load>> = {
   writes: {
     outstanding: [1, 64, 256, 1024],
-    start: (target, value) => (i, done) => target.put(keyOf(i % written), value, done),
+    start: (target, value) => (i, done) => target.put(keyOf(i % written), distinctValue(value, i), done),
   },
   reads: {
     outstanding: [256],

@@ -1,6 +1,6 @@
 import { defined } from '../../../src/core/assert.ts';
 import type { TaskId } from '../../../src/core/ids.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { SingleCommand } from '../../../src/state/commands.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
@@ -18,7 +18,7 @@ export const thought = 'job-thought';
 
 /** The part of an office that draws and sends commands. A drill has it too. */
 export interface Desk extends Pick<Office, 'state' | 'below' | 'oneIn' | 'pick' | 'recent'> {
-  send(command: Command): void;
+  send(command: SingleCommand): void;
 }
 
 /** All that the tenants, their agents and their operator share. */
@@ -80,7 +80,7 @@ export class Office {
   }
 
   /** Sends a command once, through any node. The result is undefined if it is not known. */
-  send(command: Command, done: (result: CommandResult | undefined) => void = () => {}): void {
+  send(command: SingleCommand, done: (result: CommandResult | undefined) => void = () => {}): void {
     const replica = this.connection.anyReplica();
     if (replica === undefined) this.after(100, () => done(undefined));
     else this.connection.submit(replica, command, done);

@@ -118,6 +118,9 @@ describe('client: the writes of one turn', () => {
     [task.requires[0], task.labels.n] = ['b', '2'];
     await ends(first, client.tasks.submit(task));
 
-    expect([...cluster.state.tasks].map(({ requires, extras }) => `${requires.join()}${extras?.labels?.['n']}`)).to.deep.equal(['a1', 'b2']);
+    expect([...cluster.state.tasks].map(({ requires, extras }) => `${requires.join()}${extras?.labels?.['n']}`)).to.deep.equal([
+      'a1',
+      'b2',
+    ]);
   });
 });
