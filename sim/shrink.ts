@@ -64,7 +64,10 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
 }
 
 /** The last of the people or rivals takes their manner with it. */
-function oneFewer(clients: Clients, kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areQuick' | 'areImpatient' | 'areJoined'>): Clients {
+function oneFewer(
+  clients: Clients,
+  kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areQuick' | 'areImpatient' | 'areJoined'>,
+): Clients {
   const { areLagging, areSleepy, areQuick, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
   return {
     ...left,

@@ -231,6 +231,27 @@ export function formatAction(action: Action, own?: readonly string[]): string {
 const isPlain = (action: Action): action is Extract<Action, { readonly kind: (typeof plainKinds | typeof lyingKinds)[number] }> =>
   [...plainKinds, ...lyingKinds].some((kind) => kind === action.kind);
 
+function readClients(r: LineReader): Plan['clients'] {
+  const count = (name: keyof Plan['clients']): number => (r.maybe(name) ? r.number('', 0, 100) : 0);
+  return {
+    writers: count('writers'),
+    readers: count('readers'),
+    agents: count('agents'),
+    deciders: count('deciders'),
+    people: count('people'),
+    ...(r.maybe('lagging') ? { areLagging: true } : {}),
+    ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
+    ...(r.maybe('quick') ? { areQuick: true } : {}),
+    ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
+    ...(r.maybe('impatient') ? { areImpatient: true } : {}),
+    ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
+    ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
+    ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
+    ...(r.maybe('keys') ? { keys: r.whole(1, 10_000) } : {}),
+    ...(r.maybe('joined') ? { areJoined: true } : {}),
+  };
+}
+
 function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
   switch (word) {
     case 'title':
@@ -253,28 +274,8 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
       r.expect('memory');
       return { storage: 'memory' };
     }
-    case 'clients': {
-      const count = (name: keyof Plan['clients']): number => (r.maybe(name) ? r.number('', 0, 100) : 0);
-      return {
-        clients: {
-          writers: count('writers'),
-          readers: count('readers'),
-          agents: count('agents'),
-          deciders: count('deciders'),
-          people: count('people'),
-          ...(r.maybe('lagging') ? { areLagging: true } : {}),
-          ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
-          ...(r.maybe('quick') ? { areQuick: true } : {}),
-          ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
-          ...(r.maybe('impatient') ? { areImpatient: true } : {}),
-          ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
-          ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
-          ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
-          ...(r.maybe('keys') ? { keys: r.whole(1, 10_000) } : {}),
-          ...(r.maybe('joined') ? { areJoined: true } : {}),
-        },
-      };
-    }
+    case 'clients':
+      return { clients: readClients(r) };
     case 'cells': {
       const cells = r.whole(2, 8);
       return Number.isInteger(Math.log2(cells)) ? { cells } : r.fail('expected 2, 4 or 8 cells');

@@ -20,6 +20,7 @@ const floatDigits = 17;
  */
 export function isKeptNumber(written: string): boolean {
   const value = Number(written);
+  if (Number.isFinite(value) && String(value) === written) return true;
   const integer = /^-?(\d+)(?:\.0+)?$/.exec(written)?.[1];
   if (integer !== undefined) return String(Math.abs(value)) === integer;
   const [digits] = /[1-9](?:\d*[1-9])?/.exec(written.replaceAll(/\.|e.*/gi, '')) ?? [''];
@@ -27,13 +28,14 @@ export function isKeptNumber(written: string): boolean {
 }
 
 const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
-const number = /[-+.\de]+/iy;
+/** Also `+`, `-`, `.`, `E` and `e`. */
+const isInNumber = (code: number): boolean => isDigit(code) || code === 0x2b || code === 0x2d || code === 0x2e || (code | 0x20) === 0x65;
 /** Only numbers with 16 digits or an exponent of three can change. */
 const riskyNumber = /[\d.]{16}|\de[-+]?\d{3}/i;
+const shortestRisky = '1e400'.length;
 
 /** Checks well-formed JSON. @throws InexactJson for a number that would change, or a field that an object has twice. */
 export function checkExact(text: string): void {
-  const checksNumbers = riskyNumber.test(text);
   /** The names so far of each open object. */
   const open: (Set<string> | undefined)[] = [];
   let [start, end] = [0, 0];
@@ -45,14 +47,18 @@ export function checkExact(text: string): void {
     } else if (code === 0x7b) open.push(undefined);
     else if (code === 0x7d) open.pop();
     else if (code === 0x3a) addName((open[open.length - 1] ??= new Set()), text.slice(start + 1, end), start);
-    else if (checksNumbers && isDigit(code)) {
-      number.lastIndex = at;
-      const written = number.exec(text)?.[0] ?? '';
-      if (riskyNumber.test(written) && !isKeptNumber(written))
-        throw new InexactJson(`the number ${written.slice(0, 32)} doesn't fit into a 64-bit float; send it as a string`, at);
-      at += written.length - 1;
-    }
+    else if (isDigit(code)) at = checkNumber(text, at) - 1;
   }
+}
+
+/** Returns the position after the number. */
+function checkNumber(text: string, start: number): number {
+  let end = start + 1;
+  while (isInNumber(text.charCodeAt(end))) end++;
+  if (end - start < shortestRisky) return end;
+  const written = text.slice(start, end);
+  if (!riskyNumber.test(written) || isKeptNumber(written)) return end;
+  throw new InexactJson(`the number ${written.slice(0, 32)} doesn't fit into a 64-bit float; send it as a string`, start);
 }
 
 function addName(names: Set<string>, written: string, position: number): void {

@@ -61,7 +61,8 @@ function readColumn(column: unknown, field: Field<unknown>, count: number): read
   const values: unknown[] = [];
   /** The lists and objects so far, by their written form. */
   const known = new Map<string, unknown>();
-  const formAt = (at: number): string => JSON.stringify(column.slice(at, at + size));
+  const formAt = (at: number): string =>
+    size === 1 && typeof column[at] === 'string' ? `"${column[at]}` : JSON.stringify(column.slice(at, at + size));
   for (let at = 0; at < column.length; at += size) {
     const form = known.size === 0 ? undefined : formAt(at);
     const value = (form === undefined ? undefined : known.get(form)) ?? field.read(column, at);

@@ -10,9 +10,6 @@ export interface Assignment {
   readonly generation: number;
 }
 
-/** Of so many choices of one agent, the tasks that are alike are brought together. */
-const windowSize = 32;
-
 interface Window {
   choices: number;
   readonly runs: Map<SharedFields, Assignment[]>;
@@ -25,7 +22,13 @@ interface Window {
 export class Choices {
   readonly #runs: Assignment[][] = [];
   readonly #windows = new Map<AgentId, Window>();
+  readonly #windowSize: number;
   #size = 0;
+
+  /** @param windowSize of so many choices of one agent, the tasks that are alike are brought together. */
+  constructor(windowSize = 32) {
+    this.#windowSize = windowSize;
+  }
 
   get size(): number {
     return this.#size;
@@ -51,7 +54,7 @@ export class Choices {
 
   #windowOf(agent: AgentId): Window {
     const open = this.#windows.get(agent);
-    if (open !== undefined && open.choices++ < windowSize) return open;
+    if (open !== undefined && open.choices++ < this.#windowSize) return open;
     const next: Window = { choices: 1, runs: new Map() };
     this.#windows.set(agent, next);
     return next;

@@ -96,7 +96,11 @@ export function schedule(
   ts: number,
   inFlight: RoundFacts['inFlight'],
   limit: number,
-  { memory = new SchedulerMemory(), pending = work.tasks.pending }: { memory?: SchedulerMemory; pending?: PendingView } = {},
+  {
+    memory = new SchedulerMemory(),
+    pending = work.tasks.pending,
+    windowSize,
+  }: { memory?: SchedulerMemory; pending?: PendingView; windowSize?: number } = {},
 ): Assignment[] {
   if (demand.size === 0) return [];
   // A round for new tasks alone doesn't see the tasks for which agents are reserved.
@@ -104,7 +108,7 @@ export function schedule(
   const { all, isCut } = affordable(pending.groups(), work.registry, demand);
   // Otherwise thousands of groups that no agent takes would delay each task of the others until its next turn.
   const examined = isCut ? [...new Set([...all, ...affordable(pending.served(), work.registry, demand).all])] : all;
-  return new Round({ work, demand, ts, inFlight, memory }, examined).choose(limit);
+  return new Round({ work, demand, ts, inFlight, memory }, examined, new Choices(windowSize)).choose(limit);
 }
 
 /** One call of `schedule`. */
@@ -116,10 +120,11 @@ class Round {
   readonly #takenKeys = new Set<string>();
   #coming: Map<string, number> | undefined;
   #skipped = 0;
-  readonly #chosen = new Choices();
+  readonly #chosen: Choices;
 
-  constructor(facts: RoundFacts, groups: readonly PendingGroup[]) {
+  constructor(facts: RoundFacts, groups: readonly PendingGroup[], chosen: Choices) {
     this.#facts = facts;
+    this.#chosen = chosen;
     this.#workers = new Workers(facts, new Set(groups.map(({ type }) => type)));
     const hasManyLanes = groups.reduce((sum, { lanes }) => sum + lanes.size, 0) > lanesPerAgent * facts.demand.size;
     for (const pending of groups) {

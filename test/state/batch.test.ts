@@ -152,6 +152,19 @@ describe('state: a batch', () => {
     expect([log.events.length, log.state.sessions.results]).to.deep.equal([3, 3]);
   });
 
+  it('is in a snapshot as it was, although its tasks change while that is read', () => {
+    const log = new Log();
+    log.must(many(3, (name) => submission({ task: taskId(name) })));
+    const expected = [...log.state.snapshot()];
+
+    const records = Array.from(log.state.freeze().records, (record) => {
+      if (record[0] === 'task') log.must({ op: 'CancelTask', task: taskId('n0') });
+      return record;
+    });
+
+    expect(records).to.deep.equal(expected);
+  });
+
   it("takes a session's room by its different results, until they are acknowledged", () => {
     const log = new Log({ maxSessionResults: 3 });
     const session = log.openSession();

@@ -2,7 +2,7 @@ import type { Answer } from '../../../src/core/errors.ts';
 import { type AgentId, agentId, type TaskId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { HandedTask } from '../../../src/replica/work/claims.ts';
-import type { Command } from '../../../src/state/commands.ts';
+import type { SingleCommand } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { ownNeedsOf } from '../../../src/tasks/passing.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
@@ -257,7 +257,7 @@ class Hand {
   }
 
   /** Ends the work on a task. Without a command the task is forgotten, and its lease expires. */
-  #report(fence: number, command?: Command): void {
+  #report(fence: number, command?: SingleCommand): void {
     const next = (): void =>
       this.#after(1, () => {
         this.#running--;

@@ -93,7 +93,8 @@ export class Rounds {
     const all: Assignment[] = [];
     for (let isFull = hasWork(state); isFull; ) {
       const [limit, inFlight] = [1 + this.#random.below(8), new Map(all.map(({ task, agent }) => [task, agent]))];
-      const chosen = schedule(state, market.claims, state.ts, inFlight, limit, { memory: this.#memory });
+      // Each choice is judged by those before it, so none may move up.
+      const chosen = schedule(state, market.claims, state.ts, inFlight, limit, { memory: this.#memory, windowSize: 1 });
       hold(chosen.length <= limit, right, () => `a round of ${limit} has ${chosen.length} assignments`);
       for (const { task, agent } of chosen) market.give(taskOf(state, task), agent);
       isFull = all.push(...chosen) <= maxJudged && chosen.length === limit;

@@ -18,8 +18,10 @@ const optionsField = json(Infinity, optionsShape);
 export function* writeRuns(tasks: Iterable<StoredTask>): Generator<SnapshotRecord, void, undefined> {
   let before: StoredTask | undefined;
   for (const task of tasks) {
-    yield before !== undefined && isSibling(before, task) ? writeSibling(before, task) : writeTask(task);
-    before = task;
+    const record = before !== undefined && isSibling(before, task) ? writeSibling(before, task) : writeTask(task);
+    // A copy, because the task may change before the next record is read.
+    before = new StoredTask(task, task.shared);
+    yield record;
   }
 }
 
