@@ -1,3 +1,5 @@
+import { streaksOf } from '../core/streaks.ts';
+
 /**
  * Neighbours in the answer to a claim that have the same fields: their number, the first of them, and a column for
  * each field in which they differ. A column has the values of the tasks after the first.
@@ -6,13 +8,7 @@ export type ClaimedRun<Task> = readonly [count: number, first: Task, columns: { 
 
 /** Joins tasks into runs, and keeps their order. */
 export function runsOf<Task extends object>(tasks: readonly Task[]): ClaimedRun<Task>[] {
-  const groups: { readonly first: Task; readonly rest: Task[] }[] = [];
-  for (const task of tasks) {
-    const last = groups.at(-1);
-    if (last !== undefined && haveSameFields(last.first, task)) last.rest.push(task);
-    else groups.push({ first: task, rest: [] });
-  }
-  return groups.map(({ first, rest }) => {
+  return streaksOf(tasks, haveSameFields).map(([first, ...rest]) => {
     const columns: ClaimedRun<Task>[2] = {};
     for (const name in first) if (!isShared(name, first, rest)) columns[name] = columnOf(name, rest);
     return [1 + rest.length, first, columns];

@@ -54,7 +54,7 @@ export class HandlerCall {
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${attempt.task.type}`);
       if (this.#input.is === 'failed') throw this.#input.error;
       const task = this.#input.is === 'fetched' ? this.#input.task : workerTask(attempt);
-      Promise.resolve(handler(task, taskContext(attempt, this))).then(onResult, onThrown);
+      Promise.resolve(handler(task, new HandlerContext(attempt, this))).then(onResult, onThrown);
     } catch (thrown) {
       onThrown(thrown);
     }
@@ -70,19 +70,37 @@ export class HandlerCall {
   }
 }
 
-/** A plain object whose functions need no `this`, because handlers destructure and spread it. */
-function taskContext({ task, news }: Attempt, call: HandlerCall): TaskContext {
-  return {
-    get signal() {
-      return call.abort.signal;
-    },
-    attempt: task.attempt,
-    fence: task.fence,
-    traceparent: task.traceparent ?? undefined,
-    deadlineMs: task.deadlineMs ?? undefined,
-    progress: (fraction, note) => news.setProgress(fraction, note),
-    output: (text) => news.write(text),
-  };
+const callKey = Symbol('call');
+
+/** One getter for all contexts. V8 would keep a getter of its own, and so the task, until a full garbage collection. */
+const lazySignal = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [callKey]: HandlerCall }): AbortSignal {
+    return this[callKey].abort.signal;
+  },
+};
+
+/** All fields are its own, and its functions need no `this`, because handlers destructure and spread it. */
+class HandlerContext implements TaskContext {
+  declare readonly signal: AbortSignal;
+  readonly attempt: number;
+  readonly fence: number;
+  readonly traceparent: string | undefined;
+  readonly deadlineMs: number | undefined;
+  readonly progress: TaskContext['progress'];
+  readonly output: TaskContext['output'];
+
+  constructor({ task, news }: Attempt, call: HandlerCall) {
+    this.attempt = task.attempt;
+    this.fence = task.fence;
+    this.traceparent = task.traceparent ?? undefined;
+    this.deadlineMs = task.deadlineMs ?? undefined;
+    this.progress = (fraction, note) => news.setProgress(fraction, note);
+    this.output = (text) => news.write(text);
+    Object.defineProperty(this, callKey, { value: call });
+    Object.defineProperty(this, 'signal', lazySignal);
+  }
 }
 
 /** The task as its handler sees it. */

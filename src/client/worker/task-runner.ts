@@ -68,8 +68,8 @@ export class TaskRunner {
   readonly #pacer: Pacer;
   readonly #runs = new Runs();
   /** The attempts that need a slot, in order of arrival. */
-  readonly #line = new Set<Attempt>();
-  readonly #slots = new Map<Attempt, Slot>();
+  #line = new Set<Attempt>();
+  #slots = new Map<Attempt, Slot>();
   readonly #onHandlerEnd = gathered<HandlerEnd>((ends) => this.#onHandlersEnded(ends));
 
   constructor(parts: TaskRunnerParts) {
@@ -125,7 +125,9 @@ export class TaskRunner {
   take(tasks: readonly ClaimedTask[]): void {
     const attempts = this.#runs.add(tasks, this.#nowMs);
     if (attempts.length === 0) return;
-    for (const attempt of attempts) this.#line.add(attempt);
+    // New tables, because old ones would keep each task until a full garbage collection (see `TransientMap`).
+    this.#line = new Set([...this.#line, ...attempts]);
+    this.#slots = new Map(this.#slots);
     this.#pacer.start();
     void this.#leases.receive(attempts).then(() => this.#stepAll(attempts, { is: 'receipt-answered' }));
   }

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { simulate } from '../../../sim/testing/simulate.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { ClaimedTask } from '../../../src/client/types.ts';
 import { gathered } from '../../../src/client/worker/gathered.ts';
@@ -131,6 +132,19 @@ describe('client: a worker with a run of tasks', () => {
     expect(signals.filter((signal) => signal?.aborted)).to.deep.equal([]);
   });
 
+  it('feeds 50 handlers with 10,000 tasks a second if an answer takes 20 ms, and returns none @slow', async () => {
+    const beganMs: number[] = [];
+    cluster.travelMs = 10;
+    await cluster.outcome(client.tasks.submitAll(Array.from({ length: 3000 }, () => ({ type: 't' }))));
+
+    await work(async () => void beganMs.push(cluster.now()), 50);
+
+    const last = beganMs.slice(-2000);
+    expect(cluster.state.tasks.counts().succeeded).to.equal(3003);
+    expect(Math.max(...last) - Math.min(...last)).to.be.at.most(200);
+    expect(cluster.events.filter((event) => event.kind === 'task' && event.state === 'assigned')).to.have.length(3003);
+  });
+
   it('asks for runs only once if the node refuses that field', async () => {
     const connect = cluster.connect.bind(cluster);
     let asked = 0;
@@ -151,4 +165,21 @@ describe('client: a worker with a run of tasks', () => {
 
     expect([results(), asked]).to.deep.equal([['0', '1', '2'], 1]);
   });
+});
+
+describe('client: an idle worker @slow', () => {
+  it('begins a task two commits after its submission', () =>
+    simulate({ nodes: 3, seed: 1, faults: 'none', pictures: false }, async ({ client, worker, run, now, fault }) => {
+      const writeMs = 20;
+      const writes: number[] = [];
+      worker({ concurrency: 1 }).onTask('t', async ({ payload }) => void writes.push(Math.floor((now() - Number(payload)) / writeMs)));
+      await client.kv.put('session', 'open');
+      await run('1 s');
+      for (const node of ['n1', 'n2', 'n3']) fault(`at 0s for 2s slow ${node} ${writeMs}ms`);
+
+      for (let i = 0; i < 3; i++) await run('300 ms').then(() => client.tasks.submit({ type: 't', payload: now() }));
+      await run('300 ms');
+
+      expect(writes).to.deep.equal([2, 2, 2]);
+    }));
 });
