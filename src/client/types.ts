@@ -133,7 +133,7 @@ export type Usage = Readonly<Record<string, number>>;
 
 export interface ReportOptions extends WriteOptions {
   /** @internal Spares `complete` the work of serializing this result again. */
-  readonly serialized?: SerializedResult;
+  readonly serialized?: { readonly result: unknown; readonly json: string | undefined };
   readonly usage?: Usage | undefined;
 }
 
@@ -374,12 +374,6 @@ export interface ClaimedTask {
   readonly baggage?: string | undefined;
   /** Its predecessors, with their results as JSON text. One that would make all longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: string; readonly state: TaskState; readonly result?: string | undefined }[] | undefined;
-}
-
-/** @internal A handler's result, and its text at the handler's end. That is undefined if the result is not JSON. */
-export interface SerializedResult {
-  readonly result: unknown;
-  readonly json: string | undefined;
 }
 
 export interface TaskBeatOptions extends CallOptions {

@@ -4,7 +4,7 @@ import { newUpload } from './send-window.ts';
 import { TaskNews } from './task-news.ts';
 
 /** Tasks that have come in one answer, with leases of one length. They share a receipt, and at first a lease. */
-export interface Run {
+export interface HeldRun {
   readonly arrivedMs: number;
   readonly leaseMs: number;
   /** Those that are not done, by fence. Only `Runs` changes it. */
@@ -99,13 +99,13 @@ export const isOutcome = (report: AttemptReport): report is HandlerOutcome =>
  */
 export class Attempt {
   readonly task: ClaimedTask;
-  readonly run: Run;
+  readonly run: HeldRun;
   readonly news = new TaskNews();
   /** The place of its report in the `SendWindow`. */
   readonly upload = newUpload();
   #phase: AttemptPhase = { is: 'received' };
 
-  constructor(task: ClaimedTask, run: Run) {
+  constructor(task: ClaimedTask, run: HeldRun) {
     this.task = task;
     this.run = run;
   }

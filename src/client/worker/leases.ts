@@ -1,7 +1,7 @@
 import { defined } from '../../core/assert.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { QuorateClient } from '../client.ts';
-import { type Attempt, type AttemptEvent, isOutcome, type Run } from './attempt.ts';
+import { type Attempt, type AttemptEvent, isOutcome, type HeldRun } from './attempt.ts';
 import { renewalTimeoutMs, WorkerLease } from './lease.ts';
 import { cellOfTask, leaveSilentNode } from './silent-node.ts';
 
@@ -24,7 +24,7 @@ export interface LeasesParts {
  */
 export class Leases {
   readonly #parts: LeasesParts;
-  readonly #leases = new WeakMap<Run | Attempt, WorkerLease>();
+  readonly #leases = new WeakMap<HeldRun | Attempt, WorkerLease>();
   /** Ends the wait of an attempt whose handler needs a renewal first. */
   readonly #starts = new WeakMap<Attempt, () => void>();
 
@@ -65,7 +65,7 @@ export class Leases {
   }
 
   /** True until the lease with which the run came is due for a renewal. */
-  isFresh(run: Run, nowMs: number): boolean {
+  isFresh(run: HeldRun, nowMs: number): boolean {
     return this.#leases.get(run)?.isFresh(nowMs) === true;
   }
 

@@ -4,10 +4,9 @@ import { messageOf } from '../answers.ts';
 import { jsonOf } from '../arguments.ts';
 import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
 import type { Surroundings } from '../surroundings.ts';
-import type { SerializedResult } from '../types.ts';
 
-/** The end of a handler. */
-export type HandlerOutcome = ({ readonly is: 'result' } & SerializedResult) | Thrown;
+/** The end of a handler. `json` is undefined if the result is not JSON. */
+export type HandlerOutcome = { readonly is: 'result'; readonly result: unknown; readonly json: string | undefined } | Thrown;
 
 type Thrown =
   | { readonly is: 'failure'; readonly error: string; readonly isRetryable: boolean; readonly stack?: string | undefined }

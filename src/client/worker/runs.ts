@@ -1,10 +1,10 @@
 import type { ClaimedTask } from '../types.ts';
-import { Attempt, type Run } from './attempt.ts';
+import { Attempt, type HeldRun } from './attempt.ts';
 
 /** The attempts of a worker that are not done, in the runs in which they came. Pure. */
 export class Runs {
   /** Each run with its highest fence. Fences rise, so a new answer seldom has to be compared with any run. */
-  readonly #runs = new Map<Run, number>();
+  readonly #runs = new Map<HeldRun, number>();
   #size = 0;
 
   /** Number of attempts. */
@@ -17,7 +17,7 @@ export class Runs {
    * A task may come again under a new fence while its old attempt is still ending.
    */
   add(tasks: readonly ClaimedTask[], arrivedMs: number): readonly Attempt[] {
-    const byLease = new Map<number, Run>();
+    const byLease = new Map<number, HeldRun>();
     const added: Attempt[] = [];
     for (const task of this.#newAmong(tasks)) {
       const { leaseMs, fence } = task;
@@ -38,7 +38,7 @@ export class Runs {
   }
 
   /** The attempts of all runs, or of those that match. */
-  attempts(matches: (run: Run) => boolean = () => true): Attempt[] {
+  attempts(matches: (run: HeldRun) => boolean = () => true): Attempt[] {
     const found: Attempt[] = [];
     for (const run of this.#runs.keys()) if (matches(run)) found.push(...run.attempts.values());
     return found;

@@ -8,7 +8,7 @@ import {
   type AttemptEvent,
   isOutcome,
   maxSlotWaitMs,
-  type Run,
+  type HeldRun,
   stopPatienceMs,
   type StopReason,
 } from './attempt.ts';
@@ -319,7 +319,7 @@ export class TaskRunner {
   }
 
   /** True while time means nothing to those of its tasks that wait for the cluster. Quick tasks end within that. */
-  #canSkipTick(run: Run, nowMs: number): boolean {
+  #canSkipTick(run: HeldRun, nowMs: number): boolean {
     const [some] = run.attempts.values();
     return this.#leases.isFresh(run, nowMs) && some !== undefined && !this.#parts.client.isCutOffFrom(some.task.taskId);
   }
