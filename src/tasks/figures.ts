@@ -10,12 +10,12 @@ export class Durations {
   sumMs = 0;
   maxMs = 0;
 
-  observe(ms: number): void {
+  observe(ms: number, count = 1): void {
     let at = 0;
     while (ms > (boundsMs[at] ?? Infinity)) at++;
-    this.counts[at] = (this.counts[at] ?? 0) + 1;
-    this.count++;
-    this.sumMs += ms;
+    this.counts[at] = (this.counts[at] ?? 0) + count;
+    this.count += count;
+    this.sumMs += count * ms;
     this.maxMs = Math.max(this.maxMs, ms);
   }
 

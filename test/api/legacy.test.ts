@@ -112,6 +112,8 @@ describe('api: the forms of release 0.1.0', () => {
 
     expect(await client.tasks.submit({ ...task, id: 'old' })).to.include({ created: false });
     expect(await client.tasks.submit(task, { idempotencyKey: 'once' })).to.include({ id: 'old' });
+    const batched = await client.tasks.submitAll(['beside-old', 'old'].map((id) => ({ ...task, id })));
+    expect(batched.map(({ created }) => created)).to.deep.equal([true, false]);
     expect(await ask('POST', 'tasks', { ...task, id: 'old' })).to.include({ status: 200 });
     expect(await ask('POST', 'tasks', { ...task, id: 'old', priority: 1 })).to.include({ status: 409 });
   });

@@ -2,7 +2,7 @@ import { empty } from '../../core/empty.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { registrationLength } from '../../registry/agent.ts';
-import type { Command, SessionCommand } from '../../state/commands.ts';
+import { type Command, commandsIn, type SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
 import { openingOf } from '../../state/sessions.ts';
@@ -45,7 +45,7 @@ const maxPendingBytes = 128 * 1024 * 1024;
  * node could end those of all others.
  */
 const maxOpened = 1000;
-/** The size in the window of each command of a batch, besides its text. */
+/** The size of each command of a batch, besides its text. */
 const batchedBytes = 128;
 
 /**
@@ -141,7 +141,7 @@ export class Pipeline implements Proposer {
       return before({ ok: false, failure: failure('aborted', 'the same command was sent again; the newer request gets the answer') });
     }
     const from = command.by ?? this.#context.applier.state.sessions.ownerOf(session) ?? session;
-    if (!this.#room.take(from, bytes.length)) return done({ ok: false, failure: overloaded });
+    if (!this.#room.take(from, sizeInRoom(command, bytes))) return done({ ok: false, failure: overloaded });
     const beganMs = this.#context.clock.monotonicMs();
     const pending: Pending = {
       from,
@@ -174,7 +174,7 @@ export class Pipeline implements Proposer {
     // Another member has used this number. The session refuses the command itself, which then gets another one.
     if (command.checksum !== undefined && command.checksum !== (pending.sent.checksum ?? commandChecksum(pending.bytes))) return;
     const nowMs = this.#context.clock.monotonicMs();
-    this.durations.observe(nowMs - pending.beganMs);
+    this.durations.observe(nowMs - pending.beganMs, commandsIn(command.command).length);
     if (pending.sentMs !== undefined) this.#latencyMs += (nowMs - pending.sentMs - this.#latencyMs) / 16;
     this.#window.hear(pending.sinceMs);
     this.#answer(pending, result);
@@ -434,7 +434,7 @@ export class Pipeline implements Proposer {
     const ofSession = this.#pending.get(session);
     ofSession?.delete(key);
     if (ofSession?.size === 0) this.#pending.delete(session);
-    this.#room.free(from, bytes.length);
+    this.#room.free(from, sizeInRoom(pending.sent, bytes));
     this.#noteBack(pending);
     this.#clients.delete(pending);
     pending.isOpen = false;
@@ -506,11 +506,14 @@ const late = 'no leader accepted the command in time';
 const overloaded = failure('overloaded', 'too many commands are waiting at this node; try again later');
 const unnumbered = (command: Command): SessionCommand => ({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command });
 
-/** A registration or a batch may take a hundred times its bytes in the state. No node refuses what is on its way. */
-function sizeInWindow({ bytes, sent: { command } }: Pending): { readonly length: number } {
-  if (command.op === 'Batch') return { length: (command.textLength ?? bytes.length) + batchedBytes * command.commands.length };
-  return command.op === 'RegisterAgent' ? { length: bytes.length + registrationLength(command) } : bytes;
-}
+/** A decoded batch may take many times its bytes, because those have equal fields once. */
+const sizeInRoom = ({ command }: SessionCommand, { length }: Uint8Array): number =>
+  command.op === 'Batch' ? Math.max(length, command.textLength ?? 0) + batchedBytes * command.commands.length : length;
+
+/** A registration may take a hundred times its bytes in the state. No node refuses what is on its way. */
+const sizeInWindow = ({ bytes, sent }: Pending): { readonly length: number } => ({
+  length: sizeInRoom(sent, bytes) + (sent.command.op === 'RegisterAgent' ? registrationLength(sent.command) : 0),
+});
 
 const keyOf = ({ seq, by, command }: SessionCommand): number | string =>
   command.op === 'OpenSession' ? openingOf(command.nonce, by) : seq;
