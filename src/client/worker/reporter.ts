@@ -3,7 +3,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { asUnknown, isTemporary } from '../../core/retry.ts';
 import { failedWith, isOfEarlierRelease, messageOf } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
-import { pause } from '../timers.ts';
+import { afterSending, pause } from '../timers.ts';
 import { type Attempt, type AttemptReport, isOutcome } from './attempt.ts';
 import { Condition } from './condition.ts';
 import { gathered } from './gathered.ts';
@@ -162,9 +162,16 @@ export class Reporter {
     const wait = this.#window.enter(attempt.upload, () => bytes);
     if (wait === undefined && attempt.news.untaken === 0) return this.#send(sending);
     this.#unsent.add(attempt);
-    if (wait !== undefined) return void wait.then(() => this.#sendInTurn(sending));
+    if (wait !== undefined) return void this.#sendAfterWait(sending, wait);
     // As long as for a renewal: if the stream moves to another node, it repeats only the calls that still wait.
     void this.#sendAfterOutput(sending, Math.max(minOutputMs, renewalTimeoutMs(attempt.task.leaseMs, this.#parts.ttlMs)));
+  }
+
+  /** The link is busy. So the receipts and renewals of that moment leave first, in a short message of their own. */
+  async #sendAfterWait(sending: Sending, turn: Promise<void>): Promise<void> {
+    await turn;
+    await afterSending(this.#parts.client.surroundings);
+    this.#sendInTurn(sending);
   }
 
   /** The report ends the fence under which output has to be sent. So the rest goes first, with one try. */
