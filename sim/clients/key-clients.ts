@@ -34,8 +34,8 @@ export class KeyClients {
     const isDelete = kind < 2;
     const condition = kind % 4 === 1 ? { ifVersion: this.#versions.get(key) ?? 0 } : {};
     const value = `${client}.${++this.#counts.writes}`;
-    // Deletions look alike in the log, so each gets an idempotency key.
-    const idempotencyKey = isDelete || kind >= 12 ? connection.newRequest() : undefined;
+    // Deletions look alike in the log, so each gets an idempotency key. A batch with keys needs several such writes.
+    const idempotencyKey = isDelete || kind >= (connection.joins ? 6 : 12) ? connection.newRequest() : undefined;
     const writes: Record<string, Write> = { [key]: isDelete ? { kind: 'delete', ...condition } : { kind: 'put', value, ...condition } };
     if (kind === 15 && this.#counts.writes % 2 === 0) writes[other] = { kind: 'check', ifVersion: this.#versions.get(other) ?? 0 };
     else if (kind >= 13) writes[other] = kind === 14 ? { kind: 'delete' } : { kind: 'put', value };

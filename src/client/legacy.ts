@@ -10,7 +10,7 @@ export interface LegacyAnswer {
   /** @deprecated A call that fails throws. */
   readonly ok: true;
   /** @deprecated Use the answer's other fields. */
-  readonly value: ResultValue;
+  readonly value: Exclude<ResultValue, { readonly kind: 'batch' }>;
 }
 
 type Claimed = Promise<readonly ClaimedTask[]>;

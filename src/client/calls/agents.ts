@@ -110,5 +110,5 @@ async function leave(
   const { index, value } = await (withinMs === undefined || op !== 'DrainAgent'
     ? via.write({ op, agent, generation }, options, { op, agent })
     : via.write({ op, agent, generation, withinMs }, options));
-  return { index, ok: true, value };
+  return { index, ok: true, value: ofKind(value, 'agent') };
 }

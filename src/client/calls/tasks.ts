@@ -145,7 +145,10 @@ function change(via: Requester, id: string, commandOf: (task: TaskId) => SingleC
     return {
       command: later ?? command,
       earlier: later && command,
-      answer: ({ index, value }) => ({ id, state: ofKind(value, 'task').state, index, ok: true, value }),
+      answer: (result) => {
+        const value = ofKind(result.value, 'task');
+        return { id, state: value.state, index: result.index, ok: true, value };
+      },
     };
   });
 }
