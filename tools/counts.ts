@@ -11,7 +11,7 @@ import { freeRange } from '../daemon/node/addresses.ts';
 import { initCluster } from '../daemon/node/genesis.ts';
 import { createClient } from '../src/client/client.ts';
 import type { CountsOrder, Role } from './counts-process.ts';
-import type { meters, Tally } from './meters.ts';
+import type { Tally } from './meters.ts';
 import { metricsAt } from './metrics.ts';
 import { sourcePlaces } from './source-places.ts';
 
@@ -115,11 +115,17 @@ export async function countLoad(name: LoadName, flags: CountsFlags, context: Pic
   return await withSubjects(load, context, async (subjects) => {
     const ask = (order: CountsOrder): Promise<Tally[]> => Promise.all(subjects.map(({ child }) => child.ask(order)));
     const run = (units: number) => (load.unit === 'second' ? pause(1000 * units, context.interrupt) : ask({ run: units }));
-    const measure = (start: keyof typeof meters): Promise<Tally[]> => ask({ start }).then(() => run(count).then(() => ask('read')));
+    const measure = (): Promise<Tally[]> => run(count).then(() => ask('read'));
     const metrics = () => Promise.all(subjects.map(async ({ url }) => (url === undefined ? undefined : await metricsAt(url))));
 
     await run(warmUp);
-    const [before, uses, after, calls] = [await metrics(), await measure('use'), await metrics(), await measure('calls')];
+    const before = await metrics();
+    await ask({ start: 'use' });
+    const [uses, after] = [await measure(), await metrics()];
+    await ask({ start: 'calls' });
+    // That has stalled the nodes, which then watch each other more closely for some seconds.
+    if (load.unit === 'second') await run(warmUp).then(() => ask('read'));
+    const calls = await measure();
 
     return subjects.map(({ role, url }, i) => {
       const rise = (metric: string): number => (after[i]?.(metric) ?? 0) - (before[i]?.(metric) ?? 0);

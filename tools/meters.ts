@@ -4,7 +4,7 @@ import { GCProfiler, getHeapStatistics } from 'node:v8';
 /** Amounts by their names. */
 export type Tally = Readonly<Record<string, number>>;
 
-/** Starts to measure this process, and returns the function that ends the measurement. */
+/** Starts to measure this process, and returns the function that reads the result. */
 type Meter = () => Promise<() => Promise<Tally>>;
 
 /** `bytes` allocated in V8's heap, and `cpuMicros` of all threads. It doesn't change how the code runs. */
@@ -21,7 +21,7 @@ const use: Meter = async () => {
   };
 };
 
-/** Calls of each JavaScript function, as `name url@offset`. V8 runs no optimised code meanwhile. */
+/** Calls of each function since the last reading, as `name url@offset`. From now on V8 runs no optimised code. */
 const calls: Meter = async () => {
   const session = new Session();
   session.connect();
@@ -29,7 +29,6 @@ const calls: Meter = async () => {
   await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
   return async () => {
     const { result } = await session.post('Profiler.takePreciseCoverage');
-    session.disconnect();
     const tally: Record<string, number> = {};
     for (const { url, functions } of result)
       for (const { functionName, ranges } of functions)
