@@ -28,18 +28,20 @@ export const backgroundTimers: Timers = {
 export const systemClock: Clock = { monotonicMs: () => performance.now(), unixMs: () => Date.now() };
 
 /**
- * Runs the job each time `ms` milliseconds have passed, after the frames that have arrived until then are read. A timer
- * that is late fires before its process reads its sockets, so a tick at that moment would find the peers silent. The
- * job is told how late the timer was: the event loop, or the whole process, stood still for about that long. The
- * returned function ends it.
+ * Runs the job each time `ms` milliseconds have passed. A timer that is late fires before its process reads its
+ * sockets, so a tick at that moment would find the peers silent. The job then waits until they are read. It is told how
+ * late the timer was: the event loop, or the whole process, stood still for about that long. The returned function ends
+ * it.
  */
 export function everyTick(ms: number, job: (lateMs: number) => void): () => void {
   let due: NodeJS.Immediate | undefined;
   let firedMs = performance.now();
   const timer = setInterval(() => {
     const nowMs = performance.now();
-    due = setImmediate(job, Math.max(0, nowMs - firedMs - ms));
+    const lateMs = Math.max(0, nowMs - firedMs - ms);
     firedMs = nowMs;
+    if (lateMs < ms / 4) job(lateMs);
+    else due = setImmediate(job, lateMs);
   }, ms);
   return () => {
     clearInterval(timer);
