@@ -71,7 +71,7 @@ function addName(names: Set<string>, written: string, position: number): void {
 export function watchedJsonOf(value: unknown, onLoss: (loss: string) => void): string | undefined {
   const text: string | undefined = JSON.stringify(value);
   // A replacer is slow, so it runs only if the text may have lost something.
-  if (text === undefined || value === null || !/null|\{\}/.test(text)) return text;
+  if (text === undefined || value === null || !(text.includes('null') || text.includes('{}'))) return text;
   return JSON.stringify(value, (name, part: unknown) => {
     if (typeof part === 'number' && !Number.isFinite(part)) onLoss(`${name || 'it'} is ${part}, and arrives as null; send a string`);
     if ((part instanceof Map || part instanceof Set) && part.size > 0)

@@ -156,4 +156,6 @@ export const versionWith = {
   wideProgress: 6,
   /** A snapshot has the shared fields of a run once. */
   runsInSnapshots: 6,
+  /** The last node that `AssignTasks` names also delivers all further tasks. */
+  lastNodeDelivers: 6,
 } as const;

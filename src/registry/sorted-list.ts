@@ -94,7 +94,7 @@ export class SortedList<T> {
     return count;
   }
 
-  /** Deletes these very items, which must be in the list. Neighbours cost one search together. */
+  /** Deletes these very items, which must be in the list. Those in order cost one search for each chunk. */
   deleteAll(items: readonly T[]): void {
     for (let from = 0; from < items.length; ) {
       const item = defined(items[from], 'an item within bounds');
@@ -102,12 +102,16 @@ export class SortedList<T> {
       const at = isFirst ? 0 : this.#chunkOf(item);
       const chunk = this.#owned(at);
       const position = isFirst ? 0 : this.#positionIn(chunk, item);
-      const most = Math.min(items.length - from, chunk.length - position);
       let count = 0;
-      while (count < most && chunk[position + count] === items[from + count]) count++;
+      let next = position;
+      for (; next < chunk.length && from + count < items.length; next++) {
+        const there = defined(chunk[next], 'an item within bounds');
+        if (there === items[from + count]) count++;
+        else chunk[next - count] = there;
+      }
       assert(count > 0, 'only an item of a sorted list is deleted from it');
       if (count === chunk.length) this.#chunks.splice(at, 1);
-      else chunk.splice(position, count);
+      else chunk.splice(next - count, count);
       this.#size -= count;
       from += count;
     }

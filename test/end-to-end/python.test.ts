@@ -69,8 +69,10 @@ describe('end to end: quorate.py, with three daemons that ask for tokens', () =>
 
   for (const name of names)
     it(name.replaceAll('_', ' '), async () => {
-      // The cases mostly wait, so those of a file run side by side, but for the last one, which kills a node.
-      const together = names.slice(0, -1).filter((each) => files.get(each) === files.get(name) && !failures.has(each));
+      // The cases mostly wait, so a few of a file run side by side. All at once would starve the nodes.
+      // The last one runs alone, because it kills a node.
+      const next = names.slice(names.indexOf(name), -1).slice(0, 6);
+      const together = next.filter((each) => files.get(each) === files.get(name) && !failures.has(each));
       for (const each of together) failures.set(each, failureOf(each));
 
       const failure = await (failures.get(name) ?? Promise.all(failures.values()).then(() => failureOf(name)));

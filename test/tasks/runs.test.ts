@@ -137,6 +137,18 @@ describe('tasks: runs', () => {
     expect(sixth).to.deep.include({ state: 'succeeded', payload: '5', result: '5', extras: { labels: { row: '5' } } });
   });
 
+  it('are delivered by the last node that their assignment names, from state version 6 on', () => {
+    const nodesAt = (version: number) => {
+      const log = new Log({}, version);
+      for (const command of [registration(), ...['x', 'y', 'z'].map((id) => submission({ task: taskId(id) }))]) log.must(command);
+      log.must({ op: 'AssignTasks', assignments: roundOf(log, { [a1]: 3 }), nodes: ['n1', 'n2'] });
+      return Array.from(log.state.tasks, ({ via }) => via);
+    };
+
+    expect(nodesAt(5)).to.deep.equal(['n1', 'n2', undefined]);
+    expect(nodesAt(6)).to.deep.equal(['n1', 'n2', 'n2']);
+  });
+
   it('leave two queues their shares of every 32 tasks that an agent gets', () => {
     const log = new Log();
     for (const command of [registration({ ahead: 200 }), settings('heavy', { weight: 3 })]) log.must(command);

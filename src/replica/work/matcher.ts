@@ -174,11 +174,8 @@ export class Matcher {
         pending: tasks.pending,
       });
       if (assignments.length === 0) return 'done';
-      const nodes =
-        state.version < versionWith.namedDeliverer
-          ? {}
-          : { nodes: this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs) };
-      const index = propose({ op: 'AssignTasks', assignments, ...nodes });
+      const nodes = this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs);
+      const index = propose({ op: 'AssignTasks', assignments, ...namedNodes(nodes, state.version) });
       if (index === undefined) return 'done';
       for (const { task, agent } of assignments) {
         this.#inFlight.set(task, agent);
@@ -187,4 +184,12 @@ export class Matcher {
     }
     return 'cut';
   }
+}
+
+/** The field that names the node for each task, as short as this state version allows. */
+function namedNodes(nodes: readonly string[], version: number): Pick<CommandOf<'AssignTasks'>, 'nodes'> {
+  if (version < versionWith.namedDeliverer) return {};
+  if (version < versionWith.lastNodeDelivers) return { nodes };
+  const last = nodes.at(-1);
+  return { nodes: nodes.slice(0, nodes.findLastIndex((node) => node !== last) + 2) };
 }

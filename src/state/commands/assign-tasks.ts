@@ -1,4 +1,5 @@
 import { type AgentId, isName, nodeId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { assignableOf, mayAssign } from '../../tasks/scheduler.ts';
 import { maxNameLength } from '../bounds.ts';
 import { done } from '../machine.ts';
@@ -16,7 +17,7 @@ export const assignTasks = command({
   number: 16,
   fields: {
     assignments: list(maxAssignmentsPerCommand, { task: taskName, agent: name<AgentId>(), generation: whole(0) }),
-    /** The node that delivers each task. */
+    /** The node that delivers each task. The last one may stand for the rest. */
     nodes: since(2, texts(maxAssignmentsPerCommand, 0, maxNameLength)),
   },
   growth: 'little',
@@ -28,15 +29,16 @@ export const assignTasks = command({
   check: 'none',
   apply(machine, { assignments, nodes = [] }) {
     const { tasks, registry, index } = machine;
+    const rest = (machine.version >= versionWith.lastNodeDelivers ? nodes.at(-1) : undefined) ?? '';
     for (let k = 0, pair = assignments[0]; pair !== undefined; pair = assignments[++k]) {
       const task = tasks.record(pair.task);
       const agent = registry.get(pair.agent);
       if (task === undefined || agent === undefined || !mayAssign(machine, task, agent, pair.generation)) continue;
-      const node = nodes[k] ?? '';
+      const node = nodes[k] ?? rest;
       const room = assignableOf(machine, task, agent);
       const run = tasks.runFrom(task, (count) => {
         const next = assignments[k + count];
-        const isSameWay = next?.agent === agent.id && next.generation === agent.generation && nodes[k + count] === nodes[k];
+        const isSameWay = next?.agent === agent.id && next.generation === agent.generation && (nodes[k + count] ?? rest) === node;
         return isSameWay && count < room ? tasks.record(next.task) : undefined;
       });
       assign(machine, run, agent, fenceOf(index, k), isName(node) ? nodeId(node) : undefined);

@@ -116,7 +116,7 @@ describe('simulator', () => {
 
       expect(world.leader, `seed ${seed}`).to.not.be.oneOf([deaf, undefined]);
     }
-  }).timeout(30_000);
+  });
 
   it('leaves leadership to the best connected voter that is left, when links are lost and then the leader is', () => {
     const [near, far] = [
@@ -145,7 +145,7 @@ describe('simulator', () => {
     }
     // A worse-connected candidate may be faster now and then; it then hands over.
     expect(direct).to.be.at.least(6);
-  }).timeout(30_000);
+  });
 
   it('prints every frame, message and command with its result, and is the same run', () => {
     const lines: string[] = [];
