@@ -56,8 +56,8 @@ export interface RaftOptions {
    */
   readonly campaignPlace?: () => number | undefined;
   /**
-   * Whether clients may wait at this member until it learns of a commit. Other members get one message a tick that no
-   * commit waits for. By default true.
+   * Whether clients may wait at this member until it learns of a commit. Other members get one message a tick that
+   * says nothing else, and later commits with the next entries. By default true.
    */
   readonly hasClients?: (member: NodeId) => boolean;
 }

@@ -16,9 +16,6 @@ import { encodeRejoin, endsRejoining } from './rejoin.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { MemberStatus, ProposeResult } from './status.ts';
 
-/** Entries of this size are worth a frame and a write of their own. */
-const maxNoticeBytes = 16 * 1024;
-
 /** The state and duties of a leader during one term. Created when the node is elected, discarded when it steps down. */
 export class Leadership {
   readonly #id: NodeId;
@@ -253,19 +250,16 @@ export class Leadership {
       prevLogIndex < this.#log.released ? this.#takeStored(to, progress) : this.#log.after(prevLogIndex, this.#options.maxSizePerMessage);
     if (entries === undefined) return false;
     const last = entries.at(-1);
-    const bytes = dataBytes(entries);
-    if (progress.state === 'replicate' && this.#isNotice(to, progress, last, bytes)) {
-      if (progress.wasNotified) return false;
-      progress.wasNotified = true;
-    }
+    if (last === undefined && progress.state === 'replicate' && !this.#isCommitDue(to, progress)) return false;
+    progress.wasNotified ||= last === undefined;
     progress.sentCommit = this.#log.committed;
     progress.sentAfter = this.#rounds.last;
-    if (last !== undefined) progress.onSent(last.index, bytes);
+    if (last !== undefined) progress.onSent(last.index, dataBytes(entries));
     if (progress.state === 'probe') {
       progress.probeSent = true;
     } else if (last !== undefined) {
       progress.next = last.index + 1;
-      progress.inflights.add(last.index, bytes);
+      progress.inflights.add(last.index, dataBytes(entries));
     }
     this.#outbox.send(to, {
       type: 'AppendEntries',
@@ -301,14 +295,10 @@ export class Leadership {
     if (progress !== undefined) progress.fromStore = entries;
   }
 
-  /**
-   * True for a message that no commit and no client waits for. A member gets one of those in a tick, because each costs
-   * as much as a write. It has only a commit index, or the last few entries for a member that a majority is ahead of.
-   * Changes of the members and of the leader never wait.
-   */
-  #isNotice(to: NodeId, { match, sentCommit }: Progress, last: Entry | undefined, bytes: number): boolean {
-    if (last !== undefined && (match >= this.#log.committed || last.index < this.#log.lastIndex || bytes > maxNoticeBytes)) return false;
-    return sentCommit >= this.#pendingChangeIndex && to !== this.#transferee && this.#options.hasClients?.(to) === false;
+  /** A message and its answer for each commit would double what a write costs. Changes of the members never wait. */
+  #isCommitDue(to: NodeId, { sentCommit, wasNotified }: Progress): boolean {
+    if (sentCommit >= this.#log.committed) return false;
+    return !wasNotified || sentCommit < this.#pendingChangeIndex || (this.#options.hasClients?.(to) ?? true);
   }
 
   #broadcastHeartbeat(): void {

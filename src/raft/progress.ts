@@ -27,7 +27,7 @@ export class Progress {
   probeSent = false;
   /** The newest commit index that was sent to this member. */
   sentCommit: LogIndex = 0;
-  /** A message that nothing waited for was sent since the last tick. */
+  /** A commit index was sent without entries since the last tick. */
   wasNotified = false;
   /**
    * Number of the last heartbeat before the newest AppendEntries or chunk. On a long link, several are in flight, and

@@ -55,69 +55,6 @@ describe('raft: log replication (§5.3)', () => {
     ]);
   });
 
-  describe('a follower that a majority is ahead of', () => {
-    /** A leader whose entries only n2 acknowledges. Each step returns the indices that it sends to n3. */
-    function ahead(hasClients = false) {
-      const leader = new Network(three, { hasClients: () => hasClients, heartbeatTicks: 5, maxSizePerMessage: 65_536 }).elect(n1);
-      const sent = (): number[] => {
-        const messages = drain(leader).filter(({ to }) => to === n3);
-        return ofType(messages, 'AppendEntries').flatMap(({ entries }) => entries.map(({ index }) => index));
-      };
-      const acknowledge = (from: typeof n2): void => {
-        const index = leader.status().lastIndex;
-        leader.step(from, {
-          type: 'AppendEntriesResponse',
-          term: 1,
-          success: true,
-          index,
-          conflictIndex: 0,
-          conflictTerm: 0,
-          rejoining: 0,
-        });
-      };
-      const write = (bytes = 1): number[] => {
-        leader.propose(new Uint8Array(bytes));
-        const indices = sent();
-        acknowledge(n2);
-        return indices;
-      };
-      return { leader, sent, acknowledge, write };
-    }
-
-    it('gets small entries once a tick, and each at once when it has caught up', () => {
-      const { leader, sent, acknowledge, write } = ahead();
-      expect([write(), write(), write()]).to.deep.equal([[2], [], []]);
-
-      leader.tick();
-      expect(sent()).to.deep.equal([3, 4]);
-
-      acknowledge(n3);
-      expect(write()).to.deep.equal([5]);
-    });
-
-    it('gets them as soon as they are large together', () => {
-      const { write } = ahead();
-
-      expect([write(), write(10_000), write(10_000)]).to.deep.equal([[2], [], [3, 4]]);
-    });
-
-    it('gets each at once if it has clients', () => {
-      const { write } = ahead(true);
-
-      expect([write(), write(), write()]).to.deep.equal([[2], [3], [4]]);
-    });
-
-    it('gets them at once when it is to lead', () => {
-      const { leader, sent, write } = ahead();
-      write();
-      write();
-
-      leader.transferLeadership(n3);
-
-      expect(sent()).to.deep.equal([3]);
-    });
-  });
-
   it('sends a follower the same entries a limited number of times, whatever it answers', () => {
     const network = new Network(three);
     const leader = network.elect(n1);
