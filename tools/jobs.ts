@@ -9,6 +9,8 @@ export interface JobsFlags {
   readonly slots: readonly number[];
   readonly load: readonly JobLoad['load'][];
   readonly jobs: number;
+  /** Jobs that each new cluster or server completes first, while V8 compiles its code. */
+  readonly warmUp: number;
   /** Longest time for each measurement. */
   readonly seconds: number;
   readonly rounds: number;
@@ -38,6 +40,7 @@ export async function benchJobs(
   const { jobs, seconds } = flags;
   const measured: JobsFigures[] = [];
   async function measureAll<Address>(queue: JobsFigures['queue'], system: JobSystem<Address>): Promise<void> {
+    await measureJobs(system, { load: 'singly', workers: 1, slots: 50, jobs: flags.warmUp, seconds: 600, valueBytes: 256 }, interrupt);
     for (const slots of flags.slots)
       for (const load of flags.load) {
         const rate = await measureJobs(system, { load, workers: 1, slots, jobs, seconds, valueBytes: 256 }, interrupt);

@@ -96,6 +96,7 @@ export const existsSync = absent('existsSync');
 export const generateKeyPairSync = absent('generateKeyPairSync');
 export const join = absent('join');
 export const randomBytes = absent('randomBytes');
+export const randomFillSync = absent('randomFillSync');
 export const randomUUID = absent('randomUUID');
 export const text = absent('text');
 export const timingSafeEqual = absent('timingSafeEqual');
