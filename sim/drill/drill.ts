@@ -10,6 +10,7 @@ import { sendBatches } from './batch-steps.ts';
 import { Bench } from './bench.ts';
 import { drillIntake } from './intake.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
+import { drillRuns } from './runs.ts';
 import { drillTurns } from './turns.ts';
 import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
 
@@ -21,6 +22,7 @@ export function drill(random: Random, steps: number): void {
   drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps);
   if (random.below(4) === 0) drillCrowd(new Bench(random));
   drillIntake(new Bench(random));
+  drillRuns(random, 4);
 }
 
 function drillWork(bench: Bench, steps: number): void {

@@ -23,7 +23,14 @@ describe('invariants of tables', () => {
   });
 
   it('all run and hold in a drill @slow', () => {
-    const names = ['snapshots-are-whole', 'indexes-match', 'choices-are-right', 'no-pair-is-left', 'queues-take-turns'];
+    const names = [
+      'snapshots-are-whole',
+      'runs-equal-their-tasks',
+      'indexes-match',
+      'choices-are-right',
+      'no-pair-is-left',
+      'queues-take-turns',
+    ];
     const evaluations = countEvaluations([]);
 
     drill(new SeededRandom(1), 200);

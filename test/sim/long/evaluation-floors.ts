@@ -117,6 +117,7 @@ const floors: Readonly<Record<string, number>> = {
   'predecessors-first': 300,
   'predecessors-stay': 1000,
   'queues-take-turns': 200,
+  'runs-equal-their-tasks': 100,
   'quiet-again': 1,
   'reads-match-log': 500,
   'relays-bridge': 5,
