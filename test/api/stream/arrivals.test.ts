@@ -69,7 +69,7 @@ describe('api: what arrives on a stream', () => {
 
   it('may meet a bug of the node, which is logged, unlike a mistake of the client', async () => {
     const [bug, logged] = [new TypeError('a bug'), new Array<unknown>()];
-    const node = { leader: service.leader, status: () => service.status() };
+    const node = { leader: service.leader, state: () => service.state(), status: () => service.status() };
     const { arrive } = stream(node as never, { ...silentLogger, error: ({ err }) => logged.push(err) });
     node.status = () => {
       throw bug;
