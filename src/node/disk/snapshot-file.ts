@@ -190,7 +190,7 @@ export async function inspectSnapshot(source: AsyncIterable<Uint8Array>): Promis
   const hash = createHash('sha256');
   const header = await eachRecord(source, (record) => {
     hash.update(lineOf(record));
-    const kind = String(record[0]);
+    const kind = record[0] === 'sibling' ? 'task' : String(record[0]);
     if (!framing.has(kind)) counts[kind] = (counts[kind] ?? 0) + 1;
   });
   return { header, counts, stateHash: hash.digest('hex') };

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { nodeId } from '../../../src/core/ids.ts';
+import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { inspectSnapshot, loadSnapshot, writeSnapshotFile } from '../../../src/node/disk/snapshot-file.ts';
 import { withoutSecrets } from '../../../src/node/disk/snapshot-reading.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
@@ -55,6 +55,14 @@ describe('node: the contents of a snapshot file', () => {
     expect(bytes.includes('PutSecret')).to.equal(false);
     expect((await inspectSnapshot(fileOf(made, true))).counts).to.deep.equal(without);
     expect([state.keys.get('k')?.value, state.secrets.size]).to.deep.equal(['v', 0]);
+  });
+
+  it('counts each task of a run as a task', async () => {
+    const made = log('v');
+    const { counts } = await inspectSnapshot(fileOf(made));
+    made.must({ op: 'Batch', commands: ['a', 'b', 'c'].map((id) => submission({ task: taskId(id) })) });
+
+    expect((await inspectSnapshot(fileOf(made))).counts).to.deep.equal({ ...counts, task: 4 });
   });
 
   it('tells another hash of another state', async () => {
