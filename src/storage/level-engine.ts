@@ -167,8 +167,7 @@ async function answer<T>(promise: Promise<T>, done: (error: Error | undefined, v
 export async function openLevel(path: string, options: { readonly createIfMissing: boolean }): Promise<Database> {
   // Not compressed: log data is short-lived and hardly worth the time. A sync of the log waits while LevelDB syncs a
   // full write buffer: some 25 ms with the default of 4 MB.
-  // Open tables are mapped into the process, so there are as few as LevelDB allows.
-  const tuning = { compression: false, writeBufferSize: 1024 * 1024, maxOpenFiles: 74 };
+  const tuning = { compression: false, writeBufferSize: 1024 * 1024 };
   const db = new Level<Uint8Array, Uint8Array>(path, { keyEncoding: 'view', valueEncoding: 'view', ...tuning, ...options });
   assert(isLevelDb(db), 'on Node level is LevelDB');
   await db.open();
