@@ -19,6 +19,9 @@ export { type Genesis, guardsMembership, hasNoOtherVoter, type Roster } from './
 export { joinRequest, type JoinToken, markOfCells, pinOf, readJoinToken } from './node/members/join-token.ts';
 export { isAnswerTo, type SignedRoster } from './node/members/signed-roster.ts';
 export { foundStore, readStoredLog, type StoppedLog } from './node/disk/new-cluster.ts';
+export { continueHistory, importHistory } from './node/disk/founding-history.ts';
+export { type HistoryOwner, readHistoryFile } from './node/disk/history-file.ts';
+export type { HistoryRecord } from './tasks/history-records.ts';
 export { version } from './core/version.ts';
 export { Node, startNode } from './node/node.ts';
 export type { NodeConfig } from './node/node-config.ts';

@@ -16,7 +16,7 @@ const floors: readonly (readonly string[])[] = [
   ['src/tasks', 'src/placement', 'src/gossip', 'src/storage', 'src/crypto'],
   ['src/state', 'src/voting', 'src/verify'],
   ['src/wire'],
-  ['src/replica', 'src/contract'],
+  ['src/replica', 'src/history', 'src/contract'],
   ['src/node', 'src/client', 'src/mcp'],
   ['src/api'],
   ['src', 'sim'],
@@ -225,7 +225,7 @@ describe('tidiness', () => {
   it('keeps clocks, timers and promises out of the pure folders', () => {
     const pure = files.filter(
       (file) =>
-        /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|placement|state|voting|wire|replica)|sim(?!\/(admin|clients|testing)))\//.test(
+        /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|placement|state|voting|wire|replica|history)|sim(?!\/(admin|clients|testing)))\//.test(
           file,
         ) && !/^src\/core\/(dates|polyfill|system-time)\.ts$/.test(file),
     );

@@ -90,11 +90,12 @@ export function addMemberCommands(program: Command, context: Context): void {
   addTokenCommands(member, context);
 
   withCertificate(member.command('remove').description('remove a member').argument('<member>'))
+    .option('--force', 'also if a voter has yet to copy its history')
     .addHelpText('after', example('quorate member remove node-3 --cert cert.json'))
-    .action(async (name: string, flags: CertificateFlags, command: Command) => {
+    .action(async (name: string, flags: CertificateFlags & { readonly force?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const { nodeId } = await find(session, name);
-      const init = flags.cert === undefined ? {} : { body: await certificateOf(flags) };
+      const init = (flags.cert ?? flags.force) === undefined ? {} : { body: { force: flags.force, ...(await certificateOf(flags)) } };
       show(session, await session.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, init));
     });
 

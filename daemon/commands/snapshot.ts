@@ -1,4 +1,4 @@
-import { stat } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { Genesis, SnapshotContents } from '../../src/index.ts';
 import { port } from '../cli/arguments.ts';
@@ -9,6 +9,7 @@ import { ApiError } from '../cli/http.ts';
 import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { openSession, printerOf } from '../cli/session.ts';
 import type { RestorePlan } from '../node/new-cluster.ts';
+import type { HistoryContents } from '../node/snapshot-file.ts';
 import { report } from './dr/reports.ts';
 
 // Imported on demand, because they load a whole node, which other commands don't need.
@@ -23,14 +24,27 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .command('save')
     .description('save the state of a running cluster to a file')
     .argument('<file>')
+    .option('--history', 'also save the history of tasks, as FILE.history')
     .addHelpText('after', example('quorate snapshot save state.snap --timeout 5m'))
-    .action(async (file: string, _flags: unknown, command: Command) => {
+    .action(async (file: string, flags: { readonly history?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const { http, printer, settings } = session;
-      const { saveSnapshot } = await files();
-      if (await isThere(file)) throw alreadyExists(file);
+      const { saveSnapshot, saveHistory, historyBeside } = await files();
+      // A restore would refuse the history of an earlier snapshot.
+      for (const path of [file, historyBeside(file)]) if (await isThere(path)) throw alreadyExists(path);
       const contents = await saveSnapshot(file, await http.download('/v1/snapshot', settings.givenTimeoutMs).catch(failSave));
-      const description = await describe(file, contents);
+      const owner = { ...contents.header, to: contents.historyTo };
+      const download = async (): Promise<HistoryContents> =>
+        saveHistory(
+          historyBeside(file),
+          await http.download(`/v1/history/file?index=${owner.index}&to=${owner.to}`, settings.givenTimeoutMs),
+          owner,
+        );
+      const undo = async (error: unknown): Promise<never> => {
+        await rm(file);
+        throw error;
+      };
+      const description = await describe(file, contents, flags.history === true ? await download().catch(undo) : undefined);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
       await report(session, { kind: 'copy', index: description.index, stateHash: description.stateHash });
     });
@@ -42,11 +56,17 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .addHelpText('after', example('quorate snapshot inspect state.snap'))
     .action(async (file: string, _flags: unknown, command: Command) => {
       const printer = printerOf(command, context);
-      const { inspectFile } = await files();
-      const description = await describe(file, await inspectFile(file));
+      const { inspectFile, inspectHistory, historyBeside } = await files();
+      const [contents, beside] = [await inspectFile(file), historyBeside(file)];
+      const history = (await isThere(beside)) ? await inspectHistory(beside, { ...contents.header, to: contents.historyTo }) : undefined;
+      const description = await describe(file, contents, history);
       printer.value(description, () => textOf(description));
     });
 
+  addRestore(snapshot, context);
+}
+
+function addRestore(snapshot: Command, context: Context): void {
   const restore = snapshot
     .command('restore')
     .description('create a NEW cluster of one node from a snapshot file')
@@ -63,15 +83,24 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       'require a certificate to change voters once there are 4 or more (default if the saved cluster had 4 or more)',
     )
     .option('--no-guard-membership', 'let voters change without a certificate')
+    .option('--history', 'import FILE.history, and fail without it (default if it is there)')
+    .option('--no-history', 'begin with an empty history')
     .addOption(earlierRecoveriesOption());
   withRecoveryOptions(restore).action(async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
     const printer = printerOf(command, context);
     const { restoreCluster } = await clusters();
-    const { genesis, leftOut } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
-    const answer = { clusterId: genesis.clusterId, dataDir: flags.dataDir, leftOut, guardMembership: isGuarded(genesis) };
+    const { genesis, leftOut, history } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
+    const answer = {
+      clusterId: genesis.clusterId,
+      dataDir: flags.dataDir,
+      leftOut,
+      guardMembership: isGuarded(genesis),
+      history: history && historyOf(history),
+    };
     printer.value(answer, () => `cluster ${genesis.clusterId} is in ${flags.dataDir}`);
     if (printer.format !== 'table') return;
     printer.note(guardText(genesis));
+    if (answer.history !== undefined) printer.note(`History: ${historyText(answer.history)}`);
     if (leftOut.length > 0) printer.note(`Not in the file: ${leftOut.join(', ')}. Store them again with \`quorate secret put\``);
     if (genesis.recovery === undefined)
       printer.note('It has no recovery keys, and can get none later. To have some, restore again with --recovery-keys');
@@ -109,17 +138,44 @@ interface Description extends Pick<SnapshotContents['header'], 'clusterId' | 'in
   readonly leftOut: readonly string[];
   readonly stateHash: string;
   readonly checksum: 'ok';
+  readonly history: ReturnType<typeof historyOf> | undefined;
 }
 
+const historyOf = ({ records, gaps }: HistoryContents) => ({
+  records,
+  gaps: gaps.map(({ firstTs, lastTs }) => ({ from: new Date(firstTs).toISOString(), to: new Date(lastTs).toISOString() })),
+});
+
+const historyText = ({ records, gaps }: ReturnType<typeof historyOf>): string =>
+  [`${records} records`, ...gaps.map(({ from, to }) => `a gap from ${from} to ${to}`)].join(', ');
+
 /** Describes a snapshot file whose checksum is correct. */
-async function describe(file: string, { header, counts, stateHash }: SnapshotContents): Promise<Description> {
+async function describe(
+  file: string,
+  { header, counts, stateHash }: SnapshotContents,
+  history: HistoryContents | undefined,
+): Promise<Description> {
   const { clusterId, index, term, version, configuration, leftOut = [] } = header;
   const { size } = await stat(file);
   const { voters, learners } = configuration;
-  return { file, bytes: size, clusterId, index, term, version, voters, learners, counts, leftOut, stateHash, checksum: 'ok' };
+  return {
+    file,
+    bytes: size,
+    clusterId,
+    index,
+    term,
+    version,
+    voters,
+    learners,
+    counts,
+    leftOut,
+    stateHash,
+    checksum: 'ok',
+    history: history && historyOf(history),
+  };
 }
 
-function textOf({ bytes, clusterId, index, term, voters, learners, counts, leftOut, stateHash, checksum }: Description): string {
+function textOf({ bytes, clusterId, index, term, voters, learners, counts, leftOut, stateHash, checksum, history }: Description): string {
   const lines: readonly (readonly [string, unknown])[] = [
     ['cluster', clusterId],
     ['index', index],
@@ -128,6 +184,7 @@ function textOf({ bytes, clusterId, index, term, voters, learners, counts, leftO
     ...(learners.length === 0 ? [] : [['learners', learners.join(', ')] as const]),
     ...Object.entries(counts).map(([kind, count]) => [`records: ${kind}`, count] as const),
     ...(leftOut.length === 0 ? [] : [['left out', leftOut.join(', ')] as const]),
+    ...(history === undefined ? [] : [['history', historyText(history)] as const]),
     ['bytes', bytes],
     ['state', stateHash],
     ['checksum', checksum],

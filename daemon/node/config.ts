@@ -40,6 +40,7 @@ export interface NodeSettings {
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly snapshotBytes: number;
+  readonly historyBytes: number;
   readonly storeCheckMs: number;
   readonly readMode: 'safe' | 'lease';
   readonly gossip: GossipSettings;
@@ -160,6 +161,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     electionTimeoutMs: keys['election-timeout'],
     requestTimeoutMs: keys['request-timeout'],
     snapshotBytes: keys['snapshot-bytes'],
+    historyBytes: keys['history-bytes'],
     storeCheckMs: keys['store-check'],
     readMode: keys['read-mode'],
     gossip: {

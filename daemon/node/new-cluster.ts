@@ -25,13 +25,15 @@ import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { checkLinks, foreignIn, giveToOwner } from './owner.ts';
 import { rosterFile } from './roster.ts';
-import { loadFile } from './snapshot-file.ts';
+import { historyBeside, type HistoryContents, loadFile, restoreHistory } from './snapshot-file.ts';
 
 export type RestorePlan = Pick<NodeSettings, 'name' | 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'> & {
   readonly file: string;
   readonly dataDir: string;
   /** Whether changes of 4 or more voters need a certificate. Default: yes if the saved cluster had 4 or more. */
   readonly guardMembership?: boolean | undefined;
+  /** Whether to import the history beside the file. Default: if it is there. */
+  readonly history?: boolean | undefined;
   readonly recovery?: Genesis['recovery'];
   readonly earlierRecoveries?: number | undefined;
 };
@@ -40,6 +42,7 @@ export interface Restored {
   readonly genesis: Genesis;
   /** Kinds of data that the file doesn't contain. */
   readonly leftOut: readonly string[];
+  readonly history: HistoryContents | undefined;
 }
 
 /**
@@ -48,7 +51,7 @@ export interface Restored {
  * @throws CliError if the file is damaged or the directory isn't empty.
  */
 export async function restoreCluster(
-  { file, dataDir, guardMembership, recovery, earlierRecoveries, ...node }: RestorePlan,
+  { file, dataDir, guardMembership, history: wantsHistory, recovery, earlierRecoveries, ...node }: RestorePlan,
   load = loadFile,
 ): Promise<Restored> {
   if (!isName(node.name)) throw usageError(`${node.name} is not a name`, 'use letters, digits and . _ : @ -');
@@ -62,12 +65,16 @@ export async function restoreCluster(
       ...clusterOf({ nodeId, name: node.name, ...addresses }, guardMembership ?? configuration.voters.length >= 4),
       ...(recovery && { recovery }),
     };
+    const owner = { ...saved.header, to: saved.state.history.to };
+    const hasHistory = wantsHistory ?? (await isThere(historyBeside(file)));
+    const history = hasHistory ? await restoreHistory(historyBeside(file), owner, { dataDir, clusterId: genesis.clusterId }) : undefined;
+    if (!hasHistory) saved.state.history.beginAt(saved.index);
     await foundStore({ dataDir, genesis, nodeId }, saved, earlierRecoveries);
     await writeDurably(join(dataDir, 'genesis.json'), jsonText(genesis), 0o644);
     const keys = { 'http-host': node.httpHost, 'http-port': node.httpPort, 'peer-host': node.peerHost, 'peer-port': node.peerPort };
     // Written last, because a directory without it doesn't start.
     await writeDurably(join(dataDir, 'node.toml'), nodeToml({ name: node.name, genesis: 'genesis.json', ...keys }), 0o644);
-    return { genesis, leftOut };
+    return { genesis, leftOut, history };
   });
   await giveToOwner(dataDir);
   return restored;
@@ -165,7 +172,7 @@ export async function readNode(dataDir: string) {
  * @throws StorageError if the directory is in use; CliError if root must not follow a link in it.
  */
 export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Promise<T> {
-  await checkLinks(dataDir, (name) => name === 'store' || name === 'lock' || name.startsWith(asidePrefix));
+  await checkLinks(dataDir, (name) => name === 'store' || name === 'history' || name === 'lock' || name.startsWith(asidePrefix));
   const foreign = await foreignIn(dataDir);
   try {
     const release = await lockDirectory(dataDir);

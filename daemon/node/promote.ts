@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Genesis, guardsMembership, readStoredLog, type StoppedLog } from '../../src/index.ts';
+import { continueHistory, type Genesis, guardsMembership, type HistoryRecord, readStoredLog, type StoppedLog } from '../../src/index.ts';
 import { flawOfSignatures, type PromotionRequest, sealBytes } from '../../src/verify/promotion.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
@@ -49,11 +49,11 @@ async function survivorOf({ dataDir, signal }: Plan, log?: StoppedLog) {
 }
 
 /** @throws CliError; StorageError when the store is in use or damaged. */
-async function readLog({ dataDir }: Plan): Promise<StoppedLog> {
+async function readLog({ dataDir }: Plan, records?: HistoryRecord[]): Promise<StoppedLog> {
   const { genesis, nodeId } = await readNode(dataDir);
   await checkRecovered(dataDir, genesis);
   await checkInPlace(dataDir);
-  return await readStoredLog({ dataDir, genesis, nodeId });
+  return await readStoredLog({ dataDir, genesis, nodeId }, records);
 }
 
 const endOf = ({ state: _state, voters: _voters, commitIndex: _commitIndex, ...end }: StoppedLog): LogEnd => end;
@@ -87,9 +87,9 @@ async function movedAside(dataDir: string): Promise<readonly string[]> {
 }
 
 /** Reads the log and passes the guard. `facts` are the fields of a request that must still be true when it is used. */
-async function prepare(plan: Plan) {
+async function prepare(plan: Plan, records?: HistoryRecord[]) {
   const { dataDir } = plan;
-  const log = await readLog(plan);
+  const log = await readLog(plan, records);
   const { genesis, nodeId, members, listed } = await survivorOf(plan, log);
   const [{ state }, end] = [log, endOf(log)];
   if (end.index === 0) {
@@ -139,7 +139,8 @@ export const promoteNode = (plan: Plan, signed: PromotionRequest | undefined): P
         `this request was carried out already: the node is in cluster ${present.clusterId}; nothing was changed`,
         `run \`quorate start --data-dir ${dataDir}\``,
       );
-    const { genesis, state, end, facts, oldMembers, founder } = await prepare(plan);
+    const records: HistoryRecord[] = [];
+    const { genesis, state, end, facts, oldMembers, founder } = await prepare(plan, records);
     const { recovery, cell, promotions = [] } = genesis;
     const atMs = Date.now();
     if (signed !== undefined) checkSigned(signed, facts, genesis, atMs);
@@ -153,6 +154,8 @@ export const promoteNode = (plan: Plan, signed: PromotionRequest | undefined): P
       promotions: [...promotions, { ...request, atMs, seal, oldMembers }],
     };
     const old = await replaceCluster(dataDir, next, { state, index: end.index }, plan.earlierRecoveries);
+    // A broken history must not hold up the cluster. The node reports what it lacks as a gap.
+    await continueHistory({ dataDir, clusterId: next.clusterId, formerId: genesis.clusterId }, records, state.history.to).catch(() => {});
     return { genesis: next, kept: old, end, lastWriteMs: state.ts };
   });
 

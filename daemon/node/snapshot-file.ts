@@ -2,7 +2,16 @@ import { createReadStream } from 'node:fs';
 import { link, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { codeOf } from '../../src/core/errors.ts';
-import { inspectSnapshot, loadSnapshot, type SnapshotContents, SnapshotFileError, syncPath } from '../../src/index.ts';
+import {
+  type HistoryOwner,
+  importHistory,
+  inspectSnapshot,
+  loadSnapshot,
+  readHistoryFile,
+  type SnapshotContents,
+  SnapshotFileError,
+  syncPath,
+} from '../../src/index.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
 import { alreadyExists, isThere } from '../cli/files.ts';
 
@@ -11,7 +20,27 @@ import { alreadyExists, isThere } from '../cli/files.ts';
  *
  * @throws CliError if the file exists or the snapshot is incomplete.
  */
-export async function saveSnapshot(path: string, body: AsyncIterable<Uint8Array>, makeLink = link): Promise<SnapshotContents> {
+export const saveSnapshot = (path: string, body: AsyncIterable<Uint8Array>, makeLink = link): Promise<SnapshotContents> =>
+  saveChecked('snapshot', path, body, inspectSnapshot, makeLink);
+
+/** The file with the history that belongs to a snapshot file. */
+export const historyBeside = (path: string): string => `${path}.history`;
+
+export type HistoryContents = Awaited<ReturnType<typeof readHistoryFile>>;
+
+/** Like `saveSnapshot`. */
+export const saveHistory = (path: string, body: AsyncIterable<Uint8Array>, owner: HistoryOwner): Promise<HistoryContents> =>
+  saveChecked('history', path, body, (source) => readHistoryFile(source, owner), link);
+
+type Read<T> = (source: AsyncIterable<Uint8Array>) => Promise<T>;
+
+async function saveChecked<T>(
+  what: string,
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  check: Read<T>,
+  makeLink: typeof link,
+): Promise<T> {
   // Another command may be saving to the same path.
   const partial = `${path}.${process.pid}.partial`;
   try {
@@ -22,19 +51,19 @@ export async function saveSnapshot(path: string, body: AsyncIterable<Uint8Array>
     } finally {
       await file.close();
     }
-    const contents = await inspectSnapshot(createReadStream(partial));
+    const contents = await check(createReadStream(partial));
     await nameAnew(partial, path, makeLink);
     await syncPath(dirname(path));
     return contents;
   } catch (error) {
     if (error instanceof SnapshotFileError)
-      throw new CliError(exitCodes.error, `the snapshot is incomplete: ${error.message}`, 'retry, or ask another node', {
+      throw new CliError(exitCodes.error, `the ${what} is incomplete: ${error.message}`, 'retry, or ask another node', {
         cause: error,
       });
     if (error instanceof CliError) throw error;
     const isOfDisk = error instanceof Error && 'syscall' in error;
     const next = isOfDisk ? 'name a file that this user may write, on a disk with free space' : 'retry, or ask another node';
-    throw new CliError(exitCodes.error, `the snapshot could not be saved: ${messageOf(error)}`, next, { cause: error });
+    throw new CliError(exitCodes.error, `the ${what} could not be saved: ${messageOf(error)}`, next, { cause: error });
   } finally {
     await rm(partial, { force: true });
   }
@@ -56,13 +85,22 @@ export const inspectFile = (path: string): Promise<SnapshotContents> => reading(
 /** @throws CliError when the file can't be read or is damaged. */
 export const loadFile = (path: string): ReturnType<typeof loadSnapshot> => reading(path, loadSnapshot);
 
-async function reading<T>(path: string, read: (source: AsyncIterable<Uint8Array>) => Promise<T>): Promise<T> {
+/** @throws CliError when the file can't be read, is damaged, or belongs to another snapshot. */
+export const inspectHistory = (path: string, owner: HistoryOwner): Promise<HistoryContents> =>
+  reading(path, (source) => readHistoryFile(source, owner), 'history');
+
+/** @throws CliError as `inspectHistory` does. */
+export const restoreHistory = (path: string, owner: HistoryOwner, place: Parameters<typeof importHistory>[0]): Promise<HistoryContents> =>
+  reading(path, (source) => importHistory(place, source, owner), 'history');
+
+async function reading<T>(path: string, read: Read<T>, what = 'snapshot'): Promise<T> {
   try {
-    return await read(createReadStream(path, { highWaterMark: 1024 * 1024 }));
+    // Opened on demand, because the error of a stream that no one reads yet would end the process.
+    return await read({ [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1024 * 1024 })[Symbol.asyncIterator]() });
   } catch (error) {
     if (error instanceof SnapshotFileError)
-      throw new CliError(exitCodes.error, `the snapshot ${path} can't be used: ${error.message}`, 'use another copy', { cause: error });
-    throw new CliError(exitCodes.error, `the snapshot ${path} can't be read: ${messageOf(error)}`, 'check its name and its mode', {
+      throw new CliError(exitCodes.error, `the ${what} ${path} can't be used: ${error.message}`, 'use another copy', { cause: error });
+    throw new CliError(exitCodes.error, `the ${what} ${path} can't be read: ${messageOf(error)}`, 'check its name and its mode', {
       cause: error,
     });
   }

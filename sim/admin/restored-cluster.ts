@@ -49,7 +49,9 @@ export interface Aftermath {
 const patienceUs = 30_000_000;
 /** The kinds of records that a restore keeps as they are. */
 const kept: ReadonlySet<unknown> = new Set(
-  'key task sibling purged orphan agent session results idempotent queue routes schedule message mailbox reservation'.split(' '),
+  'key task sibling purged orphan agent session results idempotent queue routes schedule message mailbox reservation history erasure'.split(
+    ' ',
+  ),
 );
 /** It changes these, and drops all others. */
 const changed: ReadonlySet<unknown> = new Set(['state', 'seat', 'end']);

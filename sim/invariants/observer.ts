@@ -45,7 +45,9 @@ class Watched implements NodeView {
 const maxIdBytes = 1000;
 
 /** The hooks that a replica calls. */
-export type Checks = Required<Pick<ReplicaPorts, 'onApplied' | 'onConfiguration' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled'>>;
+export type Checks = Required<
+  Pick<ReplicaPorts, 'onApplied' | 'onConfiguration' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'onSnapshotTaken'>
+>;
 
 /**
  * Passes all events of a world to the invariants that ask for them. Keeps the facts that they share: the contents of
@@ -145,7 +147,7 @@ export class Observer {
 
   checks(id: NodeId): Checks {
     const node = this.#at(id);
-    const { onApplied, onConfiguration, onCommand, onGuarded, onMessage, onStep, onSnapshotInstalled } = this.#tell;
+    const { onApplied, onConfiguration, onCommand, onGuarded, onMessage, onStep, onSnapshotInstalled, onSnapshotTaken } = this.#tell;
     return {
       onApplied: (entry) => {
         if (node.isRewritten) return;
@@ -172,6 +174,9 @@ export class Observer {
         if (message.type !== 'RequestVoteResponse' && message.type !== 'AppendEntriesResponse') return;
         for (const each of onStep) each.onStep?.(node, from, message);
       },
+      onSnapshotTaken: (meta) => {
+        if (!node.isRewritten) for (const each of onSnapshotTaken) each.onSnapshotTaken?.(node, meta);
+      },
       onInstalled: (meta, state) => {
         for (const each of onSnapshotInstalled) each.onSnapshotInstalled?.(node, meta, state);
       },
@@ -182,7 +187,7 @@ export class Observer {
   watch(id: NodeId, store: RaftStore): RaftStore {
     const node = this.#at(id);
     const { disk } = node;
-    const { onSaving, onSnapshotTaken, onSnapshotWritten } = this.#tell;
+    const { onSaving, onSnapshotWritten } = this.#tell;
     return {
       save: (batch, done) => {
         if (!node.isRewritten) for (const each of onSaving) each.onSaving?.(node, batch);
@@ -200,7 +205,6 @@ export class Observer {
       },
       saveSnapshot: (meta, chunks, done) => {
         if (node.isRewritten) return store.saveSnapshot(meta, chunks, done);
-        for (const each of onSnapshotTaken) each.onSnapshotTaken?.(node, meta);
         let print = 0;
         const printed = function* (): Generator<Uint8Array> {
           for (const chunk of chunks) {

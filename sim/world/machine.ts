@@ -13,6 +13,7 @@ import type { Voting } from '../../src/voting/votes.ts';
 import type { Door } from '../clients/people.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
+import { HistoryDisk } from '../storage/history-disk.ts';
 import { DiskFailure, isDiskFailure, type OpenedDisk, type SimulatedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
@@ -28,6 +29,8 @@ import { delaySnapshots } from './slow-snapshots.ts';
 
 /** Time after which a supervisor restarts a process that ended. */
 const supervisorUs = 300_000;
+/** Half the time of a write of the history. It is not drawn, so that the history leaves the log's times alone. */
+const historyWriteUs = 150;
 const unknownKey = 'corrupt';
 
 /** The part of the world that a machine uses. */
@@ -62,6 +65,7 @@ export class Machine {
   readonly index: number;
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
+  readonly historyDisk = new HistoryDisk();
   /** The newest state version that its program knows, from the next start on. */
   release: number;
   olderCopy: OlderCopy | undefined;
@@ -202,6 +206,10 @@ export class Machine {
         settings,
         clock: this.#clock,
         randomOf: (part) => randoms[part],
+        historyEngine: this.historyDisk.openedBy({
+          later: (job) => processor.after(Math.round(this.#slowUs / 2) + historyWriteUs, job),
+          soon: (job) => processor.after(20, job),
+        }),
         roster: this.disk.files.roster,
         onRoster: (roster) => {
           this.disk.files.roster = roster;
@@ -447,6 +455,7 @@ export class Machine {
     if (isLoss) this.#world.counts.lostDisks++;
     else this.#world.counts.bitFlips++;
     this.#world.trace.event(isLoss ? 'lose' : 'flip', this.index);
+    if (isLoss) this.historyDisk.wipe();
     this.disk[how](this.#parts.damageRandom('flip'));
   }
 

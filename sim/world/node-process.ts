@@ -24,6 +24,7 @@ import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { bugIn } from '../violation.ts';
 import { type Build, buildOf, ownBuild } from './build.ts';
+import { historyLimitsOf } from './history-limits.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
 import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './vote-keys.ts';
@@ -81,7 +82,10 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
   };
 }
 
-export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'onRoster' | 'onFatal'>, Pick<AssemblyOptions, 'roster'> {
+export interface ProcessParts
+  extends Start,
+    Pick<AssemblyPorts, 'randomOf' | 'onRoster' | 'onFatal' | 'historyEngine'>,
+    Pick<AssemblyOptions, 'roster'> {
   readonly index: number;
   readonly id: NodeId;
   readonly settings: NodeSettings;
@@ -155,6 +159,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     gossip: { carrier: 'mesh' },
     autoApprove: [settings.hasAutopilot ? 'autopilot' : 'membership'],
     storeCheckMs,
+    history: historyLimitsOf(index),
     isUnwatched: settings.isUnwatched,
   };
 }
@@ -210,6 +215,7 @@ export class NodeProcess {
         store,
         watchedStore: observer?.watch(id, store) ?? store,
         files,
+        historyEngine: parts.historyEngine,
         onRoster: (roster) => parts.onRoster(roster),
         disk: Object.assign(this.space, { isHeapFull: false }),
         keys: this.#keys,

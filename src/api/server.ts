@@ -33,6 +33,7 @@ import { chaosRoutes } from './routes/chaos.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
+import { historyRoutes } from './routes/history.ts';
 import { holdingsRoute } from './routes/holdings.ts';
 import { kvRoutes } from './routes/kv.ts';
 import { layoutRoutes } from './routes/layout.ts';
@@ -131,6 +132,7 @@ async function routesOf(
     ...taskRoutes(node),
     holdingsRoute(node),
     ...treeRoutes(node),
+    ...historyRoutes(node).map(administered),
     ...queueRoutes(node),
     ...queueStatsRoutes(node),
     ...groupRoutes(node),

@@ -1,3 +1,4 @@
+import { weightOfJson } from '../core/json-text.ts';
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
 import { restAt } from '../registry/agent.ts';
@@ -7,14 +8,15 @@ import { trialTsOf } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { reasonsOf } from '../tasks/gates/explain.ts';
 import { isOmitted } from '../tasks/handed-texts.ts';
-import { type Amounts, isWaiting, type Task } from '../tasks/task.ts';
+import { type Amounts, durationMsOf, isHeld, isWaiting, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
+import { spentBy } from '../tasks/usage.ts';
 import { shownJson } from './text.ts';
 
-type Viewer = Pick<NodeService, 'state' | 'logTs'>;
+export type Viewer = Pick<NodeService, 'state' | 'logTs'>;
 
 export const dateOf = (ts: number | undefined): string | undefined => (ts === undefined ? undefined : new Date(ts).toISOString());
 
-const amountsView = (amounts: Amounts): Record<string, number> =>
+export const amountsView = (amounts: Amounts): Record<string, number> =>
   Object.fromEntries([...amounts].map(([unit, amount]) => [unit, amount / 1e6]));
 
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
@@ -39,6 +41,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
   } = task;
   const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, usage, asked } = task.extras ?? {};
   const waits = isWaiting(state);
+  const spent = spentBy(task);
   return {
     id,
     type,
@@ -65,6 +68,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     traceparent,
     baggage,
     usage: usage && amountsView(usage.amounts),
+    spent: spent && amountsView(spent),
     waitsFor: waits ? reasonsOf(node.state(), task, node.logTs()) : undefined,
     priority,
     maxAttempts,
@@ -74,7 +78,10 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     createdIndex,
     retriedIndex: task.extras?.retriedIndex,
     createdAt: dateOf(task.createdTs),
-    assignedAt: dateOf(task.assignedTs),
+    assignedAt: isHeld(state) ? dateOf(task.assignedTs) : undefined,
+    startedAt: dateOf(task.assignedTs),
+    waitedMs: waitedMsOf(task),
+    durationMs: durationMsOf(task),
     endedAt: dateOf(task.endedTs),
     deadlineAt: dateOf(task.deadlineTs),
     notBeforeAt: waits && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
@@ -150,7 +157,7 @@ function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs 
 }
 
 /** Limit on the characters, or the `weightOfJson`, of one page: serializing more would delay the node's heartbeats. */
-const maxPageText = 4 * 1024 * 1024;
+export const maxPageText = 4 * 1024 * 1024;
 
 /** A page of a small table, in the order of its names. */
 export function pageByName<T>(
@@ -162,6 +169,10 @@ export function pageByName<T>(
   const last = rest.length > limit ? rest[limit - 1] : undefined;
   return { items: rest.slice(0, limit), cursor: last === undefined ? undefined : nameOf(last) };
 }
+
+/** The part of that which a task takes. */
+export const weightOfTask = (task: Task): number =>
+  weightOfJson(task.payload) + weightOfJson(task.result) + (task.extras === undefined ? 0 : otherTextOf(task));
 
 /** The first items of a page that fit into one response; at least one. */
 export function fitting<T>(items: readonly T[], lengthOf: (item: T) => number): readonly T[] {

@@ -208,6 +208,16 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   readonly backoff: { readonly baseMs: number; readonly factor: number; readonly maxMs: number };
   readonly createdIndex: number;
   readonly createdAt: string;
+  /** Start of the attempt that runs, or with which the task has ended, and how long the task was due before it. */
+  readonly startedAt?: string;
+  readonly waitedMs?: number;
+  /** Of the attempt with which it has ended. */
+  readonly durationMs?: number;
+  /** Usage of all its attempts since the last retry by hand. */
+  readonly spent?: Readonly<Record<string, number>>;
+  /** Set if it was read from the history. A later end may lie in one of the `gaps`. */
+  readonly archived?: true;
+  readonly gaps?: readonly { readonly from: string; readonly to: string }[];
   readonly endedAt?: string;
   readonly deadlineAt?: string;
   /** A waiting task's next attempt doesn't begin before this time, because of its delay or a failure. */

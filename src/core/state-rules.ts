@@ -158,4 +158,6 @@ export const versionWith = {
   runsInSnapshots: 6,
   /** The last node that `AssignTasks` names also delivers all further tasks. */
   lastNodeDelivers: 6,
+  /** `apply` writes the records of the history. A task keeps its last start, and the usage of earlier attempts. */
+  history: 6,
 } as const;

@@ -2,12 +2,14 @@ import type { Clock, Timers } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
+import type { HistoryLimits } from '../history/limits.ts';
 import type { LeaderMove } from '../placement/leader-choice.ts';
 import type { NodeKeys } from '../replica/audit/log-head.ts';
 import type { Guard } from '../replica/guarded/guard.ts';
 import type { PromotionPorts, Promotions } from '../replica/leader/promotions.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica/replica-options.ts';
 import type { ClusterState } from '../state/state.ts';
+import type { HistoryEngine } from '../storage/history-engine.ts';
 import type { SmallFiles, Start } from '../storage/start-files.ts';
 import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from '../storage/store.ts';
 import type { PeerTransport } from '../transport/libp2p-transport.ts';
@@ -33,6 +35,7 @@ export interface AssemblyOptions extends Start {
   readonly gossip: GossipSettings;
   readonly autoApprove: readonly string[];
   readonly storeCheckMs: number;
+  readonly history: HistoryLimits;
   /** Only in simulations: the node neither watches its links nor gossips. Raft must be right without them. */
   readonly isUnwatched?: boolean;
 }
@@ -57,10 +60,11 @@ export interface AssemblyPorts {
   readonly store: RaftStore & VoteStore & Checkable;
   /** The same store, for the replica. Its writes are measured or checked. */
   readonly watchedStore: RaftStore;
+  readonly historyEngine: HistoryEngine;
   readonly files: SmallFiles;
   /** Must save the roster durably for the next start. */
   onRoster(roster: Roster): void;
-  readonly disk: StatusParts['disk'] & Pick<DiskSpace, 'shortage' | 'isHeapFull'>;
+  readonly disk: StatusParts['disk'] & Pick<DiskSpace, 'shortage' | 'freeBytes' | 'isHeapFull'>;
   readonly keys: NodeKeys;
   /** True for an id that a node can have. */
   isNodeId(text: string): boolean;
@@ -74,7 +78,16 @@ export interface AssemblyPorts {
   readonly checks?: {
     readonly replica: Pick<
       ReplicaPorts,
-      'onConfiguration' | 'onApplied' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'isVoter' | 'approvalOf' | 'outboxOf'
+      | 'onConfiguration'
+      | 'onApplied'
+      | 'onCommand'
+      | 'onGuarded'
+      | 'onStep'
+      | 'onInstalled'
+      | 'onSnapshotTaken'
+      | 'isVoter'
+      | 'approvalOf'
+      | 'outboxOf'
     >;
     readonly partition: PartitionChecks;
     /** Makes promotions that check their own work. */

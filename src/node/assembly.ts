@@ -1,4 +1,5 @@
 import type { NodeId } from '../core/ids.ts';
+import { TaskHistory } from '../history/history.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { Promotions } from '../replica/leader/promotions.ts';
 import { Replica } from '../replica/replica.ts';
@@ -9,6 +10,7 @@ import type { Voting } from '../voting/votes.ts';
 import { isBroadcastFrame } from '../wire/broadcast.ts';
 import { priceOfUrgent } from '../wire/frame-price.ts';
 import { isGossipFrame } from '../wire/gossip.ts';
+import { isHistoryFrame } from '../wire/history.ts';
 import { isOutputFrame } from '../wire/output.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from './assembly-ports.ts';
@@ -16,6 +18,7 @@ import { splitOf } from './placement/autopilot.ts';
 import { Broadcasts, recipientsAt } from './work/broadcasts.ts';
 import { layoutOf } from './members/genesis.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
+import { HistoryService } from './history/history-service.ts';
 import { LocalService } from './local-service.ts';
 import { NodePlacement } from './placement/node-placement.ts';
 import { NodePartition } from './partition/node-partition.ts';
@@ -35,6 +38,7 @@ export class Assembly {
   /** For the HTTP API and the stream. */
   readonly service: LocalService;
   readonly peers: Peers;
+  readonly history: TaskHistory;
   readonly partition: NodePartition;
   readonly gossip: NodeGossip;
   readonly storeCheck: StoreCheck;
@@ -54,6 +58,7 @@ export class Assembly {
     const { clock, files, logger } = ports;
     this.#budgets = new Budgets<NodeId>(clock, undefined, (peer) => this.#connections?.rest(peer));
     this.startCount = new StartCount({ files, boot: options.boot, logger, onFatal: (error) => ports.onFatal(error) });
+    this.history = this.#makeHistory();
     this.replica = this.#makeReplica(contents);
     this.storeCheck = this.#makeStoreCheck();
     this.peers = this.#makePeers();
@@ -94,6 +99,7 @@ export class Assembly {
     this.#epochs?.follow();
     this.votes?.tick();
     this.service.tick();
+    this.history.tick();
     // Last, so that the frames of the other parts leave in one write with its heartbeats.
     this.replica.tick();
   }
@@ -104,6 +110,7 @@ export class Assembly {
     this.partition.stop();
     this.peers.stop();
     this.replica.stop();
+    this.history.stop();
     this.#epochs?.stop();
     return this.gossip.stop();
   }
@@ -113,6 +120,7 @@ export class Assembly {
     if (isGossipFrame(frame)) this.gossip.onFrame(from, frame);
     else if (isBroadcastFrame(frame)) this.#serve(from, frame, this.#broadcasts);
     else if (isOutputFrame(frame)) this.#serve(from, frame, this.service.outputs);
+    else if (isHistoryFrame(frame)) this.#serve(from, frame, this.history);
     else this.#deliver(from, frame);
   }
 
@@ -170,6 +178,7 @@ export class Assembly {
         flush: () => this.#connections?.flush(),
         linkVersion: (to) => this.#connections?.linkVersion(to),
         store: ports.watchedStore,
+        history: this.history,
         clock,
         random: ports.randomOf('replica'),
         keys,
@@ -210,6 +219,35 @@ export class Assembly {
       stored,
       state,
     );
+  }
+
+  /** The other members that this node hears. */
+  readonly #heard = (): readonly NodeId[] => {
+    const { id, links } = this.replica;
+    const others = this.peers.members().flatMap(({ nodeId }) => (nodeId === id ? [] : nodeId));
+    return others.filter((node) => links.isReachable(node, this.#ports.clock.monotonicMs()));
+  };
+
+  #makeHistory(): TaskHistory {
+    const { historyEngine, disk, clock, timers, logger } = this.#ports;
+    const { id, clusterId, clusterTag } = this.#options.replica;
+    return new TaskHistory({
+      clusterId,
+      formerIds: (this.#options.genesis.promotions ?? []).flatMap(({ nodeId, oldCluster }) => (nodeId === id ? oldCluster : [])),
+      clusterTag,
+      limits: this.#options.history,
+      engine: historyEngine,
+      state: () => this.replica.state,
+      logTs: () => this.replica.requests.logTs,
+      isSound: () => !this.replica.divergence.isDiverged && !this.replica.divergence.audit.isOdd,
+      // The measured space, because a disk that only pretends to be full must cost no records.
+      space: () => ({ ...disk.status, freeBytes: disk.freeBytes }),
+      heard: this.#heard,
+      send: (to, frame) => this.#transmit(to, frame),
+      clock,
+      timers,
+      logger,
+    });
   }
 
   #makeStoreCheck(): StoreCheck {
@@ -335,14 +373,11 @@ export class Assembly {
 
   #makeBroadcasts(): Broadcasts {
     const { replica } = this;
-    const { id, links, liveness } = replica;
+    const { id, liveness } = replica;
     return new Broadcasts({
       clusterTag: this.#options.replica.clusterTag,
       clock: this.#ports.clock,
-      heard: () => {
-        const others = this.peers.members().flatMap(({ nodeId }) => (nodeId === id ? [] : nodeId));
-        return others.filter((node) => links.isReachable(node, this.#ports.clock.monotonicMs()));
-      },
+      heard: this.#heard,
       agentsOf: (address) => recipientsAt(replica.state, address),
       isHere: (agent) => {
         const known = replica.state.registry.get(agent);
@@ -377,6 +412,7 @@ export class Assembly {
       metrics,
       traced,
       broadcasts: this.#broadcasts,
+      history: new HistoryService({ history: this.history, replica, clusterId: genesis.clusterId, nameOf: (node) => peers.nameOf(node) }),
       send: (to, frame) => this.#transmit(to, frame),
       clock,
       timers,

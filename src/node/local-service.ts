@@ -24,6 +24,8 @@ import { copyMetrics } from './telemetry/copy-metrics.ts';
 import type { Trail } from '../replica/audit/trail.ts';
 import { type ToldEvent, toldOf } from '../replica/event-log.ts';
 import { clusterTag, type Genesis } from './members/genesis.ts';
+import type { HistoryService } from './history/history-service.ts';
+import { historyMetrics } from './telemetry/history-metrics.ts';
 import type { BadGuard } from '../replica/liars/door.ts';
 import type { Guard } from '../replica/guarded/guard.ts';
 import { changeContext, enactment } from '../wire/guarded.ts';
@@ -87,6 +89,7 @@ interface ServiceParts extends StatusParts {
   readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
   readonly traced: NodeService['traced'];
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
+  readonly history: HistoryService;
   /** Sends a frame to a peer. */
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly clock: Clock;
@@ -100,6 +103,7 @@ interface ServiceParts extends StatusParts {
 export class LocalService implements NodeService {
   readonly queueStats: QueueStats;
   readonly outputs: TaskOutputs;
+  readonly history: HistoryService;
   readonly steps: UpgradeSteps;
   readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
@@ -113,6 +117,7 @@ export class LocalService implements NodeService {
     this.#parts = parts;
     this.#replica = parts.replica;
     this.traced = parts.traced;
+    this.history = parts.history;
     this.steps = new UpgradeSteps(parts.replica, parts.clock, this);
     this.cells = bookOf(parts.genesis, () => parts.peers.members());
     const { events } = parts.replica;
@@ -162,7 +167,12 @@ export class LocalService implements NodeService {
   }
 
   async metrics(): Promise<string> {
-    return (await this.#parts.metrics.text()) + workMetrics(this.state(), this.queueStats, this.logTs()) + copyMetrics(this.state().copies);
+    return (
+      (await this.#parts.metrics.text()) +
+      workMetrics(this.state(), this.queueStats, this.logTs()) +
+      copyMetrics(this.state().copies) +
+      historyMetrics(this.history.status())
+    );
   }
 
   get partition(): ServiceParts['partition'] {

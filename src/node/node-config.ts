@@ -29,6 +29,8 @@ export interface NodeConfig {
   readonly electionTimeoutMs: number;
   /** Bytes of log that trigger a snapshot. */
   readonly snapshotBytes: number;
+  /** Quota of the history. By default 2 GiB. */
+  readonly historyBytes?: number;
   /** Interval of the checks for damage on the disk. By default a week. */
   readonly storeCheckMs?: number;
   /**

@@ -4,7 +4,9 @@ import { everyTick, systemClock, systemTimers } from '../core/system-time.ts';
 import { createAgreementKey, nodeHashes, signingKey, verifySignature } from '../crypto/node.ts';
 import type { SealKey } from '../crypto/sealing.ts';
 import type { Random } from '../core/random.ts';
+import { usualHistoryLimits } from '../history/limits.ts';
 import { filesIn } from '../storage/files.ts';
+import { LevelHistory } from '../storage/level-history.ts';
 import { openNodeStore } from '../storage/node-store.ts';
 import type { OpenedStore } from '../storage/opening.ts';
 import { promiseOf } from '../storage/routine.ts';
@@ -112,7 +114,8 @@ function optionsOf({ config, identity, boot, lastBoot }: NodeOrigin): AssemblyOp
     requestTimeoutMs,
     holdUpgrade,
   };
-  return { replica, name, version, genesis, roster, labels: config.labels, boot, lastBoot, gossip, autoApprove, storeCheckMs };
+  const history = { ...usualHistoryLimits, maxBytes: config.historyBytes ?? usualHistoryLimits.maxBytes };
+  return { replica, name, version, genesis, roster, labels: config.labels, boot, lastBoot, gossip, autoApprove, storeCheckMs, history };
 }
 
 /**
@@ -125,6 +128,7 @@ export class Node {
   readonly peers: Peers;
   readonly #assembly: Assembly;
   readonly #store: RaftStore;
+  readonly #history: LevelHistory;
   readonly #disk: DiskSpace;
   readonly #shares: ShareHolder;
   readonly #reached: ReachedFile;
@@ -141,6 +145,7 @@ export class Node {
     // No closure may name `opened`: it has the whole log that the start has read.
     const { store } = opened;
     this.#store = metrics.timed(store);
+    this.#history = new LevelHistory(dataDir);
     this.#reached = new ReachedFile(dataDir, logger);
     this.#disk = new DiskSpace({
       dataDir,
@@ -160,6 +165,7 @@ export class Node {
         logger,
         store,
         watchedStore: this.#store,
+        historyEngine: this.#history,
         files: filesIn(dataDir),
         onRoster: (roster) => config.onRoster?.(roster),
         disk: this.#disk,
@@ -250,6 +256,7 @@ export class Node {
     await this.#assembly.stop();
     await this.#transport?.stop();
     await this.#reached.written;
+    await this.#history.close();
     await this.#store.close();
     await farewell;
   }

@@ -13,6 +13,8 @@ import type { Guard } from '../replica/guarded/guard.ts';
 import type { Voting } from '../voting/votes.ts';
 import type { CellBook } from './members/cell-book.ts';
 import type { DiskStatus } from './disk/shortage.ts';
+import type { EndScan, EndVisitor, Lookup, ReadOutcome, RecordVisitor } from '../history/queries.ts';
+import type { HistoryStatus } from '../history/history.ts';
 import type { Genesis, CurrentMember } from './members/genesis.ts';
 import type { HandedTask, ClaimRequest } from '../replica/work/claims.ts';
 import type { AgentEvidence, EffectiveStatus } from '../replica/work/liveness.ts';
@@ -216,6 +218,21 @@ export interface TokenBounds extends RequestBounds {
   readonly by?: string | undefined;
 }
 
+/**
+ * A node's history of tasks, as of its applied state. Reads throw a `QuorateError`: `unavailable` if they have passed a
+ * gap whose records another member has, `overloaded` if too many wait, and `upgrade_unfinished`.
+ */
+export interface NodeHistory {
+  scan(scan: EndScan, visit: EndVisitor, bounds?: TokenBounds): Promise<ReadOutcome>;
+  lookup(lookup: Lookup, visit: RecordVisitor, bounds?: TokenBounds): Promise<ReadOutcome>;
+  /** The status, once the database is open. */
+  report(bounds?: TokenBounds): Promise<HistoryStatus>;
+  /** The file with the records before a position, for the snapshot of an index. */
+  file(snapshot: { readonly index: LogIndex; readonly to: number }, bounds?: TokenBounds): Promise<AsyncIterable<Uint8Array>>;
+  /** @throws QuorateError if a voter has yet to copy records that this member has. */
+  checkLeaving(member: NodeId): Promise<void>;
+}
+
 export interface SubmitOptions extends TokenBounds {
   readonly idempotencyKey?: string | undefined;
 }
@@ -358,6 +375,7 @@ export interface NodeService {
   readonly queueStats: Pick<QueueStats, 'lastHour'>;
   /** The log's present time, as well as this node knows it. */
   logTs(): number;
+  readonly history: NodeHistory;
   /** The progress that the task's agent last reported; undefined if none, or if it no longer has the task. */
   progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined;
   /** The output of the attempt with this fence from an offset on, as far as the nodes that answer still have it. */

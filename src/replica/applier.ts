@@ -7,6 +7,7 @@ import type { CommandResult } from '../state/results.ts';
 import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
 import type { StateEvent } from '../tasks/events.ts';
+import type { HistoryRecord } from '../tasks/history-records.ts';
 import type { ClusterState } from '../state/state.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import type { GuardedLog } from './guarded/guarded-log.ts';
@@ -33,7 +34,7 @@ export interface ApplierListener {
   onConfiguration(index: LogIndex): void;
   onEntry(entry: Entry): void;
   /** Some entries were applied. `membersChanged` is set if one of them changed the configuration or the members. */
-  onApplied(events: readonly StateEvent[], membersChanged: boolean): void;
+  onApplied(events: readonly StateEvent[], membersChanged: boolean, kept: readonly HistoryRecord[]): void;
 }
 
 /**
@@ -195,6 +196,7 @@ export class Applier {
     const { members } = this.#state;
     const { version } = members;
     const events: StateEvent[] = [];
+    const kept: HistoryRecord[] = [];
     let commands = 0;
     let membersChanged = false;
     const endMs = clock.monotonicMs() + sliceMs;
@@ -204,9 +206,9 @@ export class Applier {
       this.#next++;
       this.#bytes -= entry.data.length;
       commands += entry.count;
-      if (entry.kind === 'command') this.#applyCommands(entry, events);
+      if (entry.kind === 'command') this.#applyCommands(entry, events, kept);
       else if (entry.kind === 'rejoin') guarded.onRejoin(entry, this.#state);
-      else if (entry.kind === 'guarded') this.#listener.onGuarded(entry, guarded.apply(entry, this.#state, events));
+      else if (entry.kind === 'guarded') this.#listener.onGuarded(entry, guarded.apply(entry, this.#state, events, kept));
       else if (entry.kind === 'configuration') {
         guarded.onConfiguration(entry, this.#state, events);
         this.#listener.onConfiguration(entry.index);
@@ -229,10 +231,10 @@ export class Applier {
         turns.ask();
       });
     }
-    this.#listener.onApplied(events, membersChanged || members.version !== version);
+    this.#listener.onApplied(events, membersChanged || members.version !== version, kept);
   }
 
-  #applyCommands(entry: Entry, events: StateEvent[]): void {
+  #applyCommands(entry: Entry, events: StateEvent[], kept: HistoryRecord[]): void {
     const { counters, logger, knownVersion } = this.#parts;
     const decoded = decodeEntry(entry.data, this.#proposed.get(entry.data));
     this.#proposed.delete(entry.data);
@@ -250,7 +252,7 @@ export class Applier {
         continue;
       }
       const from = events.length;
-      this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events), events, from);
+      this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events, kept), events, from);
     }
   }
 }

@@ -17,6 +17,7 @@ import type { SessionCommand } from '../state/commands.ts';
 import type { MemberInfo } from '../state/members.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { StateEvent } from '../tasks/events.ts';
+import type { HistoryRecord } from '../tasks/history-records.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { Guard } from './guarded/guard.ts';
 import type { NodeKeys } from './audit/log-head.ts';
@@ -95,6 +96,15 @@ interface Placing {
   split(): SplitClass;
 }
 
+/** The node's history of tasks, as the replica sees it. */
+interface RecordKeeper {
+  take(records: readonly HistoryRecord[]): void;
+  /** Calls back once the records so far are durable, or after a few seconds. */
+  whenFlushed(done: () => void): void;
+  /** The records so far came from a state that was wrong. */
+  onWrongState(): void;
+}
+
 /**
  * The environment of a replica. The daemon provides libp2p, LevelDB and the machine's clocks; the
  * simulator provides its own.
@@ -106,6 +116,7 @@ export interface ReplicaPorts {
   /** The newest frame version that the peer can read; this release's by default. */
   linkVersion?(to: NodeId): number | undefined;
   readonly store: RaftStore;
+  readonly history?: RecordKeeper;
   readonly clock: Clock;
   readonly random: Random;
   readonly keys: NodeKeys;
@@ -169,6 +180,8 @@ export interface ReplicaPorts {
   onGuarded?(entry: Entry, result: CommandResult): void;
   /** Called for each message that Raft has handled, with the node's role before it. */
   onStep?(from: NodeId, message: RaftMessage, roleBefore: Role): void;
+  /** Called when the state is frozen for a snapshot. */
+  onSnapshotTaken?(meta: SnapshotMeta): void;
   /** Called just before a leader's snapshot replaces the state. */
   onInstalled?(meta: SnapshotMeta, state: ClusterState): void;
 }

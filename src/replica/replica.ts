@@ -36,6 +36,7 @@ import { Pipeline } from './requests/pipeline.ts';
 import { Questions } from './requests/questions.ts';
 import { Reads } from './requests/reads.ts';
 import { Requests } from './requests/requests.ts';
+import { LogScrub } from './snapshots/log-scrub.ts';
 import { SnapshotKeeper } from './snapshots/snapshots.ts';
 import { StateRepair } from './snapshots/state-repair.ts';
 import { Pulse } from './work/pulse.ts';
@@ -65,6 +66,7 @@ export class Replica {
   readonly requests: Requests;
   readonly leadership: Leader;
   readonly snapshots: SnapshotKeeper;
+  readonly scrub: LogScrub;
   readonly repair: StateRepair;
   /** The epochs that this node has verified; undefined in a cluster without certificates. */
   readonly guard: Guard | undefined;
@@ -84,8 +86,7 @@ export class Replica {
   #ticks = 0;
 
   constructor(options: ReplicaOptions, given: ReplicaPorts, stored: StoredState, state: ClusterState) {
-    const { id, guard, electionTimeoutMs } = options;
-    const { clock, logger, random } = given;
+    const [{ id, guard, electionTimeoutMs }, { clock, logger, random }] = [options, given];
     const budgets = new Budgets<NodeId>(clock, undefined, given.onRefused);
     const ports = { ...given, keys: { ...given.keys, verify: budgets.paid(given.keys.verify) } };
     const nowMs = clock.monotonicMs();
@@ -135,6 +136,7 @@ export class Replica {
     this.progress = new TaskProgress(context);
     this.#pulse = new Pulse(context);
     this.snapshots = new SnapshotKeeper(context, this.divergence.log, stored.snapshot);
+    this.scrub = new LogScrub(context, this.snapshots);
     const parts = {
       pipeline: this.#pipeline,
       questions: this.#questions,
@@ -397,6 +399,7 @@ export class Replica {
     this.requests.patrol(nowMs);
     this.leadership.patrol(nowMs);
     this.repair.patrol();
+    this.scrub.patrol(nowMs);
     elections.patrol();
     if (this.isServing) time.patrol(raft.configuration.voters);
     this.requests.failMinority();
@@ -460,7 +463,8 @@ export class Replica {
         this.divergence.add(entry);
         this.#context.onApplied?.(entry);
       },
-      onApplied: (events, membersChanged) => {
+      onApplied: (events, membersChanged, kept) => {
+        if (kept.length > 0) this.#context.history?.take(kept);
         const nowMs = this.#context.clock.monotonicMs();
         if (membersChanged) this.#context.onMembers?.();
         this.liveness.onEvents(events, this.#leader.id, nowMs);

@@ -24,6 +24,7 @@ import { deleteSchedule } from './commands/delete-schedule.ts';
 import { deleteSecret } from './commands/delete-secret.ts';
 import { deregisterAgent } from './commands/deregister-agent.ts';
 import { drainAgent } from './commands/drain-agent.ts';
+import { eraseTasks } from './commands/erase-tasks.ts';
 import { expireKeys } from './commands/expire-keys.ts';
 import { expireLeases } from './commands/expire-leases.ts';
 import { failTask } from './commands/fail-task.ts';
@@ -38,6 +39,7 @@ import { openSession } from './commands/open-session.ts';
 import { purgeTask } from './commands/purge-task.ts';
 import { putAutopilot } from './commands/put-autopilot.ts';
 import { putHandleKey } from './commands/put-handle-key.ts';
+import { putHistory } from './commands/put-history.ts';
 import { putJoinToken } from './commands/put-join-token.ts';
 import { putKey } from './commands/put-key.ts';
 import { putLayout } from './commands/put-layout.ts';
@@ -112,6 +114,8 @@ const types = [
   putSecret,
   deleteSecret,
   purgeTask,
+  putHistory,
+  eraseTasks,
   setStateVersion,
   auditState,
   transactKeys,

@@ -8,6 +8,8 @@ import { versionWith } from '../core/state-rules.ts';
 import { Registry } from '../registry/registry.ts';
 import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
+import type { HistoryRecord } from '../tasks/history-records.ts';
+import { HistoryTable } from '../tasks/history-table.ts';
 import { defaultLimits, maxMovesPerCommand, type StateLimits } from '../tasks/limits.ts';
 import { Queues } from '../tasks/queues.ts';
 import { nextForgotten, nextRemovalTs, tooMany } from '../tasks/retention.ts';
@@ -83,6 +85,7 @@ export class ClusterState {
   readonly keys = new KeyValue();
   readonly registry = new Registry();
   readonly tasks: TaskTable;
+  readonly history = new HistoryTable();
   readonly queues = new Queues();
   readonly rules = new RuleTable();
   readonly seats = new Seats();
@@ -134,15 +137,16 @@ export class ClusterState {
 
   /**
    * Applies one command; `ts` is its entry's timestamp. If a session's command or an idempotency key is repeated, the
-   * result is the first one and nothing changes. The resulting events are appended to `events`.
+   * result is the first one and nothing changes. The resulting events are appended to `events`, and the new records of
+   * the history to `kept`.
    */
-  apply(index: LogIndex, ts: number, entry: SessionCommand, events: StateEvent[]): CommandResult {
+  apply(index: LogIndex, ts: number, entry: SessionCommand, events: StateEvent[], kept: HistoryRecord[] = []): CommandResult {
     this.#advance(index, ts);
-    if (entry.session === 0) return this.#applyOnce(entry, events);
+    if (entry.session === 0) return this.#applyOnce(entry, events, kept);
     const numbered = this.#version < versionWith.commandChecksums ? { ...entry, checksum: undefined } : entry;
     const known = this.sessions.admit(numbered, index, this.#ts, this.#version);
     if (known !== undefined) return known;
-    const result = this.#applyOnce(entry, events);
+    const result = this.#applyOnce(entry, events, kept);
     this.sessions.remember(numbered, result, this.#version);
     return result;
   }
@@ -151,9 +155,9 @@ export class ClusterState {
    * Applies a guarded command. The caller has verified its certificate against the current epoch. A repeat changes
    * nothing.
    */
-  enact(index: LogIndex, ts: number, command: GuardedCommand, events: StateEvent[]): CommandResult {
+  enact(index: LogIndex, ts: number, command: GuardedCommand, events: StateEvent[], kept: HistoryRecord[] = []): CommandResult {
     this.#advance(index, ts);
-    const machine = this.#machine(events);
+    const machine = this.#machine(events, kept);
     const moves = this.#movesOfNext;
     const outcome = enact(machine, command);
     if (outcome.ok) passOnEnds(machine, moves);
@@ -167,7 +171,7 @@ export class ClusterState {
 
   /** Reason why a guarded command would be rejected at present. */
   refusalOf(command: GuardedCommand): Failure | undefined {
-    const deed = deedOf(this.#machine([]), command);
+    const deed = deedOf(this.#machine([], []), command);
     return typeof deed === 'function' || deed.ok ? undefined : deed.failure;
   }
 
@@ -183,7 +187,9 @@ export class ClusterState {
   nextDueTs(): number | undefined {
     if (this.tasks.graph.due !== undefined || (this.version >= versionWith.backlogForTicks && tooMany(this) !== undefined)) return 0;
     const { oldest } = this.messages;
+    const { oldestErasure, keepMs } = this.history;
     const memory = earliest(
+      oldestErasure && oldestErasure.ts + keepMs,
       oldest && oldest.ts + this.limits.messageMs,
       nextRemovalTs(this),
       nextForgotten(this)?.ts,
@@ -246,7 +252,7 @@ export class ClusterState {
     return hash.finish();
   }
 
-  #applyOnce(entry: SessionCommand, events: StateEvent[]): CommandResult {
+  #applyOnce(entry: SessionCommand, events: StateEvent[], kept: HistoryRecord[]): CommandResult {
     const { command, idempotencyKey } = entry;
     const owner = entry.by === undefined ? this.sessions.ownerOf(entry.session) : undefined;
     const by = entry.by ?? owner;
@@ -258,7 +264,7 @@ export class ClusterState {
     const before = events.length;
     const token = by === undefined ? undefined : this.tokens.get(by);
     // The token's own id, because histories keep it, and a decoded one may keep its whole command in memory.
-    const machine = this.#machine(events, token?.id ?? by);
+    const machine = this.#machine(events, kept, token?.id ?? by);
     const result =
       command.op === 'Batch'
         ? (this.#rejectionOfBatch(command, idempotencyKey) ?? this.#executeBatch(machine, command, token, owner))
@@ -363,7 +369,7 @@ export class ClusterState {
     return { version: this.#version, index: this.#index, ts: this.#ts };
   }
 
-  #machine(events: StateEvent[], by?: string): Machine {
+  #machine(events: StateEvent[], kept: HistoryRecord[], by?: string): Machine {
     const { version, limits, keys, registry, tasks, sessions, idempotency, members, secrets, decisions, tokens } = this;
     return {
       version,
@@ -393,6 +399,8 @@ export class ClusterState {
       ts: this.#ts,
       by,
       events,
+      history: this.history,
+      kept,
     };
   }
 

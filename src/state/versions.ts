@@ -13,7 +13,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 3 | none | queues, gates, strategies, groups and schedules |
  * | 4 | none | messages, reservations and the handle key |
  * | 5 | 1.0.0 | keys with a time to live, and the layout of the voters |
- * | 6 | | rests of agents, timeouts of attempts, and ended tasks by queue |
+ * | 6 | | rests of agents, timeouts of attempts, ended tasks by queue, and the history |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
@@ -28,7 +28,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * - 5: `ExpireKeys`, `PutLayout`, `PutAutopilot`, `RecordExchange`, `ReportCopy`, `NameHeirs`, `BeginRequest`,
  *   `BeginTerm`, `RevokeJoinTokens` and `RevokeAllTokens`. Fences lie closer together from index 2^36 on.
  * - 6: `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of tasks, and
- *   `keepMs` and `agingMs` of queues. `Batch`.
+ *   `keepMs`, `agingMs` and `history` of queues. `Batch`, `PutHistory` and `EraseTasks`.
  */
 export const newestVersion = 6;
 

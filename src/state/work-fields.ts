@@ -1,7 +1,7 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { maxPriority, maxUnits } from '../tasks/limits.ts';
-import { defaultSettings, type QueueSettings } from '../tasks/queues.ts';
+import { defaultSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';
 import type { Rule } from '../tasks/rule.ts';
 import { strategyNames } from '../tasks/strategies/all.ts';
 import type { TaskOptions } from '../tasks/task.ts';
@@ -169,6 +169,7 @@ export const settingsField: Field<QueueSettings> = shape({
   ),
   keepMs: optional(whole(0, queueBounds.perMs)),
   agingMs: optional(whole(0, queueBounds.perMs)),
+  history: optional(oneOf(historyModes)),
 });
 
 const pattern = text(0, ruleBounds.pattern);

@@ -1,4 +1,4 @@
-import { constants, fdatasync, writev } from 'node:fs';
+import { constants, fdatasync, fstatSync, writev } from 'node:fs';
 import { open, readFile, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
@@ -18,6 +18,7 @@ const slotPath = (directory: string, slot: SlotNumber): string => join(directory
 /** The guard's two slots as files. */
 export class GuardFiles {
   readonly #handles: readonly [FileHandle, FileHandle];
+  readonly #toWipe = new Set<SlotNumber>();
 
   private constructor(handles: readonly [FileHandle, FileHandle]) {
     this.#handles = handles;
@@ -34,8 +35,10 @@ export class GuardFiles {
   }
 
   /** Overwrites a slot in place. Once it has grown to the largest write, a sync writes data only, no metadata. */
-  write(slot: SlotNumber, parts: readonly Uint8Array[], done: Done): void {
+  write(slot: SlotNumber, given: readonly Uint8Array[], done: Done): void {
     const { fd } = this.#handles[slot];
+    const tail = this.#toWipe.delete(slot) ? given.reduce((left, part) => left - part.length, fstatSync(fd).size) : 0;
+    const parts = tail > 0 ? [...given, new Uint8Array(tail)] : given;
     writev(fd, parts, 0, (error, bytesWritten) => {
       if (error !== null) return done(error);
       const bytes = parts.reduce((sum, part) => sum + part.length, 0);
@@ -43,6 +46,11 @@ export class GuardFiles {
       if (syncedWrites === 0) fdatasync(fd, (failure) => done(failure ?? undefined));
       else done(undefined);
     });
+  }
+
+  /** Makes the next write of each slot also overwrite the remains of longer ones. */
+  wipeTails(): void {
+    this.#toWipe.add(0).add(1);
   }
 
   /** Makes durable what a killed process left in the page cache. */

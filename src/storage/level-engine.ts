@@ -2,7 +2,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../core/assert.ts';
-import { emptyBytes } from '../core/bytes.ts';
+import { concatBytes, emptyBytes } from '../core/bytes.ts';
 import type { Logger } from '../core/logger.ts';
 import type { AppendOptions, Operation, SlotNumber, StorageEngine } from './engine.ts';
 import { appendFile, readPart, readPartAtRest } from './files.ts';
@@ -57,7 +57,7 @@ export class LevelEngine implements StorageEngine {
   }
 
   write(operations: readonly Operation[], { sync }: { readonly sync: boolean }, done: Done): void {
-    void answer(this.#db.batch([...operations], batchOptions(sync)), done);
+    void answerWith(this.#db.batch([...operations], batchOptions(sync)), done);
   }
 
   writeSlot(slot: SlotNumber, parts: readonly Uint8Array[], done: Done): void {
@@ -65,40 +65,42 @@ export class LevelEngine implements StorageEngine {
   }
 
   get(key: Uint8Array, done: (error: Error | undefined, value: Uint8Array | undefined) => void): void {
-    void answer(this.#db.get(key), done);
+    void answerWith(this.#db.get(key), done);
   }
 
   scan(take: (key: Uint8Array, value: Uint8Array) => void, done: Done): void {
-    void answer(this.#scan(take), done);
+    void answerWith(this.#scan(take), done);
   }
 
   readSlots(done: Parameters<StorageEngine['readSlots']>[0]): void {
     const read = this.#guard.sync().then(() => readGuardFiles(this.#directory));
-    void answer(read, (error, slots) => done(error, slots ?? [undefined, undefined]));
+    void answerWith(read, (error, slots) => done(error, slots ?? [undefined, undefined]));
   }
 
   appendFile(name: string, parts: readonly Uint8Array[], options: AppendOptions, done: Done): void {
+    // A snapshot is complete. The two writes that follow it drop entries, which may have erased payloads.
+    if (options.sync) this.#guard.wipeTails();
     this.#work(appendFile(this.#pathOf(name), parts, options), done);
   }
 
   readFile(name: string, offset: number, length: number, done: (error: Error | undefined, bytes: Uint8Array) => void): void {
-    void answer(readPart(this.#pathOf(name), offset, length), (error, bytes = emptyBytes) => done(error, bytes));
+    void answerWith(readPart(this.#pathOf(name), offset, length), (error, bytes = emptyBytes) => done(error, bytes));
   }
 
   readAtRest(name: string, offset: number, length: number, done: (error: Error | undefined, bytes: Uint8Array) => void): void {
-    void answer(readPartAtRest(this.#pathOf(name), offset, length), (error, bytes = emptyBytes) => done(error, bytes));
+    void answerWith(readPartAtRest(this.#pathOf(name), offset, length), (error, bytes = emptyBytes) => done(error, bytes));
   }
 
   checkDatabase(pace: CheckPace, done: Done): void {
     const rest = (bytes: number): Promise<void> => new Promise((resolve) => pace(bytes, resolve));
-    void answer(this.#checkDatabase(rest), done);
+    void answerWith(this.#checkDatabase(rest), done);
   }
 
   listFiles(done: (error: Error | undefined, names: readonly string[]) => void): void {
     // A mount has a directory `lost+found`.
     const found = readdir(this.#pathOf(''), { withFileTypes: true });
     const files = found.then((all) => all.filter((each) => !each.isDirectory()).map(({ name }) => name));
-    void answer(files, (error, names = []) => done(error, names));
+    void answerWith(files, (error, names = []) => done(error, names));
   }
 
   removeFile(name: string, done: Done): void {
@@ -108,7 +110,7 @@ export class LevelEngine implements StorageEngine {
   /** Otherwise LevelDB may keep deleted data until something is written near it. */
   reclaim(first: Uint8Array, last: Uint8Array): void {
     this.#reclaiming = this.#reclaiming
-      .then(() => (this.#isClosing ? undefined : this.#db.compactRange(first, last)))
+      .then(() => (this.#isClosing ? undefined : reclaimRange(this.#db, first, last)))
       .catch((error: unknown) => this.#logger?.warn({ error }, 'the database could not free disk space'));
   }
 
@@ -139,7 +141,7 @@ export class LevelEngine implements StorageEngine {
 
   #work(work: Promise<void>, done: Done): void {
     this.#working.add(work);
-    void answer(work, (error) => {
+    void answerWith(work, (error) => {
       this.#working.delete(work);
       done(error);
     });
@@ -154,13 +156,28 @@ export class LevelEngine implements StorageEngine {
  * Calls back outside of the promise. An exception in the callback then ends the process and isn't mistaken for a disk
  * error.
  */
-async function answer<T>(promise: Promise<T>, done: (error: Error | undefined, value?: T) => void): Promise<void> {
+export async function answerWith<T>(promise: Promise<T>, done: (error: Error | undefined, value?: T) => void): Promise<void> {
   try {
     const value = await promise;
     queueMicrotask(() => done(undefined, value));
   } catch (error) {
     queueMicrotask(() => done(error instanceof Error ? error : new Error(String(error), { cause: error })));
   }
+}
+
+/**
+ * Removes what was replaced or deleted between two keys from the files.
+ *
+ * LevelDB writes a value and its deletion into one table if both were still in memory. If that table lands on the
+ * deepest level, no compaction rewrites it until a newer one overlaps it. So the second round has such a table. It
+ * deletes a key just outside each end of the range, of a length that no real key has.
+ */
+export async function reclaimRange(db: Database, first: Uint8Array, last: Uint8Array): Promise<void> {
+  const [stem, byte = 0] = [first.subarray(0, -1), first.at(-1)];
+  const outside = [byte === 0 ? stem : concatBytes([stem, Uint8Array.of(byte - 1, 0)]), concatBytes([last, Uint8Array.of(0)])];
+  await db.compactRange(first, last);
+  await db.batch(outside.map((key) => ({ type: 'del', key })));
+  await db.compactRange(first, last);
 }
 
 /** Opens a database with the store's settings, and checks nothing. */

@@ -18,6 +18,10 @@ export interface Budget {
   readonly units: Readonly<Record<string, Allowance>>;
 }
 
+/** `failures` are failed attempts, and ends other than `succeeded`. */
+export const historyModes = ['all', 'failures', 'none'] as const;
+export type HistoryMode = (typeof historyModes)[number];
+
 /** The settings of a queue. docs/cli.md#queue-set describes each. */
 export interface QueueSettings {
   readonly weight: number;
@@ -35,9 +39,10 @@ export interface QueueSettings {
   readonly budget: Budget | undefined;
   readonly breaker: { readonly failures: number; readonly openMs: number; readonly trialMs: number };
   readonly dead: { readonly keep: number; readonly forMs: number };
-  /** Both are absent while they have their defaults, so that the state is the same as before version 6. */
+  /** These are absent while they have their defaults, so that the state is the same as before version 6. */
   readonly keepMs?: number | undefined;
   readonly agingMs?: number | undefined;
+  readonly history?: HistoryMode | undefined;
 }
 
 export const defaultSettings: QueueSettings = {

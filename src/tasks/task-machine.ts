@@ -1,6 +1,8 @@
 import type { LogIndex } from '../core/ids.ts';
 import type { QueueChange, StateEvent } from './events.ts';
 import type { GateTables } from './gates/gate.ts';
+import type { HistoryRecord } from './history-records.ts';
+import type { HistoryTable } from './history-table.ts';
 import type { StateLimits } from './limits.ts';
 
 /**
@@ -16,6 +18,9 @@ export interface TaskMachine extends GateTables {
   /** Id of the token that gave the command. */
   readonly by: string | undefined;
   readonly events: StateEvent[];
+  readonly history: HistoryTable;
+  /** New records of the history (`keeping.ts`). */
+  readonly kept: HistoryRecord[];
 }
 
 export function emitQueue({ events, index, ts }: TaskMachine, queue: string, change: QueueChange, task?: string, reason?: string): void {

@@ -421,6 +421,13 @@ export class TaskTable {
     }
   }
 
+  deleteOrphans(ids: ReadonlySet<TaskId>): void {
+    for (const orphan of this.#orphans.splice(0)) {
+      if (ids.has(orphan.task)) this.#orphanText -= orphan.result.length;
+      else this.#orphans.push(orphan);
+    }
+  }
+
   /** Makes delayed tasks that have become due visible to the scheduler. */
   advance(ts: number): void {
     this.#nowTs = ts;

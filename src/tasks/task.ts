@@ -60,6 +60,8 @@ export interface TaskExtras extends TaskOptions {
   readonly asked?: { readonly index: LogIndex; readonly ts: number } | undefined;
   /** Usage of its newest attempt. `isLast`: it was reported with the attempt's end. */
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
+  /** Usage of its earlier attempts, since the last retry by hand. `spentBy` adds the newest. */
+  readonly spent?: Amounts | undefined;
   /** How often an agent was lost while it ran the task. */
   readonly losses?: number | undefined;
   /** How often it failed during an outage of its queue, which cost no attempt. */
@@ -145,7 +147,7 @@ export interface Task {
   readonly place: number;
   readonly createdTs: number;
   readonly notBeforeTs: number;
-  /** When its agent got it; undefined while none holds it. */
+  /** When its agent got it. It stays if the task ends at that agent, and is undefined while it waits. */
   readonly assignedTs: number | undefined;
   readonly endedTs: number | undefined;
   /** Why the task is being cancelled. If by its deadline, it ends as `expired`. */
@@ -214,6 +216,14 @@ export const withError = ({ extras }: Task, error: string | undefined, stack?: s
 
 /** When the attempt of a held task times out; Infinity if it never does. */
 export const timeoutTsOf = ({ assignedTs = Infinity, extras }: Task): number => assignedTs + (extras?.attemptTimeoutMs ?? Infinity);
+
+/** The duration of the attempt with which the task has ended. */
+export const durationMsOf = ({ assignedTs, endedTs }: Task): number | undefined =>
+  assignedTs === undefined || endedTs === undefined ? undefined : endedTs - assignedTs;
+
+/** How long the task was due before its newest attempt. */
+export const waitedMsOf = ({ assignedTs, notBeforeTs }: Task): number | undefined =>
+  assignedTs === undefined ? undefined : Math.max(0, assignedTs - notBeforeTs);
 
 /** Length of all its text besides payload and result. */
 export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number => needsLength(task) + errorLength(task);

@@ -5,6 +5,8 @@ import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
+import { bringsError } from './history-records.ts';
+import { keepEnds, keepRecord, keepsOutcome } from './keeping.ts';
 import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns } from './limits.ts';
 import { unnamed } from './passing.ts';
 import type { Queue } from './queues.ts';
@@ -20,13 +22,14 @@ import {
   hasBegun,
   historyItem,
   isHeld,
+  isTerminal,
   isWaiting,
   type JsonText,
   namedAgentOf,
   type TaskState,
   withError,
 } from './task.ts';
-import { settleUsage } from './usage.ts';
+import { settleUsage, spentBy } from './usage.ts';
 
 type Changes = Omit<TaskChanges, 'state' | 'history'>;
 
@@ -67,12 +70,13 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
   const agent = 'agent' in changes ? changes.agent : task.agent;
   // A task that is cancelled on its way to the agent is still on its way.
   const via = state === 'cancelling' ? task.via : undefined;
-  const assignedTs = isHeld(state) ? task.assignedTs : undefined;
+  const assignedTs = isHeld(state) || (isTerminal(state) && machine.version >= versionWith.history) ? task.assignedTs : undefined;
   const history = extended(task.history, historyItem(machine, state, agent, reason, note));
   machine.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
   if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -run.length);
   if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, run.length);
   emitRun(machine, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);
+  if (isTerminal(state)) keepEnds(machine, run);
 }
 
 /** Adds new tasks to their queue. */
@@ -85,7 +89,8 @@ export function enqueue(machine: TaskMachine, run: Run): void {
 export function assign(machine: TaskMachine, run: Run, agent: Agent, firstFence: number, via: NodeId | undefined): void {
   const [task] = run;
   const { version, queues, ts } = machine;
-  if (task.extras?.usage !== undefined) machine.tasks.move(task, { extras: { ...task.extras, usage: undefined } });
+  const spent = version < versionWith.history ? undefined : spentBy(task);
+  if (task.extras?.usage !== undefined) machine.tasks.move(task, { extras: { ...task.extras, spent, usage: undefined } });
   const assignedTs = version < versionWith.measuredAttempts ? undefined : ts;
   const changes = { agent: agent.id, generation: agent.generation, via, attempt: task.attempt + 1, assignedTs };
   transit(machine, run, { state: 'assigned', changes, firstFence });
@@ -94,7 +99,7 @@ export function assign(machine: TaskMachine, run: Run, agent: Agent, firstFence:
   countTrial(machine, task);
 }
 
-/** Counts the end of an attempt for budget, breaker and outage, while the task still has its agent. */
+/** Counts the end of an attempt for budget, breaker, outage and history, while the task still has its agent. */
 function endAttempt(
   machine: TaskMachine,
   task: StoredTask,
@@ -103,7 +108,7 @@ function endAttempt(
   reason: string | undefined,
 ): EndedAttempt | undefined {
   if (machine.version < versionWith.measuredAttempts || task.agent === undefined) return undefined;
-  const isAnswered = next === 'succeeded' || reason === 'failed' || reason === 'attempts_exhausted' || reason === 'not_retryable';
+  const isAnswered = next === 'succeeded' || bringsError(reason);
   const isBegun = isAnswered || hasBegun(task);
   if (isBegun) settleUsage(machine, task);
   const hasFailed = task.state !== 'cancelling' && failures.has(reason);
@@ -112,8 +117,16 @@ function endAttempt(
   const outcome = next === 'succeeded' ? 'success' : hasFailed && isBegun ? 'failure' : 'other';
   const ran = { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome } as const;
   const amounts = task.extras?.usage?.amounts;
+  if (!isTerminal(next) && (isBegun || amounts !== undefined) && keepsOutcome(machine, task, hasFailed))
+    keepAttempt(machine, task, task.agent, changes, reason ?? next);
   if (amounts === undefined || amounts.size === 0) return ran;
   return { ...ran, usage: Object.fromEntries([...amounts].map(([unit, millionths]) => [unit, millionths / 1e6])) };
+}
+
+function keepAttempt(machine: TaskMachine, task: StoredTask, agent: AgentId, changes: Changes, reason: string): void {
+  const { attempt, fence, assignedTs: startedTs = machine.ts, extras } = task;
+  const [error, stack] = bringsError(reason) ? [changes.error, changes.extras?.stack] : [];
+  keepRecord(machine, task, { kind: 'attempt', attempt, fence, agent, startedTs, reason, error, stack, usage: extras?.usage?.amounts });
 }
 
 /** Tells watchers when a queue fills up or has room again. It stays at a level until it is a tenth below its bound. */

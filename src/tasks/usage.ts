@@ -5,7 +5,7 @@ import { maxUnits } from './limits.ts';
 import type { Queue } from './queues.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
 import type { StoredTask } from './stored-task.ts';
-import { type Amounts, millionthsOf } from './task.ts';
+import { type Amounts, millionthsOf, type Task } from './task.ts';
 
 /** The totals of an attempt so far, by unit, as an agent reports them. */
 export type UsageReport = Readonly<Record<string, number>>;
@@ -34,6 +34,15 @@ export function recordUsage(machine: TaskMachine, task: StoredTask, report: Usag
   const amounts = new Map([...all].toSorted(([a], [b]) => byText(a, b)));
   machine.tasks.move(task, { extras: { ...task.extras, usage: { amounts, isLast } } });
   charge(machine, task, ({ unit }) => amountOf(machine, amounts, unit) - amountOf(machine, before, unit));
+}
+
+/** The usage of all attempts of a task since its last retry by hand, in its first `maxUnits` units. */
+export function spentBy({ extras }: Pick<Task, 'extras'>): Amounts | undefined {
+  if (extras?.spent === undefined || extras.usage === undefined) return extras?.spent ?? extras?.usage?.amounts;
+  const sums = new Map(extras.spent);
+  for (const [unit, amount] of extras.usage.amounts)
+    if (sums.has(unit) || sums.size < maxUnits) sums.set(unit, amount + (sums.get(unit) ?? 0));
+  return sums;
 }
 
 /** An attempt that began and ends without a last report costs at least its reserve. */

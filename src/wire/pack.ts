@@ -162,3 +162,6 @@ export const broadcastMark = 0x53;
 
 /** First byte of a frame about the output of a task. */
 export const outputMark = 0x4f;
+
+/** The history of tasks: 'H'. */
+export const historyMark = 0x48;

@@ -82,6 +82,8 @@ const ops: readonly Step['op'][] = [
   'CancelTask',
   'RetryTask',
   'PurgeTask',
+  'PutHistory',
+  'EraseTasks',
   'PutMember',
   'PutJoinToken',
   'RevokeJoinTokens',
@@ -237,6 +239,10 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, queue: queueOf(step) };
     case 'PutAutopilot':
       return { op: step.op, mode: step.bit ? 'act' : undefined, replaceAfterMs: step.bit ? undefined : 9000, stableForMs: undefined };
+    case 'PutHistory':
+      return { op: step.op, keepMs: 3_600_000, floorTs: step.bit ? Number.MAX_SAFE_INTEGER : undefined };
+    case 'EraseTasks':
+      return { op: step.op, ids: [{ task: taskOf(step) }] };
     case 'BeginTerm':
       return { op: step.op, node: nodeId('n1'), name: 'node-1', term: 2 };
     case 'RecordExchange':
@@ -490,6 +496,14 @@ function check(
 
 const throughJson = (records: Iterable<SnapshotRecord>): SnapshotRecord[] => JSON.parse(JSON.stringify([...records])) as SnapshotRecord[];
 
+const plainStep = { task: 0, agent: 1, fenceOff: 0, bit: true, small: 2, laterMs: 0, session: 0, seq: 1, acked: 0, key: undefined };
+
+/** Few random logs have it. */
+const expiryDuringBackoff: Step[] = [
+  ...(['RegisterAgent', 'SubmitTask', 'Schedule', 'FailTask'] as const).map((op) => Object.assign({ op }, plainStep)),
+  { ...plainStep, op: 'Tick', laterMs: 35_000 },
+];
+
 describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
   it('hold after every entry of random logs', () => {
     const reached = new Set<string>();
@@ -510,7 +524,7 @@ describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
           for (const event of events) if (event.kind === 'task') reached.add(`${before.get(event.task)?.state ?? 'none'}→${event.state}`);
         }
       }),
-      { numRuns: 400, seed: 3 },
+      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff]] },
     );
 
     // The random logs are useful only if they cover the transitions of the table.

@@ -134,6 +134,8 @@ const commands: readonly Command[] = [
   { op: 'CancelTask', task },
   { op: 'RetryTask', task },
   { op: 'PurgeTask', task },
+  { op: 'PutHistory', keepMs: 3_600_000, floorTs: undefined },
+  { op: 'EraseTasks', ids: [{ task }] },
   { op: 'PutMember', member: { nodeId: node, name: 'node-4', http: 'http://h:1', peer: 'h:2', promote: true } },
   { op: 'ForgetMember', node },
   { op: 'PutJoinToken', hash: 'h', ttlMs: 1000 },

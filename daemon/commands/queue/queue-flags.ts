@@ -66,6 +66,7 @@ const settings: readonly Setting[] = [
   ['breaker-trial <duration>', 'breaker.trialMs', 'time between trials after that, and in an outage (default 10s)', upToHour],
   ['aging <duration>', 'agingMs', 'time in which an overtaken task gains 1 priority; 0 for never (default 30s)', durationFrom('0', '400d')],
   ['keep <duration>', 'keepMs', 'time for which ended tasks are kept, other than dead ones (default 7d)', durationFrom('0', '400d')],
+  ['history <which>', 'history', 'ended tasks that the history keeps: all, failures or none (default all)', keyword],
   ['dead-keep <n>', 'dead.keep', 'dead tasks that are kept (default 1000)', wholeNumber(0, 100_000)],
   ['dead-for <duration>', 'dead.forMs', 'time for which they are kept (default 7d)', durationFrom('0', '400d')],
 ];

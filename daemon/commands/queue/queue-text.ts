@@ -27,6 +27,7 @@ export const queueSchema = pickFields(
   'dead',
   'keepMs',
   'agingMs',
+  'history',
   'warnings',
   'spent',
   'periodEndsAt',
@@ -36,7 +37,7 @@ export const queueSchema = pickFields(
   'level',
   'closed',
 )
-  .partial({ keepMs: true, agingMs: true })
+  .partial({ keepMs: true, agingMs: true, history: true })
   .extend({
     weights: z.record(text, number),
     budget: z.record(text, z.union([number, z.object({ limit: number, reserve: number })])).optional(),
@@ -101,6 +102,7 @@ export function queueText(queue: Queue): string {
       'breaker',
       `${count(breaker.failures, 'failure')}, open ${durationText(breaker.openMs)}, a trial each ${durationText(breaker.trialMs)}`,
     ],
+    ['history', queue.history],
     ['aging', agingMs === undefined ? undefined : agingMs === 0 ? 'never' : durationText(agingMs)],
     ['ended', keepMs === undefined ? undefined : `kept for ${durationText(keepMs)}`],
     ['dead', `keeps ${dead.keep} for ${durationText(dead.forMs)}`],

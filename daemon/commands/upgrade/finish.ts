@@ -4,8 +4,8 @@ import type { Session } from '../../cli/session.ts';
 import { audit, checkNames, isMissing, type Seen, type Survey, survey, upgradeSchema } from './survey.ts';
 
 /** `upgrade finish`. Returns the cluster's answer. */
-export async function finish(session: Session, without: readonly string[] | undefined): Promise<unknown> {
-  const leader = await removeOld(session, without ?? []);
+export async function finish(session: Session, without: readonly string[] | undefined, force = false): Promise<unknown> {
+  const leader = await removeOld(session, without ?? [], force);
   // The endpoint may be one of those that were removed.
   const { http } = leader ?? session;
   const answer = await http.request('POST', '/v1/upgrade', {
@@ -22,7 +22,7 @@ export async function finish(session: Session, without: readonly string[] | unde
  * Ends a blue-green upgrade: removes the former voters that run the previous release, if nothing else is in the way.
  * Returns the leader if it has removed one.
  */
-async function removeOld(session: Session, without: readonly string[]): Promise<Seen | undefined> {
+async function removeOld(session: Session, without: readonly string[], force: boolean): Promise<Seen | undefined> {
   const { version, members } = upgradeSchema.parse(await session.http.request('GET', '/v1/upgrade'));
   if (!members.some(({ knows }) => knows === version) || !members.some(({ knows }) => knows > version)) return undefined;
   const found = await survey(session);
@@ -53,7 +53,10 @@ async function removeOld(session: Session, without: readonly string[]): Promise<
       'upgrade or exchange it first',
     );
   for (const { nodeId, name } of old) {
-    await leader.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, { timeoutMs: session.settings.timeoutMs });
+    await leader.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, {
+      ...(force && { body: { force } }),
+      timeoutMs: session.settings.timeoutMs,
+    });
     session.printer.note(`Removed ${name}, a former voter with the previous release.`);
   }
   return leader;

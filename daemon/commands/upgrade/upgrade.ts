@@ -49,10 +49,11 @@ export function addUpgradeCommands(program: Command, context: Context): void {
     .command('finish')
     .description('remove former voters with the old release, and enable the new commands; a downgrade is impossible afterwards')
     .option(...withoutFlag)
+    .option('--force', 'remove them also if a voter has yet to copy their history')
     .addHelpText('after', example('quorate upgrade finish'))
-    .action(async ({ without }: { readonly without?: readonly string[] }, command: Command) => {
+    .action(async ({ without, force }: { readonly without?: readonly string[]; readonly force?: boolean }, command: Command) => {
       const session = openSession(command, context);
-      show(session, await finish(session, without));
+      show(session, await finish(session, without, force));
     });
 }
 

@@ -17,6 +17,7 @@ export function contentsOf(state: ClusterState): unknown {
     keys: { all: keys, text: keys.text, memory: keys.memory, expiring: [...keys.expiring.keys()].toSorted() },
     registry: { all: registry.all(), text: registry.text, memory: registry.memory, broken: registry.broken },
     tasks: tasksOf(state),
+    history: state.history,
     queues: state.queues,
     rules: { version: rules.version, all: rules.rules },
     seats: state.seats.all(),

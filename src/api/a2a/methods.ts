@@ -2,13 +2,15 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { requestParts } from '../../contract/requests/parts.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
-import { isTaskId, taskId } from '../../core/ids.ts';
+import { codeOf } from '../../core/errors.ts';
+import { isTaskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { compact } from '../../core/object-of.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxNameLength } from '../../state/bounds.ts';
 import type { Scope } from '../../state/tokens.ts';
 import { ordinalOf, type Task } from '../../tasks/task.ts';
+import { findTask } from '../find-task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { submissionFor, withContext } from '../submitting.ts';
 import { fitting } from '../views.ts';
@@ -84,8 +86,12 @@ const listParams = z.object({
 export const noPushes = (): A2aError =>
   new A2aError('PUSH_NOTIFICATION_NOT_SUPPORTED', 'this agent sends no push notifications; use GetTask');
 
-function taskNamed(node: NodeService, id: string): Task {
-  const task = isTaskId(id) ? node.state().tasks.get(taskId(id)) : undefined;
+function unlessUnknown(error: unknown): undefined {
+  if (codeOf(error) !== 'unknown_task') throw error;
+}
+
+async function taskNamed(node: NodeService, id: string, by: string | undefined): Promise<Task> {
+  const task = isTaskId(id) ? (await findTask(node, id, { by }).catch(unlessUnknown))?.task : undefined;
   if (task !== undefined && isOfDoor(task)) return task;
   throw new A2aError(
     'TASK_NOT_FOUND',
@@ -100,7 +106,7 @@ async function sendMessage(node: NodeService, params: unknown, { by, header, sub
     await read('linearizable');
     throw new A2aError(
       'UNSUPPORTED_OPERATION',
-      `task ${taskNamed(node, message.taskId).id} takes no more messages; send one without taskId`,
+      `task ${(await taskNamed(node, message.taskId, by)).id} takes no more messages; send one without taskId`,
     );
   }
   const { messageId, parts } = message;
@@ -120,28 +126,29 @@ async function sendMessage(node: NodeService, params: unknown, { by, header, sub
   };
   const command = withContext({ node, header }, submissionFor(node, body, key, 'message.parts'));
   resultOf(await submit(command, key));
-  if (configuration.returnImmediately === false && !waitsForApproval(taskNamed(node, command.task)))
+  if (configuration.returnImmediately === false && !waitsForApproval(await taskNamed(node, command.task, by)))
     await node.waitForTask(command.task, maxWaitMs, signal);
   // Thousands of repeats may get here together, and each answer has the task's result.
   await turn();
-  return { task: a2aTask(taskNamed(node, command.task), { history: configuration.historyLength !== 0, artifacts: true }) };
+  return { task: a2aTask(await taskNamed(node, command.task, by), { history: configuration.historyLength !== 0, artifacts: true }) };
 }
 
-async function getTask(node: NodeService, params: unknown, { read }: Call): Promise<unknown> {
+async function getTask(node: NodeService, params: unknown, { read, by }: Call): Promise<unknown> {
   const wanted = parsePart(taskParams, params, 'params');
   await read('linearizable');
-  return a2aTask(taskNamed(node, wanted.id), { history: wanted.historyLength !== 0, artifacts: true });
+  return a2aTask(await taskNamed(node, wanted.id, by), { history: wanted.historyLength !== 0, artifacts: true });
 }
 
-async function cancelTask(node: NodeService, params: unknown, { read, submit }: Call): Promise<unknown> {
+async function cancelTask(node: NodeService, params: unknown, { read, submit, by }: Call): Promise<unknown> {
   const wanted = parsePart(taskParams, params, 'params');
   await read('linearizable');
-  const { id } = taskNamed(node, wanted.id);
+  const { id } = await taskNamed(node, wanted.id, by);
   const result = await submit({ op: 'CancelTask', task: id });
-  if (!result.ok && result.failure.code === 'wrong_state') throw new A2aError('TASK_NOT_CANCELABLE', result.failure.detail);
+  if (!result.ok && ['wrong_state', 'unknown_task'].includes(result.failure.code))
+    throw new A2aError('TASK_NOT_CANCELABLE', result.failure.detail);
   resultOf(result);
   // The scope that cancels a task doesn't permit to read it.
-  return a2aTask(taskNamed(node, id), { history: false, artifacts: false });
+  return a2aTask(await taskNamed(node, id, by), { history: false, artifacts: false });
 }
 
 interface Place {

@@ -115,37 +115,43 @@ export const waiting: Way = async (call) => {
   return { body: { ...all, isCut: lists.some(({ isCut }) => isCut), ...missingIn(outcomes) } };
 };
 
-const taskPage = page.extend({ items: z.array(z.looseObject({ createdAt: z.string(), position: z.string() })) });
+const taskPage = page.extend({ items: z.array(z.looseObject({ position: z.string() })), gaps: z.array(item).optional() });
 /** In a cursor of tasks: the cell has no more. */
 const ended = 'x';
 
-/** Tasks by the time of their creation. The cursor has a position for each cell; an empty one is the beginning. */
-export const tasksInOrder: Way = async (call) => {
-  const { cursor: given, ...query } = call.query;
-  const positions = given === undefined ? call.cells.map(() => '') : [given].join().split('_');
-  if (positions.length !== call.own.of || !positions.every((position) => /^(x|\d{1,16}(\.\d{1,10})?)?$/.test(position)))
-    throw new QuorateError(failure('invalid_argument', 'query cursor: must be the cursor of a page', { path: 'cursor', in: 'query' }));
-  const limit = limitIn(call.parsedQuery(query));
-  const asked = call.cells.filter((cell) => positions[cell] !== ended);
-  const outcomes = await fromAll(call, taskPage, (cell) => ({ query: { ...query, cursor: positions[cell] || undefined } }), asked);
-  const pages = outcomes.flatMap((each) => ('value' in each ? { cell: each.cell, ...each.value, taken: 0 } : []));
-  const sign = query['order'] === 'newest' ? -1 : 1;
-  const timeOf = ({ items, taken }: (typeof pages)[number]): string => items[taken]?.createdAt ?? '';
-  const merged: { readonly cell: number; readonly task: z.infer<typeof taskPage>['items'][number] }[] = [];
-  while (merged.length < limit) {
-    const [next] = pages.filter(({ items, taken }) => taken < items.length).toSorted((a, b) => sign * byText(timeOf(a), timeOf(b)));
-    const task = next?.items[next.taken++];
-    if (next === undefined || task === undefined) break;
-    merged.push({ cell: next.cell, task });
-    // The next page of this cell may come before the rest of the others.
-    if (next.taken === next.items.length && next.cursor !== undefined) break;
-  }
-  const shown = fitting(merged, lengthOf);
-  for (const { cell, items, cursor = ended } of pages) {
-    const own = shown.filter((each) => each.cell === cell);
-    positions[cell] = own.length === items.length ? cursor : (own.at(-1)?.task.position ?? positions[cell] ?? '');
-  }
-  const hasMore = pages.some(({ cell }) => positions[cell] !== ended);
-  const items = shown.map(({ task: { position: _position, ...task } }) => task);
-  return { body: { items, cursor: hasMore ? positions.join('_') : undefined, ...missingIn(outcomes) } };
-};
+/** Tasks by one of their times. The cursor has a position for each cell; an empty one is the beginning. */
+export const tasksInOrderOf =
+  (time: 'createdAt' | 'endedAt'): Way =>
+  async (call) => {
+    const { cursor: given, ...query } = call.query;
+    const positions = given === undefined ? call.cells.map(() => '') : [given].join().split('_');
+    if (positions.length !== call.own.of || !positions.every((position) => /^(x|\d{1,16}(\.\d{1,10})?)?$/.test(position)))
+      throw new QuorateError(failure('invalid_argument', 'query cursor: must be the cursor of a page', { path: 'cursor', in: 'query' }));
+    const { limit, order } = z.object({ limit: z.number(), order: z.string() }).parse(call.parsedQuery(query));
+    const asked = call.cells.filter((cell) => positions[cell] !== ended);
+    const outcomes = await fromAll(call, taskPage, (cell) => ({ query: { ...query, cursor: positions[cell] || undefined } }), asked);
+    const pages = outcomes.flatMap((each) => ('value' in each ? { cell: each.cell, ...each.value, taken: 0 } : []));
+    const sign = order === 'newest' ? -1 : 1;
+    const timeOf = ({ items, taken }: (typeof pages)[number]): string => String(items[taken]?.[time]);
+    const merged: { readonly cell: number; readonly task: z.infer<typeof taskPage>['items'][number] }[] = [];
+    // A cell with an empty page may still have the next task.
+    const isUndecided = time === 'endedAt' && pages.some(({ items, cursor }) => items.length === 0 && cursor !== undefined);
+    while (merged.length < (isUndecided ? 0 : limit)) {
+      const [next] = pages.filter(({ items, taken }) => taken < items.length).toSorted((a, b) => sign * byText(timeOf(a), timeOf(b)));
+      const task = next?.items[next.taken++];
+      if (next === undefined || task === undefined) break;
+      merged.push({ cell: next.cell, task });
+      // The next page of this cell may come before the rest of the others.
+      if (next.taken === next.items.length && next.cursor !== undefined) break;
+    }
+    const shown = fitting(merged, lengthOf);
+    for (const { cell, items, cursor = ended } of pages) {
+      const own = shown.filter((each) => each.cell === cell);
+      positions[cell] = own.length === items.length ? cursor : (own.at(-1)?.task.position ?? positions[cell] ?? '');
+    }
+    const hasMore = pages.some(({ cell }) => positions[cell] !== ended);
+    const items = shown.map(({ task: { position: _position, ...task } }) => task);
+    return {
+      body: { items, cursor: hasMore ? positions.join('_') : undefined, gaps: withSums(pages, ['gaps'])['gaps'], ...missingIn(outcomes) },
+    };
+  };

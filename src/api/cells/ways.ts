@@ -6,8 +6,8 @@ import { failure, type FailureCode, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
 import { parsePart } from '../route.ts';
 import { type CellCall, isOutage, type Way } from './cell-call.ts';
-import { joinAgents, joinedBy, mergedBy, summing, tasksInOrder, waiting } from './listings.ts';
-import { creatingToken, submitting, toAllCells } from './writes.ts';
+import { joinAgents, joinedBy, mergedBy, summing, tasksInOrderOf, waiting } from './listings.ts';
+import { creatingToken, erasing, submitting, toAllCells } from './writes.ts';
 
 /** The cell that holds what a request names; undefined if the request is for any cell. */
 export type Home = (call: CellCall) => number | undefined;
@@ -34,6 +34,7 @@ const homes: readonly (readonly [RegExp, Home])[] = [
   [/ \/v1\/kv\/\*$/, ({ name, own }) => (name.startsWith(upgradeKeys) ? undefined : cellOf(name, own.of))],
   [/ \/v1\/sessions\/[:*]/, ({ name, own }) => cellOfKey(`sessions/${name}`, own)],
   [/ \/v1\/(tasks|groups|schedules)\/:/, byName],
+  [/ \/v1\/history\/tasks\/:/, byName],
   [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
   [/^PUT \/v1\/agents\/:id$/, byBody(z.object({ group: z.string() }).transform(({ group }) => group))],
   [/ \/v1\/(secrets|seal-keys|reservations)/, () => 0],
@@ -94,7 +95,10 @@ const ways = new Map<string, Way>([
   ['GET /v1/kv', listingKeys],
   ['GET /v1/sessions', mergedBy('id')],
   ['POST /v1/tasks', submitting],
-  ['GET /v1/tasks', tasksInOrder],
+  ['GET /v1/tasks', tasksInOrderOf('createdAt')],
+  ['GET /v1/history', tasksInOrderOf('endedAt')],
+  ['PUT /v1/history/settings', toAllCells()],
+  ['POST /v1/history/erase', erasing],
   ['DELETE /v1/tasks', toAllCells('purged')],
   ['GET /v1/waiting', waiting],
   ['GET /v1/agents', mergedBy('id', joinAgents)],

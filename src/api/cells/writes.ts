@@ -1,6 +1,7 @@
 import * as z from 'zod';
+import { eraseBody } from '../../contract/history.ts';
 import { tasksBody } from '../../contract/requests/tasks.ts';
-import { cellOfSubmission, cellsFrom } from '../../core/cell.ts';
+import { cellOf, cellOfSubmission, cellsFrom } from '../../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../../core/errors.ts';
 import { hashOf } from '../../node/client-token.ts';
 import { apartFailure } from '../../state/cells.ts';
@@ -57,6 +58,19 @@ function unfinished(outcomes: readonly CellOutcome<unknown>[], next: string): Qu
   const detail = `not done in cell ${missingCells.map(({ cell }) => cell).join(', ')}: ${first?.detail}; ${next}`;
   return new QuorateError(failure(code, detail, { missingCells, isPartial: true }));
 }
+
+/** Gives each cell its ids. Each erases all of its own or none. */
+export const erasing: Way = async (call) => {
+  const { ids } = parsePart(eraseBody, call.body, 'body');
+  const parts = call.cells.map((cell) => ({ cell, ids: ids.filter((id) => cellOf(id, call.own.of) === cell) }));
+  const outcomes = await Promise.all(
+    parts.filter((part) => part.ids.length > 0).map(({ cell, ...body }) => call.outcome(cell, object, { body })),
+  );
+  const [failures, answers] = [failuresIn(outcomes), valuesIn(outcomes)];
+  const worst = failures.find((why) => !isDefinite(why)) ?? failures[0];
+  if (worst === undefined) return { body: withSums(answers, ['erased']) };
+  throw answers.length === 0 ? new QuorateError(worst) : unfinished(outcomes, 'the other cells have erased theirs; repeat the request');
+};
 
 const isAbsence = ({ code }: Failure): boolean => code === 'not_found' || code === 'unknown_agent';
 

@@ -154,13 +154,14 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     method: 'DELETE',
     path: '/v1/members/:nodeId',
     needs: 'admin',
-    summary: 'Remove a member, by its id or name',
+    summary: 'Remove a member, by its id or name; force: also if a voter has yet to copy its history',
     params: memberParams,
     query: noQuery,
     body: removalBody,
     answers: { 200: membersAnswer },
     handle: async ({ params, body, by, signal }) => {
       const id = idOf(node, params.nodeId);
+      if (body?.force !== true) await node.history.checkLeaving(id);
       await remove(node, { by, signal, certificate: body?.certificate }, id);
       // A node that removed itself can't read from the cluster any more.
       if (id === node.status().nodeId) return { body: { items: node.status().members.filter((member) => member.nodeId !== id) } };
@@ -178,6 +179,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     answers: { 200: leftAnswer },
     handle: async ({ body: { certificate, force } }) => {
       const { name, nodeId: id } = node.status();
+      if (!force) await node.history.checkLeaving(id);
       // The leader removes this node even if the client stops waiting, and then the node must still stop.
       const { signal } = new AbortController();
       const removed = await remove(node, { signal, certificate }, id).then(

@@ -158,6 +158,7 @@ function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
     pause: pause && { by: pause.by, reason: pause.reason, at: dateOf(pause.ts) },
     ...settings,
     keepMs: keepMsOf(state, name),
+    history: settings.history ?? 'all',
     agingMs: settings.agingMs ?? defaultAgingMs,
     warnings: warnings.length === 0 ? undefined : warnings,
     rate: rateView(settings.rate),

@@ -22,19 +22,20 @@ import {
 } from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
-import { weightOfJson } from '../../core/json-text.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxResultLength } from '../../state/bounds.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { awaitedBy } from '../../tasks/gates/after.ts';
 import { agentReasonOf, reasonsOf } from '../../tasks/gates/explain.ts';
-import { isFailure, isWaiting, ordinalOf, otherTextOf, type Task } from '../../tasks/task.ts';
+import { isFailure, isWaiting, ordinalOf, type Task } from '../../tasks/task.ts';
 import { lacksAssignment } from '../callers.ts';
+import { findTask } from '../find-task.ts';
+import { gapsView } from '../history-views.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
-import { dateOf, fitting, taskView } from '../views.ts';
+import { fitting, taskView, weightOfTask } from '../views.ts';
 import { taskOutputRoute } from './task-output.ts';
 
 /** Approximate memory of the command and the result of a task, without its payload. */
@@ -69,7 +70,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
       await read(consistency);
       const filter = { state, type, agent: agent === undefined ? undefined : agentId(agent), queue, correlation, prefix };
       const page = node.state().tasks.list({ ...filter, isReversed: order === 'newest' }, cursor ?? 0, limit);
-      const items = fitting(page.items, textIn);
+      const items = fitting(page.items, weightOfTask);
       const last = items.length < page.items.length ? items.at(-1) : undefined;
       const next = last === undefined ? page.next : ordinalOf(last);
       // With cells, a merged page may end after any task.
@@ -90,19 +91,18 @@ export const taskRoutes = (node: NodeService): Route[] => [
     method: 'GET',
     path: '/v1/tasks/:id',
     needs: 'read',
-    summary: 'One task; with wait, blocks until it has ended',
+    summary: 'One task, from the state or the history; with wait, blocks until it has ended',
     params: taskParams,
     query: taskQuery,
     answers: { 200: taskAnswer },
-    handle: async ({ params: { id }, query: { consistency, wait }, read, signal }) => {
+    handle: async ({ params: { id }, query: { consistency, wait }, read, signal, by }) => {
       await read(consistency);
       if (wait !== undefined) {
         await node.waitForTask(taskId(id), wait, signal, consistency);
         await read(consistency);
       }
-      const task = node.state().tasks.get(taskId(id));
-      if (task === undefined) throw new QuorateError(failure('unknown_task', absenceOf(node, id)));
-      return { body: wholeTaskView(node, task) };
+      const { task, isArchived, gaps } = await findTask(node, id, { signal, by });
+      return { body: isArchived ? { ...taskView(node, task), archived: true, gaps: gapsView(gaps) } : wholeTaskView(node, task) };
     },
   }),
   route({
@@ -213,13 +213,6 @@ export const taskRoutes = (node: NodeService): Route[] => [
   gateRoute('after', 'submit', 'Let a task go on without its failed predecessors, or without all if none has failed; or cancel it'),
 ];
 
-function absenceOf(node: NodeService, id: string): string {
-  const purged = node.state().tasks.purged(taskId(id));
-  if (purged === undefined) return `there is no task ${id}`;
-  const setting = purged.state === 'dead' ? 'dead' : 'keepMs';
-  return `there is no task ${id} any more: it ended as ${purged.state}, and was removed at ${dateOf(purged.ts)}; see its queue's setting ${setting}`;
-}
-
 /** Drops a part of a report that the state version doesn't know: a refusal would make the worker drop all of it. */
 const ifKnown = <T>(node: NodeService, part: T, since = 3): T | undefined => (node.state().version < since ? undefined : part);
 
@@ -268,9 +261,6 @@ function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
     behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,
   };
 }
-
-const textIn = (task: Task): number =>
-  weightOfJson(task.payload) + weightOfJson(task.result) + (task.extras === undefined ? 0 : otherTextOf(task));
 
 function stateAnswer(id: string, result: CommandResult): RouteAnswer {
   const { index, value } = resultOf(result);

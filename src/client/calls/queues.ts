@@ -16,6 +16,8 @@ interface Limits {
   readonly intake: Limits['rate'];
   readonly keepMs: number;
   readonly agingMs: number;
+  /** The ended tasks that the history keeps. */
+  readonly history: 'all' | 'failures' | 'none';
 }
 
 interface Settings {

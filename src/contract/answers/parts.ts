@@ -18,6 +18,11 @@ const missingCells = z
   .optional()
   .describe('cells that did not answer; their items lack');
 
+const gaps = z
+  .array(named('Gap', z.object({ from: date, to: date })))
+  .optional()
+  .describe('times of which this answer may lack records of the history; absent if it is complete');
+
 const listOf = <T extends z.ZodType>(item: T) => z.object({ items: z.array(item) });
 
 /** A page may be empty and still have a cursor: later pages may have items. */
@@ -29,4 +34,4 @@ const pageOf = <T extends z.ZodType>(item: T) =>
   });
 
 /** The parts from which the answers of all nouns are made. */
-export const answerParts = { index, text, int, number, ms, flag, date, node, missingCells, named, listOf, pageOf, count };
+export const answerParts = { index, text, int, number, ms, flag, date, node, missingCells, gaps, named, listOf, pageOf, count };

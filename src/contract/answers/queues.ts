@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { fillLevels } from '../../tasks/queues.ts';
+import { fillLevels, historyModes } from '../../tasks/queues.ts';
 import { strategyNames } from '../../tasks/strategies/all.ts';
 import { answerParts } from './parts.ts';
 
@@ -38,6 +38,7 @@ export const queueAnswer = named(
     dead: z.object({ keep: int, forMs: int }),
     keepMs: int,
     agingMs: int,
+    history: z.enum(historyModes),
     warnings: z.array(text).optional().describe('about settings that have no effect'),
     spent: z.record(text, number).optional().describe('of the budget, in the present period'),
     periodEndsAt: date.optional(),

@@ -3,7 +3,7 @@ import { failureCodes } from '../../core/errors.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { answerParts } from './parts.ts';
 
-const { index, text, ms, named, listOf, pageOf } = answerParts;
+const { index, text, ms, gaps, named, listOf, pageOf } = answerParts;
 
 const state = z.enum(taskStates);
 
@@ -17,7 +17,7 @@ export const closedGateAnswer = named(
   }),
 );
 
-const taskFields = {
+export const taskAnswerFields = {
   id: text,
   type: text,
   state,
@@ -43,6 +43,7 @@ const taskFields = {
   traceparent: text.optional(),
   baggage: text.optional(),
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
+  spent: z.record(text, z.number()).optional().describe('usage of all its attempts since the last retry by hand'),
   waitsFor: z.array(closedGateAnswer).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
   blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),
   failedBefore: z.array(text).optional().describe('the failed predecessors that it waits for; not in lists'),
@@ -59,6 +60,11 @@ const taskFields = {
   position: text.optional().describe('in the list of one of several cells: the cursor after this task'),
   createdAt: z.iso.datetime(),
   assignedAt: z.iso.datetime().optional().describe('since when its agent holds it'),
+  startedAt: z.iso.datetime().optional().describe('the same, and also if it has ended at that agent'),
+  waitedMs: ms.optional().describe('how long it was due before that'),
+  durationMs: ms.optional().describe('of the attempt with which it has ended'),
+  archived: z.literal(true).optional().describe('it was read from the history'),
+  gaps,
   endedAt: z.iso.datetime().optional(),
   deadlineAt: z.iso.datetime().optional(),
   notBeforeAt: z.iso.datetime().optional().describe('the next attempt waits until then, after a delay or a failure'),
@@ -74,11 +80,11 @@ const taskFields = {
     }),
   ),
 };
-export const taskAnswer = named('Task', z.object(taskFields));
+export const taskAnswer = named('Task', z.object(taskAnswerFields));
 
 /** The fields that a schedule gives its tasks. */
 export const scheduledTask = z
-  .object({ ...taskFields, delayMs: ms, deadlineMs: ms })
+  .object({ ...taskAnswerFields, delayMs: ms, deadlineMs: ms })
   .omit({ id: true, state: true, attempt: true, history: true })
   .partial()
   .required({ type: true });
@@ -91,7 +97,7 @@ export const taskChangeAnswer = named(
 export const refusalAnswer = named('Refusal', z.object({ id: text.optional(), code: z.enum(failureCodes), detail: text }));
 
 export const submittedAnswer = z.union([
-  z.object({ ...taskFields, index }).describe('the same task was submitted before'),
+  z.object({ ...taskAnswerFields, index }).describe('the same task was submitted before'),
   taskChangeAnswer,
   listOf(z.union([taskChangeAnswer, refusalAnswer])).describe('for an array: one item for each task, in the same order'),
 ]);

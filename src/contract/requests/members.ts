@@ -43,7 +43,7 @@ export const exchangeBody = z.strictObject({
   certificate: certificateField.optional(),
 });
 
-export const removalBody = z.strictObject({ certificate: certificateField.optional() }).optional();
+export const removalBody = z.strictObject({ certificate: certificateField.optional(), force: z.boolean().optional() }).optional();
 export const leaveBody = z
   .strictObject({ certificate: certificateField.optional(), force: z.boolean().default(false) })
   .default({ force: false });

@@ -9,6 +9,7 @@ import { damaged, StorageError } from '../../storage/storage-error.ts';
 import { Flaw } from '../../state/field.ts';
 import { upgradeThis } from '../../state/versions.ts';
 import type { ClusterState } from '../../state/state.ts';
+import type { HistoryRecord } from '../../tasks/history-records.ts';
 import { decodeEntry } from '../../wire/commands.ts';
 import { type SavedState, writeFounding } from './founding-writes.ts';
 import { foundingConfiguration, type Genesis, guardOf } from '../members/genesis.ts';
@@ -69,13 +70,13 @@ export async function foundStore(
  * Reads the whole content of a stopped node: its snapshot and its log. The log may include entries that were not
  * committed; the outcome of their requests is unknown. It includes those that a majority acknowledged. A node that lost
  * its disk may have received most of it again. Of a damaged store, the log ends before the first damage. The caller
- * holds the directory's lock (`lockDirectory`).
+ * holds the directory's lock (`lockDirectory`). The log's records for the history are appended to `kept`.
  *
  * @throws StorageError if nothing of the store can be used, or if it is another node's.
  */
-export async function readStoredLog(place: StorePlace): Promise<StoppedLog> {
+export async function readStoredLog(place: StorePlace, kept?: HistoryRecord[]): Promise<StoppedLog> {
   const directory = join(place.dataDir, 'store');
-  const read = await readThroughDatabase(place).catch((error: unknown) => {
+  const read = await readThroughDatabase(place, kept).catch((error: unknown) => {
     if (error instanceof StorageError && error.code === 'damaged') return error;
     throw error;
   });
@@ -96,7 +97,7 @@ function unusable(error: StorageError): StorageError {
   return new StorageError('damaged', `${found}: recover another node, or restore a snapshot file.`, { cause: error });
 }
 
-async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePlace): Promise<StoppedLog> {
+async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePlace, kept?: HistoryRecord[]): Promise<StoppedLog> {
   const identity = { clusterId: genesis.clusterId, nodeId };
   // If there is no store, this opens an empty one, which must not look like a new node's.
   const options = { directory: join(dataDir, 'store'), identity, logger, rejoining: lossNumber() };
@@ -111,7 +112,7 @@ async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePl
     const guard = guardOf(genesis);
     guard.restore(state.epochs.all(), configuration);
     const entries = stored.entries.filter((entry) => entry.index > from);
-    for (const entry of entries) applyEntry(state, entry, guard);
+    for (const entry of entries) applyEntry(state, entry, guard, kept);
     const last = entries.at(-1) ?? { index: from, term };
     const voters = guard.current.members.map((voter) => voter.nodeId);
     const isIncomplete = stored.hardState.rejoining !== 0;
@@ -130,16 +131,16 @@ async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePl
 }
 
 /** Applies an entry like a running node: with a valid certificate it carries out a decision, otherwise it skips it. */
-function applyEntry(state: ClusterState, entry: Entry, guard: Guard): void {
+function applyEntry(state: ClusterState, entry: Entry, guard: Guard, kept?: HistoryRecord[]): void {
   if (entry.kind === 'command') {
     const batch = decodeEntry(entry.data);
     batch?.commands.forEach((command, i) => {
       if (command instanceof Flaw && command.isNewer) throw new Error(upgradeThis('read the log', command.detail));
-      if (!(command instanceof Flaw)) state.apply(entry.index - entry.count + 1 + i, batch.ts, command, []);
+      if (!(command instanceof Flaw)) state.apply(entry.index - entry.count + 1 + i, batch.ts, command, [], kept);
     });
   } else if (entry.kind === 'guarded') {
     const judged = guard.judge(entry.data, state.epochs.current);
-    if (judged.ok) state.enact(entry.index, judged.ts, judged.command, []);
+    if (judged.ok) state.enact(entry.index, judged.ts, judged.command, [], kept);
   } else if (entry.kind === 'configuration' && guard.enter(entry)) {
     const link = guard.takeLink(entry.index);
     if (link !== undefined) state.enterEpoch(link);

@@ -2,9 +2,11 @@ import { createHash, type Hash } from 'node:crypto';
 import { type LogIndex, nodeId, type NodeId, type Term } from '../../core/ids.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { Configuration } from '../../raft/messages.ts';
+import { readHistoryTable } from '../../state/snapshot/history-table-records.ts';
 import { lineOf } from '../../state/snapshot/snapshot.ts';
-import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
+import { RecordFields, type SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../state/state.ts';
+import { HistoryTable } from '../../tasks/history-table.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
 import type { SavedState } from './founding-writes.ts';
 
@@ -69,7 +71,7 @@ export async function* writeSnapshotFile(
 async function readSnapshotFile(
   source: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly header: SnapshotHeader; readonly chunks: AsyncGenerator<Uint8Array, void, undefined> }> {
-  const bytes = new Pieces(source);
+  const bytes = new HashedPieces(source);
   const foreign = 'it is not a Quorate snapshot';
   const start = await bytes.take(magic.length + 8, foreign);
   if (!start.subarray(0, magic.length).equals(magic)) throw new SnapshotFileError(foreign);
@@ -85,17 +87,14 @@ async function readSnapshotFile(
 export const readSnapshotHeader = async (source: AsyncIterable<Uint8Array>): Promise<SnapshotHeader> =>
   (await readSnapshotFile(source)).header;
 
-async function* readChunks(bytes: Pieces, chunks: number): AsyncGenerator<Uint8Array, void, undefined> {
+async function* readChunks(bytes: HashedPieces, chunks: number): AsyncGenerator<Uint8Array, void, undefined> {
   for (let chunk = 0; chunk < chunks; chunk++) {
     const missing = `it ends after ${chunk} of ${chunks} chunks`;
     const length = (await bytes.take(4, missing)).readUInt32LE(0);
     if (length > maxChunkBytes) throw new SnapshotFileError(`chunk ${chunk} is damaged`);
     yield await bytes.take(length, missing);
   }
-  const digest = bytes.digest();
-  if (!(await bytes.take(digestBytes, 'its checksum is cut off')).equals(digest))
-    throw new SnapshotFileError('its checksum does not match its content');
-  if (!(await bytes.isAtEnd())) throw new SnapshotFileError('it has data after its end');
+  await bytes.checkEnd();
 }
 
 function parseHeader(text: string): SnapshotHeader {
@@ -122,14 +121,14 @@ function isHeader(value: unknown): value is SnapshotHeader {
   return areTexts && areNumbers && areLists && isLeftOut && Number.isSafeInteger(savedAtMs) && typeof autoLeave === 'boolean';
 }
 
-function number32(value: number): Uint8Array {
+export function number32(value: number): Uint8Array {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32LE(value);
   return bytes;
 }
 
 /** Reads pieces of given lengths from a stream and hashes them. */
-class Pieces {
+export class HashedPieces {
   readonly #hash: Hash = createHash('sha256');
   readonly #source: AsyncIterator<Uint8Array>;
   #rest: Uint8Array = new Uint8Array();
@@ -153,14 +152,13 @@ class Pieces {
     return taken;
   }
 
-  /** SHA-256 of everything read so far. */
-  digest(): Buffer {
-    return this.#hash.copy().digest();
-  }
-
-  async isAtEnd(): Promise<boolean> {
+  /** @throws SnapshotFileError unless the rest is the SHA-256 of everything read so far. */
+  async checkEnd(): Promise<void> {
+    const digest = this.#hash.copy().digest();
+    if (!(await this.take(digestBytes, 'its checksum is cut off')).equals(digest))
+      throw new SnapshotFileError('its checksum does not match its content');
     while (this.#rest.length === 0 && !this.#hasEnded) await this.#pull();
-    return this.#hasEnded;
+    if (!this.#hasEnded) throw new SnapshotFileError('it has data after its end');
   }
 
   async #pull(): Promise<void> {
@@ -179,21 +177,25 @@ export interface SnapshotContents {
    * `ClusterState.hash`.
    */
   readonly stateHash: string;
+  /** The number of records that the log had made for the history. */
+  readonly historyTo: number;
 }
 
-/** Records that are not part of the state: a snapshot's first and last, and the continuation of a session. */
-const framing: ReadonlySet<string> = new Set(['state', 'end', 'results']);
+/** Records that are not part of the state: a snapshot's first and last, the rest of a session, and counters. */
+const framing: ReadonlySet<string> = new Set(['state', 'end', 'results', 'history']);
 
 /** Reads a whole snapshot file and reports its content. @throws SnapshotFileError */
 export async function inspectSnapshot(source: AsyncIterable<Uint8Array>): Promise<SnapshotContents> {
   const counts: Record<string, number> = { key: 0, task: 0, agent: 0, session: 0 };
   const hash = createHash('sha256');
+  const history = new HistoryTable();
   const header = await eachRecord(source, (record) => {
+    if (record[0] === 'history') readHistoryTable(history, 'history', new RecordFields(record.slice(1)));
     hash.update(lineOf(record));
     const kind = record[0] === 'sibling' ? 'task' : String(record[0]);
     if (!framing.has(kind)) counts[kind] = (counts[kind] ?? 0) + 1;
   });
-  return { header, counts, stateHash: hash.digest('hex') };
+  return { header, counts, stateHash: hash.digest('hex'), historyTo: history.to };
 }
 
 /** Loads the state from a snapshot file, to found a new cluster with it. @throws SnapshotFileError */

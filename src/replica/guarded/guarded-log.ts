@@ -8,6 +8,7 @@ import type { Raft } from '../../raft/raft.ts';
 import { decodeRejoin, isCertainLoss } from '../../raft/rejoin.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { MemberStep, StateEvent } from '../../tasks/events.ts';
+import type { HistoryRecord } from '../../tasks/history-records.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { failure } from '../../core/errors.ts';
 import type { ReplicaPorts } from '../replica-options.ts';
@@ -92,12 +93,12 @@ export class GuardedLog {
   }
 
   /** Carries out a guarded entry if its certificate permits it. */
-  apply({ index, data }: Entry, state: ClusterState, events: StateEvent[]): CommandResult {
+  apply({ index, data }: Entry, state: ClusterState, events: StateEvent[], kept: HistoryRecord[]): CommandResult {
     const judged = this.#parts.guard?.judge(data, state.epochs.current) ?? {
       ok: false,
       detail: 'this cluster has no keys to verify certificates',
     };
-    if (judged.ok) return state.enact(index, judged.ts, judged.command, events);
+    if (judged.ok) return state.enact(index, judged.ts, judged.command, events, kept);
     this.#parts.logger.error({ index, detail: judged.detail }, 'ignored a committed guarded command that has no valid certificate');
     return { ok: false, index, failure: failure('bad_certificate', `the certificate does not permit this: ${judged.detail}`) };
   }

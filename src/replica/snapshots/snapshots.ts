@@ -409,7 +409,7 @@ export class SnapshotKeeper {
   }
 
   #take(): void {
-    const { applier, raft, store, turns, chunkBytes, clock, logger } = this.#context;
+    const { applier, raft, turns, chunkBytes, clock, logger } = this.#context;
     const wasWrong = this.#isWrong;
     this.#isTaking = true;
     this.#isWrong = false;
@@ -425,7 +425,7 @@ export class SnapshotKeeper {
         yield chunk;
       }
     };
-    store.saveSnapshot(meta, measured(), (error) => {
+    this.#save(meta, measured(), (error) => {
       frozen.release();
       turns.run(() => {
         if (error instanceof StorageError && error.code === 'full') {
@@ -441,6 +441,14 @@ export class SnapshotKeeper {
         this.#cutLog(meta);
       });
     });
+  }
+
+  /** A start applies only the log after the snapshot. So the history's records up to it must be durable first. */
+  #save(...job: Parameters<RaftStore['saveSnapshot']>): void {
+    const { history, store, turns } = this.#context;
+    this.#context.onSnapshotTaken?.(job[0]);
+    if (history === undefined) store.saveSnapshot(...job);
+    else history.whenFlushed(() => turns.run(() => store.saveSnapshot(...job)));
   }
 
   #cutLog(meta: SnapshotMeta): void {

@@ -110,7 +110,10 @@ export class StateRepair {
     if (this.#back !== undefined) {
       this.#back.phase = 'taking';
       this.#taking = undefined;
-    } else if (this.#taking !== undefined || this.#parts.divergence.audit.isOdd) this.#resume();
+    } else if (this.#taking !== undefined || this.#parts.divergence.audit.isOdd) {
+      this.#context.history?.onWrongState();
+      this.#resume();
+    }
   }
 
   #followBack(back: WayBack): void {
@@ -190,6 +193,7 @@ export class StateRepair {
       applier.exchange(state, applier.index);
       return this.#onExchanged();
     }
+    this.#context.history?.onWrongState();
     applier.exchange(state);
     snapshots.renew();
     this.#resume();

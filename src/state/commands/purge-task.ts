@@ -1,4 +1,5 @@
 import { done, refused, unknownTask, wrongState } from '../machine.ts';
+import { keepRecord } from '../../tasks/keeping.ts';
 import { purge } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { taskName } from '../field.ts';
@@ -24,6 +25,7 @@ export const purgeTask = command({
     if (task.state !== 'dead') return wrongState(task);
     if (machine.tasks.graph.isNamed(task)) return refused('wrong_state', 'unfinished tasks name the task in after', { state: task.state });
     purge(machine, task);
+    keepRecord(machine, task, { kind: 'dropped' });
     return done;
   },
 });

@@ -66,8 +66,10 @@ const patchField = json(Infinity, plain(isObject, 'an object'));
 function versionOfPatch(patch: string): number {
   const changes = patchField.read([patch], 0);
   if (changes instanceof Flaw) return 3;
-  const { keepMs, agingMs, task } = changes;
-  return [keepMs, agingMs, isObject(task) ? task['attemptTimeoutMs'] : undefined].some((value) => (value ?? null) !== null) ? 6 : 3;
+  const { keepMs, agingMs, history, task } = changes;
+  return [keepMs, agingMs, history, isObject(task) ? task['attemptTimeoutMs'] : undefined].some((value) => (value ?? null) !== null)
+    ? 6
+    : 3;
 }
 
 /** The changes with each unit spelled as the budget has it. Otherwise `usd` would be a second limit beside `USD`. */

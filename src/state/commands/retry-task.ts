@@ -1,5 +1,6 @@
 import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { keepRecord } from '../../tasks/keeping.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { signatureWith } from '../../tasks/signature.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
@@ -39,6 +40,8 @@ export const retryTask = command({
       // Otherwise nothing could save a task whose timeout is too short.
       attemptTimeoutMs:
         task.extras.attemptTimeoutMs && Math.max(task.extras.attemptTimeoutMs, machine.queues.of(task).settings.task.attemptTimeoutMs ?? 0),
+      usage: machine.version < versionWith.history ? task.extras.usage : undefined,
+      spent: undefined,
       losses: undefined,
       trials: undefined,
       stack: undefined,
@@ -58,6 +61,7 @@ export const retryTask = command({
       notBeforeTs: ts,
       deadlineTs: task.deadlineMs === undefined ? undefined : ts + task.deadlineMs,
     };
+    keepRecord(machine, task, { kind: 'retried', endedTs: task.endedTs ?? ts });
     become(machine, task, isBlocked(machine, task.with({ extras })) ? 'blocked' : 'pending', changes, 'retried');
     return taskAccepted(task);
   },

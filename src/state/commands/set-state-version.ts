@@ -49,6 +49,7 @@ export const setStateVersion = command({
     if (reaches(versionWith.queues)) beginQueues({ ...machine, version });
     // Their prefixes are spelled otherwise from here on.
     if (reaches(versionWith.exactPathOverlap)) for (const reservation of machine.reservations.all()) machine.reservations.put(reservation);
+    if (reaches(versionWith.history)) machine.history.beginAt(machine.index);
     return done;
   },
 });

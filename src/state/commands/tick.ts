@@ -55,6 +55,7 @@ export const tick = command({
     tokens.expire(ts);
     expireReservations(machine);
     expireMessages(machine);
+    machine.history.forgetErasures(ts - machine.history.keepMs);
     sessions.expire(ts, limits.maxMovesPerTick);
     idempotency.expire(ts, limits.maxMovesPerTick);
     return done;

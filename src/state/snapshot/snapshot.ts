@@ -16,6 +16,7 @@ import type { Token, Tokens } from '../tokens.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
 import { copyRecords, readCopy } from './copy-records.ts';
+import { historyKinds, historyTableRecords, readHistoryTable } from './history-table-records.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
@@ -24,6 +25,7 @@ import { placementKinds, placementRecords, readPlacement } from './placement-rec
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readSibling, readTask, writeRuns, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
+import type { HistoryTable } from '../../tasks/history-table.ts';
 import type { Run } from '../../tasks/runs.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { isHeld } from '../../tasks/task.ts';
@@ -51,6 +53,7 @@ export const recordKinds = [
   ...workKinds,
   ...teamworkKinds,
   'copy',
+  ...historyKinds,
   'agent',
   'purged',
   'orphan',
@@ -61,7 +64,10 @@ export const recordKinds = [
   'idempotent',
   'end',
 ] as const;
-type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds)[number]>;
+type PartKind = Exclude<
+  (typeof recordKinds)[number],
+  'state' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
+>;
 
 const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kind is Kind => kinds.some((one) => one === kind);
 
@@ -79,6 +85,7 @@ interface Parts extends WorkTables, TeamworkTables {
   readonly secrets: Secrets;
   readonly tokens: Tokens;
   readonly copies: Copies;
+  readonly history: HistoryTable;
 }
 
 /** A record as it enters the hash of a state. */
@@ -101,6 +108,7 @@ interface View {
   readonly work: Iterable<SnapshotRecord>;
   readonly teamwork: Iterable<SnapshotRecord>;
   readonly copies: Iterable<SnapshotRecord>;
+  readonly history: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
@@ -137,6 +145,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: P
   work: workRecords(tables),
   placement: placementRecords(placement),
   copies: copyRecords(tables.copies),
+  history: historyTableRecords(tables.history),
   epochs: [...epochs.all()],
   lost: epochs.lost,
   decisions: [...decisions.all()],
@@ -208,6 +217,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   if (at.version >= versionWith.queues) yield* view.work;
   yield* view.teamwork;
   yield* view.copies;
+  if (at.version >= versionWith.history) yield* view.history;
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
@@ -315,6 +325,7 @@ export class RecordReader {
     else if (kind === 'end') this.#hasEnded = fields.number() === this.#count;
     else if (isAmong(workKinds, kind)) readWork(this.#parts, kind, fields);
     else if (isAmong(teamworkKinds, kind)) readTeamwork(this.#parts, kind, fields);
+    else if (isAmong(historyKinds, kind)) readHistoryTable(this.#parts.history, kind, fields);
     else readPart(this.#parts, kind, fields);
   }
 

@@ -32,7 +32,7 @@ function isSibling(before: StoredTask, task: StoredTask): boolean {
   return mayShare(before.extras, task.extras) && sharedText(before) === sharedText(task);
 }
 
-const noOwnFields = { id: taskId('none'), place: 0, payload: '', digest: '', extras: undefined, fence: 0, result: undefined };
+export const noOwnFields = { id: taskId('none'), place: 0, payload: '', digest: '', extras: undefined, fence: 0, result: undefined };
 const sharedText = ({ shared }: StoredTask): string => JSON.stringify(writeTask(new StoredTask(noOwnFields, shared)));
 
 /** The options are null if they are those of the task before. */
@@ -179,8 +179,8 @@ function optionsText(options: TaskOptions = {}): string {
 
 const readOptions = (fields: RecordFields): TaskOptions => fields.field(optionsField);
 
-function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
-  const { waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex, trials, stack } = extras;
+export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
+  const { waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex, trials, stack, spent } = extras;
   return [
     optionsText(extras),
     place,
@@ -189,12 +189,12 @@ function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
     usage === undefined ? null : [[...usage.amounts], usage.isLast],
     losses,
     passedTo === undefined ? null : Object.entries(passedTo).flat(),
-    ...trimmed([retriedIndex ?? null, trials ?? null, stack ?? null]),
+    ...trimmed([retriedIndex ?? null, trials ?? null, stack ?? null, spent === undefined ? null : [...spent]]),
   ];
 }
 
 /** The record keeps a task's place among its extras, also if it has no others. */
-function readExtras(fields: RecordFields): { readonly extras: TaskExtras | undefined; readonly place: number } {
+export function readExtras(fields: RecordFields): { readonly extras: TaskExtras | undefined; readonly place: number } {
   const [options, place] = [readOptions(fields), fields.number()];
   const extras = merged(options, readGained(fields));
   return { place, extras: place > 0 && mayShare(extras, undefined) && optionsText(extras) === '{}' ? undefined : extras };
@@ -210,6 +210,7 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   retriedIndex: fields.maybe(asNumber),
   trials: fields.maybe(asNumber),
   stack: fields.maybe(asText),
+  spent: fields.maybe(asAmounts),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -51,8 +51,8 @@ export function spanText(ms: number): string {
 }
 
 /** Returns for example `running at a2 for 12 s`. */
-export function whereText({ state, agent, assignedTs }: Task, ts: number): string {
-  const isHeld = agent !== undefined && assignedTs !== undefined;
+export function whereText({ state, agent, assignedTs, endedTs }: Task, ts: number): string {
+  const isHeld = agent !== undefined && assignedTs !== undefined && endedTs === undefined;
   return isHeld ? `${state} at ${agent} for ${spanText(ts - assignedTs)}` : state;
 }
 

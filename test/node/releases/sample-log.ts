@@ -139,6 +139,8 @@ function addTasks(log: Writer): void {
     { op: 'FailTask', ...of('dead'), error: 'no such branch', retryable: false },
     { op: 'FailTask', ...of('purged-dead'), error: 'no such branch', retryable: false },
     { op: 'PurgeTask', task: taskId('purged-dead') },
+    { op: 'PutHistory', keepMs: 90 * 86_400_000, floorTs: 1 },
+    { op: 'EraseTasks', ids: [{ task: taskId('purged-dead') }] },
     { op: 'ReleaseTask', ...of('released') },
     { op: 'RequeueTasks', tasks: [{ ...of('requeued'), wasSent: true }] },
     { op: 'ExpireLeases', leases: [of('taken-away')] },

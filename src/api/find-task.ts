@@ -1,0 +1,52 @@
+import { failure, QuorateError } from '../core/errors.ts';
+import { taskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
+import type { Gap } from '../history/queries.ts';
+import type { NodeService, TokenBounds } from '../node/service.ts';
+import type { HistoryRecord } from '../tasks/history-records.ts';
+import type { Task } from '../tasks/task.ts';
+import { gapsView } from './history-views.ts';
+import { dateOf } from './views.ts';
+
+interface FoundTask {
+  readonly task: Task;
+  readonly isArchived: boolean;
+  /** A later end may lie in one of these. */
+  readonly gaps: readonly Gap[];
+}
+
+const tellsFate = ({ kind }: HistoryRecord): boolean => kind === 'end' || kind === 'retried' || kind === 'dropped';
+
+/** The newest task with this id: from the state, or else from the history. @throws QuorateError `unknown_task` */
+export async function findTask(node: NodeService, id: string, bounds: TokenBounds): Promise<FoundTask> {
+  const { tasks, history, version } = node.state();
+  const task = tasks.get(taskId(id));
+  if (task !== undefined) return { task, isArchived: false, gaps: [] };
+  if (version < versionWith.history || history.to === history.from) throw absenceOfTask(node, id, []);
+  const found: HistoryRecord[] = [];
+  const takeOne = (record: HistoryRecord): 'stop' => {
+    found.push(record);
+    return 'stop';
+  };
+  const { gaps } = await node.history.lookup({ key: id, order: 'newest', full: true, where: tellsFate }, takeOne, bounds);
+  const [last] = found;
+  if (last?.kind === 'end') return { task: last.task, isArchived: true, gaps };
+  throw absenceOfTask(node, id, gaps, last);
+}
+
+/** The error for a task that neither the state nor the history shows. `last` is its newest record. */
+export function absenceOfTask(node: NodeService, id: string, gaps: readonly Gap[], last?: HistoryRecord): QuorateError {
+  const detail = `there is no task ${id}${whyAbsent(node, id, last)}`;
+  if (gaps.length === 0) return new QuorateError(failure('unknown_task', detail));
+  return new QuorateError(failure('unknown_task', `${detail}; it may lie in a gap of the history`, { gaps: gapsView(gaps) }));
+}
+
+function whyAbsent(node: NodeService, id: string, last: HistoryRecord | undefined): string {
+  const { tasks, history } = node.state();
+  const [purged, erasure] = [tasks.purged(taskId(id)), history.erasures.get(taskId(id))];
+  if (last?.kind === 'dropped') return ` any more: it was purged at ${dateOf(last.ts)}; quorate history erase also removes its records`;
+  if (erasure !== undefined && erasure.ts >= (purged?.ts ?? 0)) return `: it was erased at ${dateOf(erasure.ts)}`;
+  if (purged === undefined) return '';
+  const setting = purged.state === 'dead' ? 'dead' : 'keepMs';
+  return ` any more: it ended as ${purged.state}, and was removed at ${dateOf(purged.ts)}; see its queue's setting ${setting}`;
+}

@@ -1,0 +1,61 @@
+import type { Gap } from '../history/queries.ts';
+import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
+import { durationMsOf, type Task, waitedMsOf } from '../tasks/task.ts';
+import { spentBy } from '../tasks/usage.ts';
+import { amountsView, dateOf, taskView, type Viewer } from './views.ts';
+
+/** Undefined if there are none. */
+export const gapsView = (gaps: readonly Gap[]): readonly { readonly from: string; readonly to: string }[] | undefined =>
+  gaps.length === 0
+    ? undefined
+    : gaps.map(({ firstTs, lastTs }) => ({ from: new Date(firstTs).toISOString(), to: new Date(lastTs).toISOString() }));
+
+export const endView = (node: Viewer, { task }: RecordOf<'end'>, isRetried: boolean, full: boolean): Record<string, unknown> =>
+  Object.assign(full ? taskView(node, task) : summaryView(task), {
+    reason: task.history.at(-1)?.reason,
+    retried: isRetried || undefined,
+    archived: true,
+  });
+
+/** It is the same for a summary and for a whole task, so for all nodes, whether they have written the record or not. */
+function summaryView(task: Task): Record<string, unknown> {
+  const { title, labels, after, correlation, usage } = task.extras ?? {};
+  const spent = spentBy(task);
+  return {
+    id: task.id,
+    type: task.type,
+    state: task.state,
+    queue: task.queue,
+    attempt: task.attempt,
+    agent: task.agent,
+    error: shortError(task.error),
+    title,
+    labels,
+    after,
+    correlation,
+    usage: usage && amountsView(usage.amounts),
+    spent: spent && amountsView(spent),
+    createdIndex: task.createdIndex,
+    createdAt: dateOf(task.createdTs),
+    startedAt: dateOf(task.assignedTs),
+    endedAt: dateOf(task.endedTs),
+    waitedMs: waitedMsOf(task),
+    durationMs: durationMsOf(task),
+  };
+}
+
+export function attemptView({ createdIndex, ts }: HistoryRecord, past: PastAttempt): Record<string, unknown> {
+  const { attempt, fence, agent, startedTs, reason, error, stack, usage } = past;
+  return {
+    createdIndex,
+    attempt,
+    fence,
+    agent,
+    startedAt: dateOf(startedTs),
+    endedAt: dateOf(ts),
+    reason,
+    error,
+    stack,
+    usage: usage && amountsView(usage),
+  };
+}

@@ -1,0 +1,168 @@
+import { Readable } from 'node:stream';
+import {
+  endsAnswer,
+  endsQuery,
+  eraseBody,
+  erasedAnswer,
+  historyFileQuery,
+  historySettingsAnswer,
+  historySettingsBody,
+  taskHistoryAnswer,
+} from '../../contract/history.ts';
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { taskParams } from '../../contract/requests/tasks.ts';
+import { taskId } from '../../core/ids.ts';
+import type { EndScan, EndVisitor, RecordVisitor } from '../../history/queries.ts';
+import { positionsIn } from '../../history/stretches.ts';
+import type { NodeService, TokenBounds } from '../../node/service.ts';
+import { attemptIn, type HistoryRecord } from '../../tasks/history-records.ts';
+import { errorLength, needsLength, type Task } from '../../tasks/task.ts';
+import { absenceOfTask } from '../find-task.ts';
+import { attemptView, endView, gapsView } from '../history-views.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { dateOf, maxPageText, weightOfTask } from '../views.ts';
+
+export const historyRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/history',
+    needs: 'read',
+    summary: 'The ends of tasks, in the order of their times; a task that was retried has several',
+    query: endsQuery,
+    answers: { 200: endsAnswer },
+    handle: async ({ query: { consistency, limit, ...scan }, read, signal, by }) => {
+      await read(consistency);
+      return { body: await pageOfEnds(node, scan, limit, { signal, by }) };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/history/tasks/:id',
+    needs: 'read',
+    summary: 'Every end, attempt and file of the tasks with this id',
+    params: taskParams,
+    query: readQuery,
+    answers: { 200: taskHistoryAnswer },
+    handle: async ({ params: { id }, query: { consistency }, read, signal, by }) => {
+      await read(consistency);
+      return { body: await pastOf(node, id, { signal, by }) };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/history/settings',
+    needs: 'read',
+    summary: "The history's settings, and its status at this node",
+    query: readQuery,
+    answers: { 200: historySettingsAnswer },
+    handle: async ({ query: { consistency }, read, signal, by }) => {
+      await read(consistency);
+      return { body: await settingsOf(node, { signal, by }) };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/history/settings',
+    needs: 'admin',
+    summary: 'Change the given settings of the history',
+    query: noQuery,
+    body: historySettingsBody,
+    answers: { 200: historySettingsAnswer },
+    handle: async ({ body: { keepMs, floorTs }, idempotencyKey, submit, signal, by }) => {
+      const { index } = resultOf(await submit({ op: 'PutHistory', keepMs, floorTs }, idempotencyKey));
+      return { headers: indexHeader(index), body: await settingsOf(node, { signal, by }) };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/history/erase',
+    needs: 'admin',
+    summary: 'Erase ended tasks from the state, the history and the disks; all of them or none',
+    query: noQuery,
+    body: eraseBody,
+    answers: { 200: erasedAnswer },
+    handle: async ({ body, idempotencyKey, submit }) => {
+      const ids = [...new Set(body.ids)].map((id) => ({ task: taskId(id) }));
+      const { index } = resultOf(await submit({ op: 'EraseTasks', ids }, idempotencyKey));
+      return { headers: indexHeader(index), body: { erased: ids.length, index } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/history/file',
+    needs: 'admin',
+    summary: 'The history up to a snapshot, as a checksummed file',
+    isStream: true,
+    query: historyFileQuery,
+    answers: { 200: 'application/octet-stream' },
+    handle: async ({ query, read, signal, by }) => {
+      await read('linearizable');
+      return {
+        contentType: 'application/octet-stream',
+        body: Readable.from(await node.history.file(query, { signal, by }), { objectMode: false }),
+      };
+    },
+  }),
+];
+
+/** About the characters of an item's small fields. */
+const itemText = 1000;
+
+const weightOfEnd = (task: Task, full: boolean): number => itemText + (full ? weightOfTask(task) + errorLength(task) : needsLength(task));
+
+async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<unknown> {
+  const items: unknown[] = [];
+  let [weight, last] = [0, 0];
+  const take: EndVisitor = (end, isRetried) => {
+    weight += weightOfEnd(end.task, scan.full);
+    if (weight > maxPageText && items.length > 0) return 'stop';
+    last = end.position;
+    // With cells, a merged page may end after any item.
+    items.push(Object.assign(endView(node, end, isRetried, scan.full), { position: node.cells && String(last) }));
+    return items.length < limit ? 'next' : 'stop';
+  };
+  const { cursor, gaps } = await node.history.scan(scan, take, bounds);
+  return { items, cursor: (weight > maxPageText ? last : cursor)?.toString(), gaps: gapsView(gaps) };
+}
+
+/** The last piece of a file stands for it. */
+const isListed = (record: HistoryRecord): boolean => record.kind !== 'output' && (record.kind !== 'file' || record.sha256 !== undefined);
+
+async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promise<unknown> {
+  const [ends, attempts, files]: [unknown[], unknown[], unknown[]] = [[], [], []];
+  const retriedEnds = new Set<number>();
+  let weight = 0;
+  const take: RecordVisitor = (record) => {
+    const attempt = attemptIn(record);
+    if (attempt !== undefined) attempts.unshift(attemptView(record, attempt));
+    if (record.kind === 'retried') retriedEnds.add(record.endedTs);
+    else if (record.kind === 'end') ends.unshift(endView(node, record, retriedEnds.has(record.ts), true));
+    else if (record.kind === 'file') {
+      const { createdIndex, fence, name, offset, length, sha256, ts } = record;
+      files.unshift({ createdIndex, fence, name, bytes: offset + length, sha256, attachedAt: dateOf(ts) });
+    }
+    weight +=
+      (record.kind === 'end' ? weightOfEnd(record.task, true) : itemText) + (attempt?.error?.length ?? 0) + (attempt?.stack?.length ?? 0);
+    return weight < maxPageText ? 'next' : 'stop';
+  };
+  const { cursor, gaps } = await node.history.lookup({ key: id, order: 'newest', full: true, where: isListed }, take, bounds);
+  if (ends.length + attempts.length + files.length === 0 && node.state().tasks.get(taskId(id)) === undefined)
+    throw absenceOfTask(node, id, gaps);
+  return { id, ends, attempts, files, isCut: cursor === undefined ? undefined : true, gaps: gapsView(gaps) };
+}
+
+async function settingsOf(node: NodeService, bounds: TokenBounds): Promise<unknown> {
+  const { covered, gaps, cutTs, ...rest } = await node.history.report(bounds);
+  const { keepMs, floorTs, fromIndex, erasures } = node.state().history;
+  const status = {
+    node: node.status().name,
+    ...rest,
+    records: positionsIn(covered),
+    oldestAt: dateOf(covered[0]?.firstTs),
+    newestAt: dateOf(covered.at(-1)?.lastTs),
+    gaps: gapsView(gaps) ?? [],
+    missingRecords: positionsIn(gaps),
+    cutAt: dateOf(cutTs),
+  };
+  return { keepMs, floorTs, fromIndex, erasures: erasures.size, status };
+}

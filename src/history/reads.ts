@@ -1,0 +1,142 @@
+import { isTaskId } from '../core/ids.ts';
+import type { Routine } from '../storage/routine.ts';
+import { groupsOfRecord, type HistoryRecord, type RecordPosition } from '../tasks/history-records.ts';
+import { isTerminal, taskStates } from '../tasks/task.ts';
+import { type Block, type RunChoice, sortsOf, type TimedStretch } from '../wire/history-block.ts';
+import { type BlockHead, mayHaveNames } from './block-head.ts';
+import { gapsAt } from './coverage.ts';
+import type { HistoryContext } from './ports.ts';
+import {
+  type EndScan,
+  type EndVisitor,
+  type Gap,
+  type Lookup,
+  type Reach,
+  type ReadOutcome,
+  type RecordVisitor,
+  testOf,
+} from './queries.ts';
+import { byPosition } from './stretches.ts';
+
+/** A block on the disk, or in memory. */
+type Source = BlockHead | Block;
+
+/** Reading a block counts as examining so many summaries, besides its own. */
+const blockPrice = 50;
+
+/** The history as it was when a read began, within that read's reach. */
+class View {
+  readonly heads: readonly BlockHead[];
+  readonly drafts: readonly Block[];
+  readonly #context: HistoryContext;
+  readonly #isReversed: boolean;
+  readonly #bounds: TimedStretch;
+  readonly #gaps: Gap[];
+
+  constructor(context: HistoryContext, { order, since = 0, until = Infinity, cursor }: Reach) {
+    const { store, drafts, state, logTs } = context;
+    const { history } = state();
+    this.#context = context;
+    this.#isReversed = order === 'newest';
+    const [after = -1, before = Infinity] = this.#isReversed ? [undefined, cursor] : [cursor, undefined];
+    const firstTs = Math.max(since, history.horizonAt(logTs()) + 1);
+    this.#bounds = { from: Math.max(history.from, after + 1), to: Math.min(history.to, before), firstTs, lastTs: until - 1 };
+    this.heads = store.heads.filter((head) => this.#reaches(head));
+    this.drafts = store.newIn(drafts.all.filter((draft) => this.#reaches(draft)));
+    this.#gaps = gapsAt(context).filter((gap) => this.#reaches(gap));
+  }
+
+  #reaches({ from, to, firstTs, lastTs }: TimedStretch): boolean {
+    const bounds = this.#bounds;
+    return to > bounds.from && from < bounds.to && lastTs >= bounds.firstTs && firstTs <= bounds.lastTs;
+  }
+
+  /** These blocks and the drafts, in the order of the read. */
+  sources(heads: readonly BlockHead[]): readonly Source[] {
+    const all = [...heads, ...this.drafts].toSorted(byPosition);
+    return this.#isReversed ? all.toReversed() : all;
+  }
+
+  /** The visible records of a source, in the order of the read. A block that can't be read is a gap. */
+  *recordsOf(source: Source, full: boolean, choice: RunChoice): Routine<readonly HistoryRecord[]> {
+    const { store, state } = this.#context;
+    const block = 'records' in source ? source : yield* store.read(source, full, choice);
+    if (block === undefined && source.to > store.control.floor.position) this.#gaps.push(source);
+    const [{ history }, { from, to, firstTs, lastTs }] = [state(), this.#bounds];
+    const isWithin = ({ position, ts }: HistoryRecord): boolean => position >= from && position < to && ts >= firstTs && ts <= lastTs;
+    const visible = block?.records.filter((record) => isWithin(record) && !history.isErased(record)) ?? [];
+    return this.#isReversed ? visible.toReversed() : visible;
+  }
+
+  /** The outcome of a read that has ended with this position, or has seen everything. */
+  endAt(cursor: RecordPosition | undefined): ReadOutcome {
+    const gaps = this.#gaps.filter(({ from, to }) => cursor === undefined || (this.#isReversed ? to > cursor : from <= cursor));
+    const isLast = cursor === (this.#isReversed ? this.#bounds.from : this.#bounds.to - 1);
+    return { cursor: isLast ? undefined : cursor, gaps: gaps.toSorted(byPosition) };
+  }
+
+  endAfter({ from, to }: Source): ReadOutcome {
+    return this.endAt(this.#isReversed ? from : to - 1);
+  }
+}
+
+/** Visits the records with a key. */
+export function* lookUp(context: HistoryContext, lookup: Lookup, visit: RecordVisitor): Routine<ReadOutcome> {
+  const { key, full, where } = lookup;
+  const view = new View(context, lookup);
+  const isGroup = !isTaskId(key);
+  const isWanted = (record: HistoryRecord): boolean =>
+    (isGroup ? groupsOfRecord(record).includes(key) : record.id === key) && where?.(record) !== false;
+  for (const source of view.sources(yield* context.store.withKeys(view.heads, [key]))) {
+    if (full && where !== undefined && !(yield* view.recordsOf(source, false, { key })).some(isWanted)) continue;
+    for (const record of yield* view.recordsOf(source, full, { key }))
+      if (isWanted(record) && visit(record) === 'stop') return view.endAt(record.position);
+  }
+  return view.endAt(undefined);
+}
+
+/** Visits the ends that meet a filter. */
+export function* scanEnds(context: HistoryContext, scan: EndScan, visit: EndVisitor): Routine<ReadOutcome> {
+  const { state = taskStates.filter(isTerminal), maxExamined = context.limits.maxExamined } = scan;
+  const [view, retries] = [new View(context, scan), new Retries(context)];
+  const [sorts, meets] = [sortsOf(state), testOf(scan)];
+  const sources = view.sources(view.heads.filter((head) => (head.sorts & sorts) !== 0 && mayHaveNames(head, scan)));
+  let examined = 0;
+  for (const source of sources) {
+    const records = yield* view.recordsOf(source, scan.full, { sorts });
+    for (const end of records) {
+      if (end.kind !== 'end' || !meets(end.task)) continue;
+      const isRetried = end.task.state !== 'succeeded' && (yield* retries.follow(end));
+      if ((scan.retried ?? isRetried) === isRetried && visit(end, isRetried) === 'stop') return view.endAt(end.position);
+    }
+    examined += blockPrice + ('records' in source ? 0 : records.length);
+    if (examined >= maxExamined && source !== sources.at(-1)) return view.endAfter(source);
+  }
+  return view.endAt(undefined);
+}
+
+/** Tells which ends were followed by a retry. It reads only the blocks that may have one for the ends in question. */
+class Retries {
+  readonly #view: View;
+  #unread: readonly Source[];
+  /** The position of the last retry, by the id and the time of the end. */
+  readonly #positions = new Map<string, RecordPosition>();
+
+  constructor(context: HistoryContext) {
+    this.#view = new View(context, { order: 'oldest', full: false });
+    this.#unread = this.#view.sources(this.#view.heads.filter(({ retriedTs }) => retriedTs < Infinity));
+  }
+
+  *follow({ id, ts, position }: HistoryRecord): Routine<boolean> {
+    const isDue = (source: Source): boolean => source.to > position && ('records' in source || source.retriedTs <= ts);
+    const due = this.#unread.filter(isDue);
+    if (due.length > 0) this.#unread = this.#unread.filter((source) => !isDue(source));
+    for (const source of due)
+      for (const record of yield* this.#view.recordsOf(source, false, { sorts: sortsOf(['retried']) })) {
+        if (record.kind !== 'retried') continue;
+        const key = `${record.id} ${record.endedTs}`;
+        this.#positions.set(key, Math.max(record.position, this.#positions.get(key) ?? 0));
+      }
+    return (this.#positions.get(`${id} ${ts}`) ?? 0) > position;
+  }
+}

@@ -1,0 +1,118 @@
+import { failure, QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import { lastBlockIn } from '../../history/coverage.ts';
+import type { HistoryStatus, TaskHistory } from '../../history/history.ts';
+import type { EndScan, EndVisitor, Lookup, ReadOutcome, RecordVisitor } from '../../history/queries.ts';
+import { lookUp, scanEnds } from '../../history/reads.ts';
+import { overlapsOf } from '../../history/stretches.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { upgradeNeeded } from '../../state/versions.ts';
+import { promiseOf, type Routine } from '../../storage/routine.ts';
+import type { Block, RecordStretch } from '../../wire/history-block.ts';
+import { type HistoryFileEnd, writeHistoryFile } from '../disk/history-file.ts';
+import type { NodeHistory, TokenBounds } from '../service.ts';
+import { ReadTurns } from './read-turns.ts';
+
+interface HistoryServiceParts {
+  readonly history: TaskHistory;
+  readonly replica: Pick<Replica, 'id' | 'state' | 'raft' | 'scrub'>;
+  readonly clusterId: string;
+  readonly nameOf: (node: NodeId) => string | undefined;
+}
+
+/** Offers a node's history to its routes, as promises. */
+export class HistoryService implements NodeHistory {
+  readonly #parts: HistoryServiceParts;
+  readonly #history: TaskHistory;
+  readonly #turns = new ReadTurns();
+
+  constructor(parts: HistoryServiceParts) {
+    this.#parts = parts;
+    this.#history = parts.history;
+  }
+
+  async scan(scan: EndScan, visit: EndVisitor, bounds: TokenBounds = {}): Promise<ReadOutcome> {
+    return await this.#unlessHeld(
+      await this.#inTurn(
+        this.#history.read((context) => scanEnds(context, scan, visit)),
+        bounds,
+      ),
+    );
+  }
+
+  async lookup(lookup: Lookup, visit: RecordVisitor, bounds: TokenBounds = {}): Promise<ReadOutcome> {
+    return await this.#unlessHeld(
+      await this.#inTurn(
+        this.#history.read((context) => lookUp(context, lookup, visit)),
+        bounds,
+      ),
+    );
+  }
+
+  status(): HistoryStatus {
+    const status = this.#history.status();
+    return { ...status, isErasing: status.isErasing || this.#parts.replica.scrub.isDue };
+  }
+
+  async report(bounds: TokenBounds = {}): Promise<HistoryStatus> {
+    await this.#inTurn(this.#history.coverage(), bounds);
+    return this.status();
+  }
+
+  async file({ index, to }: Parameters<NodeHistory['file']>[0], bounds: TokenBounds = {}): Promise<AsyncIterable<Uint8Array>> {
+    const { replica, clusterId } = this.#parts;
+    const { covered, gaps } = await this.report(bounds);
+    if (to > replica.state.history.to)
+      throw new QuorateError(failure('invalid_argument', `query to: the history ends at ${replica.state.history.to}`));
+    const before = await this.#unlessHeld({ gaps: gaps.filter(({ from }) => from < to) });
+    return writeHistoryFile({ clusterId, index, to }, this.#blocksIn(overlapsOf(covered, [{ from: 0, to }]), before.gaps));
+  }
+
+  /** The newest first, because the floor may rise meanwhile. */
+  async *#blocksIn(stretches: readonly RecordStretch[], gaps: HistoryFileEnd['gaps']): AsyncGenerator<Block, HistoryFileEnd> {
+    const floorNow = async () => (await promiseOf(this.#history.coverage())).floor;
+    let floor = await floorNow();
+    for (const { from, to: end } of stretches.toReversed())
+      for (let to = end; to > Math.max(from, floor.position); ) {
+        const rest = { from, to };
+        const block = await promiseOf(this.#history.read((context) => lastBlockIn(context, rest)));
+        if (block === undefined) {
+          floor = await floorNow();
+          if (floor.position < to) throw new QuorateError(failure('unavailable', 'a block of the history is damaged; try again'));
+          return { floor: { ...floor, position: to }, gaps };
+        }
+        to = block.from;
+        yield block;
+      }
+    return { floor, gaps };
+  }
+
+  async checkLeaving(member: NodeId): Promise<void> {
+    const { replica, nameOf } = this.#parts;
+    const staying = replica.raft.configuration.voters.filter((voter) => voter !== member);
+    const voter = await promiseOf(this.#history.dependentOn(replica.id, member, staying));
+    if (voter === undefined) return;
+    const detail = `${nameOf(voter) ?? voter} has yet to copy a part of the history that ${nameOf(member) ?? member} has`;
+    throw new QuorateError(failure('wrong_state', `${detail}; wait until \`quorate history status\` shows no gap, or add --force`));
+  }
+
+  async #inTurn<T>(routine: Routine<T>, { by, signal }: TokenBounds): Promise<T> {
+    const { version } = this.#parts.replica.state;
+    if (version < versionWith.history) throw new QuorateError(upgradeNeeded('the history', versionWith.history, version));
+    try {
+      return await this.#turns.run(by, () => (signal?.aborted === true ? Promise.reject(new Error('it was aborted')) : promiseOf(routine)));
+    } catch (cause) {
+      if (cause instanceof QuorateError) throw cause;
+      throw new QuorateError(failure('unavailable', `a read of the history has failed (${String(cause)}); ask another node`), { cause });
+    }
+  }
+
+  /** Passes on an outcome, unless another member could give a better one. */
+  async #unlessHeld<T extends Pick<ReadOutcome, 'gaps'>>(outcome: T): Promise<T> {
+    const holder = outcome.gaps.length === 0 ? undefined : await promiseOf(this.#history.holderOf(outcome.gaps));
+    if (holder === undefined) return outcome;
+    const detail = `this node has yet to copy that part of the history; ask ${this.#parts.nameOf(holder) ?? holder}, or try again`;
+    throw new QuorateError(failure('unavailable', detail));
+  }
+}

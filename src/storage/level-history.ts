@@ -1,0 +1,96 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { codeOf } from '../core/errors.ts';
+import type { Operation } from './engine.ts';
+import type { HistoryEngine, KeyRange } from './history-engine.ts';
+import { answerWith, type Database, openLevel, reclaimRange } from './level-engine.ts';
+import { openingError } from './level-store.ts';
+import { moveOut } from './moves.ts';
+import { Damage } from './storage-error.ts';
+import type { Done } from './store.ts';
+
+/** The directory of the history, beside `store`. */
+export const historyDirectory = 'history';
+
+/**
+ * LevelDB maps each open table into memory, where all that was read of it stays resident. These are the fewest and the
+ * smallest tables that it allows: 64 of 1 MiB.
+ */
+const tuning = { maxOpenFiles: 74, maxFileSize: 2 ** 20, cacheSize: 2 ** 20 };
+
+/** The history's own LevelDB. Nothing that happens to it concerns the log. */
+export class LevelHistory implements HistoryEngine {
+  readonly #path: string;
+  #db: Database | undefined;
+  readonly #working = new Set<Promise<unknown>>();
+
+  constructor(dataDir: string) {
+    this.#path = join(dataDir, historyDirectory);
+  }
+
+  open(done: Done): void {
+    this.#work(this.#open(), done);
+  }
+
+  moveAside(done: Done): void {
+    this.#work(this.#moveAside(), done);
+  }
+
+  write(operations: readonly Operation[], done: Done): void {
+    this.#use((db) => db.batch([...operations], { sync: true }), done);
+  }
+
+  get(keys: readonly Uint8Array[], done: Parameters<HistoryEngine['get']>[1]): void {
+    this.#use(
+      (db) => db.getMany([...keys]),
+      (error, values = []) => done(error, values),
+    );
+  }
+
+  range([gte, lte]: KeyRange, done: Parameters<HistoryEngine['range']>[1]): void {
+    this.#use(
+      (db) => db.iterator({ gte, lte, highWaterMarkBytes: 2 ** 20 }).all(),
+      (error, found = []) => done(error, found),
+    );
+  }
+
+  reclaim([first, last]: KeyRange, done: Done): void {
+    // A compaction keeps every value that a running read can see.
+    const reads = Promise.allSettled(this.#working);
+    this.#use((db) => reads.then(() => reclaimRange(db, first, last)), done);
+  }
+
+  /** Waits for the calls that have begun, and for those that their callbacks make. */
+  async close(): Promise<void> {
+    while (this.#working.size > 0) await new Promise((resolve) => void Promise.allSettled(this.#working).then(() => setImmediate(resolve)));
+    await this.#db?.close();
+  }
+
+  async #open(): Promise<void> {
+    await this.#db?.close();
+    // LevelDB would let all users read it.
+    await mkdir(this.#path, { recursive: true, mode: 0o700 });
+    this.#db = await openLevel(this.#path, { createIfMissing: true, ...tuning });
+  }
+
+  /** Only the last one is kept, because each may be as large as the quota. */
+  async #moveAside(): Promise<void> {
+    await this.#db?.close();
+    await rm(`${this.#path}.damaged`, { recursive: true, force: true });
+    await moveOut(this.#path, `${this.#path}.damaged`);
+  }
+
+  #use<T>(job: (db: Database) => Promise<T>, done: (error: Error | undefined, value?: T) => void): void {
+    const db = this.#db;
+    this.#work(db?.status === 'open' ? job(db) : Promise.reject(new Error(`${this.#path} is not open`)), done);
+  }
+
+  #work<T>(work: Promise<T>, done: (error: Error | undefined, value?: T) => void): void {
+    this.#working.add(work);
+    void answerWith(work, (error, value) => {
+      this.#working.delete(work);
+      const isDamage = codeOf(error) === 'EEXIST' || codeOf(openingError(this.#path, error)) === 'damaged';
+      done(error !== undefined && isDamage ? new Damage(String(error.cause instanceof Error ? error.cause : error)) : error, value);
+    });
+  }
+}

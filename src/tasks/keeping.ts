@@ -1,0 +1,36 @@
+import { versionWith } from '../core/state-rules.ts';
+import type { RecordContent } from './history-records.ts';
+import type { HistoryMode } from './queues.ts';
+import type { Run } from './runs.ts';
+import { StoredTask } from './stored-task.ts';
+import type { TaskMachine } from './task-machine.ts';
+import type { Task } from './task.ts';
+
+// How `apply` writes the records of the history.
+
+/** How much the history keeps of a task. */
+export const historyModeOf = ({ version, queues }: Pick<TaskMachine, 'version' | 'queues'>, { queue }: Pick<Task, 'queue'>): HistoryMode =>
+  version < versionWith.history ? 'none' : (queues.get(queue)?.settings.history ?? 'all');
+
+/** Whether the task's queue keeps an attempt or an end with this outcome. */
+export function keepsOutcome(machine: TaskMachine, task: Task, hasFailed: boolean): boolean {
+  const mode = historyModeOf(machine, task);
+  return mode === 'all' || (mode === 'failures' && hasFailed);
+}
+
+/** Writes a record, whatever the task's queue keeps. */
+export function keepRecord({ version, history, kept, ts }: TaskMachine, { id, createdIndex, queue }: Task, content: RecordContent): void {
+  if (version >= versionWith.history) kept.push({ position: history.count(ts), ts, id, createdIndex, queue, ...content });
+}
+
+/** Writes the records of a run that has just ended. */
+export function keepEnds(machine: TaskMachine, run: Run): void {
+  const { history, kept, ts } = machine;
+  const [{ state, createdIndex, queue }] = run;
+  if (!keepsOutcome(machine, run[0], state !== 'succeeded')) return;
+  for (const live of run) {
+    // A retry changes a failed task, perhaps before its record is encoded.
+    const task = state === 'succeeded' ? live : new StoredTask(live, live.shared);
+    kept.push({ position: history.count(ts), ts, id: task.id, createdIndex, queue, kind: 'end', task });
+  }
+}
