@@ -27,10 +27,10 @@ class NoRoomForTwoStates extends Error {
 /** Records decoded at a time: a few milliseconds. */
 const recordsPerSlice = 500;
 /**
- * The log is compacted when it is as long as the state, or reaches this size. A start reads and applies all of it
- * again.
+ * The log is compacted when it is as long as the state, but at this size or this share of a larger state. A start reads
+ * all of it into memory, and takes longer to apply it than to read a snapshot of the same size.
  */
-const maxLogBytes = 256 * 1024 * 1024;
+const [maxLogBytes, maxLogShare] = [64 * 1024 * 1024, 1 / 4];
 /**
  * A log of small commands is compacted sooner. This many take a second or two to apply at a start. A large state allows
  * one command per so many bytes.
@@ -42,9 +42,8 @@ export function isLong(
   { bytes, commands }: { readonly bytes: number; readonly commands: number },
   { snapshotBytes, stateBytes }: { readonly snapshotBytes: number; readonly stateBytes: number },
 ): boolean {
-  return (
-    bytes >= Math.max(snapshotBytes, Math.min(stateBytes, maxLogBytes)) || commands >= Math.max(maxCommands, stateBytes / bytesPerCommand)
-  );
+  const allowedBytes = Math.max(snapshotBytes, Math.min(stateBytes, maxLogBytes), maxLogShare * stateBytes);
+  return bytes >= allowedBytes || commands >= Math.max(maxCommands, stateBytes / bytesPerCommand);
 }
 
 interface Weight {

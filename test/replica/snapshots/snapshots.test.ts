@@ -184,8 +184,8 @@ describe('node: snapshots @slow', () => {
     const cases = [
       [{ bytes: 63 * MB, commands: 1 }, 0, false],
       [{ bytes: 64 * MB, commands: 1 }, 0, true],
-      [{ bytes: 99 * MB, commands: 1 }, 100 * MB, false],
-      [{ bytes: 100 * MB, commands: 1 }, 100 * MB, true],
+      [{ bytes: 99 * MB, commands: 1 }, 400 * MB, false],
+      [{ bytes: 100 * MB, commands: 1 }, 400 * MB, true],
       [{ bytes: 256 * MB, commands: 1 }, 1000 * MB, true],
       [{ bytes: MB, commands: 499_999 }, 100 * MB, false],
       [{ bytes: MB, commands: 500_000 }, 100 * MB, true],
