@@ -73,6 +73,8 @@ _TEMPORARY = {
 }
 _MAX_BODY_BYTES = 1024 * 1024
 _MAX_OUTPUT_BYTES = 64 * 1024
+_MAX_OUTPUT_HEAD_BYTES = 4 * 1024 * 1024
+_MAX_ATTACHED_BYTES = 8 * 1024 * 1024
 _MAX_FILE_BYTES = 64 * 1024 * 1024
 _MAX_REST = 31 * 86400
 _MAX_IDLE_CONNECTIONS = 32
@@ -80,6 +82,8 @@ _MAX_IDLE_CONNECTIONS = 32
 _POLL = 5.0
 # Time for a node to answer, beyond what it was asked to wait.
 _ANSWER = 3.0
+# Time for a node to take a file.
+_TRANSFER = 60.0
 # The most for a write that is not repeated. A socket takes no infinite timeout.
 _LONGEST_ANSWER = 86400.0
 # Time for which a result is offered to a cluster that doesn't answer, unless the lease is longer.
@@ -260,9 +264,7 @@ class _Nodes:
 
     def ask(self, method: str, path: str, body: Any = None, timeout: float = _ANSWER, key: str | None = None) -> Record:
         """Asks one node. After a temporary error, the next request goes to another."""
-        data = None if body is None else json.dumps(body, ensure_ascii=False, allow_nan=False).encode()
-        if data is not None and len(data) > _MAX_BODY_BYTES:
-            raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
+        data = body if body is None or isinstance(body, bytes) else _json_body(body)
         self._notice_fork()
         at = self._at
         send = partial(
@@ -328,7 +330,16 @@ class _Nodes:
         return _answer_of(response, text, code)
 
 
+def _json_body(body: Any) -> bytes:
+    data = json.dumps(body, ensure_ascii=False, allow_nan=False).encode()
+    if len(data) > _MAX_BODY_BYTES:
+        raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
+    return data
+
+
 def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) -> Record:
+    if response.status == 200 and response.getheader("Content-Disposition", "").startswith("attachment"):
+        return Record(content=text)
     try:
         answer = json.loads(text)
     except ValueError:
@@ -444,6 +455,14 @@ class Client:
             pass
         return task
 
+    def output(self, id: str, *, attempt: int | None = None) -> Record:
+        """Returns the `text` of an attempt, by default the newest. If a part is not kept, `earlier` has the rest."""
+        return self.request("GET", _path("tasks", id, "/output"), attempt=attempt)
+
+    def file(self, id: str, name: str, *, attempt: int | None = None) -> bytes:
+        """Returns an attached file, by default of the newest attempt that has one with this name."""
+        return self.request("GET", _path("tasks", id, f"/files/{quote(name, safe='')}"), attempt=attempt).content
+
     def cancel(self, id: str) -> Record:
         return self.request("DELETE", _path("tasks", id))
 
@@ -502,6 +521,7 @@ class AsyncClient:
 
     request, submit, submit_all = _twin(Client.request), _twin(Client.submit), _twin(Client.submit_all)
     task, cancel = _twin(Client.task), _twin(Client.cancel)
+    output, file = _twin(Client.output), _twin(Client.file)
     get, put, delete = _twin(Client.get), _twin(Client.put), _twin(Client.delete)
 
     async def wait(self, id: str, timeout: float = math.inf) -> Record:
@@ -522,6 +542,53 @@ class AsyncClient:
         await self.close()
 
 
+class _Output:
+    """The output of an attempt that no node has taken, as far as it is of the first 4 MiB or the last 64 KiB."""
+
+    def __init__(self) -> None:
+        self._head, self._head_offset = bytearray(), 0
+        self._tail, self._end = bytearray(), 0
+
+    def __bool__(self) -> bool:
+        return bool(self._head or self._tail)
+
+    @property
+    def is_behind(self) -> bool:
+        """True if it needs more than one heartbeat."""
+        return bool(self._head)
+
+    def write(self, data: bytes) -> None:
+        offset = self._end - len(self._tail)
+        self._tail += data
+        self._end += len(data)
+        excess = _character_at(self._tail, len(self._tail) - _MAX_OUTPUT_BYTES)
+        if not self._head:
+            self._head_offset = offset
+        self._head += self._tail[: min(excess, _character_at(self._tail, _MAX_OUTPUT_HEAD_BYTES - offset))]
+        del self._tail[:excess]
+
+    def piece(self) -> tuple[int, bytearray]:
+        """The next bytes to send, with their offset."""
+        if self._head:
+            return self._head_offset, self._head[: _character_at(self._head, _MAX_OUTPUT_BYTES - 3)]
+        return self._end - len(self._tail), self._tail[:]
+
+    def drop_before(self, offset: int) -> None:
+        del self._head[: max(0, offset - self._head_offset)]
+        del self._tail[: max(0, offset - self._end + len(self._tail))]
+        self._head_offset = max(self._head_offset, offset)
+
+    def drop_head(self) -> None:
+        self._head.clear()
+
+
+def _character_at(data: bytearray, at: int) -> int:
+    """The first position from this one on that is not within a character of UTF-8."""
+    while 0 < at < len(data) and data[at] & 0xC0 == 0x80:
+        at += 1
+    return max(0, at)
+
+
 class Context:
     """One attempt of a task.
 
@@ -529,7 +596,7 @@ class Context:
     earlier holder. `traceparent`, `baggage` and `correlation` may be None.
     """
 
-    def __init__(self, claimed: dict[str, Any], ttl: float) -> None:
+    def __init__(self, claimed: dict[str, Any], ttl: float, nodes: _Nodes | None = None) -> None:
         self.fence: int = claimed["fence"]
         self.attempt: int = claimed["attempt"]
         self.traceparent: str | None = claimed.get("traceparent")
@@ -549,7 +616,8 @@ class Context:
         self._has_returned = self._is_reported = False
         self._on_stop: Callable[[], object] = lambda: None
         self._news: dict[str, Any] = {}
-        self._output, self._offset, self._has_news = b"", 0, False
+        self._output, self._has_news = _Output(), False
+        self._nodes = nodes
 
     @property
     def cancelled(self) -> bool:
@@ -582,12 +650,29 @@ class Context:
         self._tell(usage=usage)
 
     def output(self, text: str) -> None:
-        """Adds to the attempt's output, of which `quorate task output` shows the last 64 KiB."""
+        """Adds to the attempt's output. The history keeps its first 4 MiB and its last 64 KiB."""
         with self._lock:
-            whole = self._output + text.encode(errors="replace")
-            self._output = whole[-_MAX_OUTPUT_BYTES:].decode(errors="ignore").encode()
-            self._offset += len(whole) - len(self._output)
-            self._has_news = True
+            self._output.write(text.encode(errors="replace"))
+
+    def attach(self, name: str, content: bytes | str) -> Record:
+        """Keeps a file of up to 8 MiB with this attempt, and returns once it is durable. Text is written as UTF-8.
+
+        It blocks, so an `async def` handler calls it through `asyncio.to_thread`.
+        """
+        data = content.encode() if isinstance(content, str) else bytes(memoryview(content))
+        if len(data) > _MAX_ATTACHED_BYTES:
+            raise QuorateError("too_large", f"file {name} has {len(data)} bytes; the limit is 8 MiB", 413)
+        if self._nodes is None:
+            raise RuntimeError("only the context that a worker has made can attach files")
+        path = _path("tasks", self._task.id, f"/files/{quote(name, safe='')}?fence={self.fence}")
+        end, failures = _now() + _REPORT, 0
+        while True:
+            try:
+                return self._nodes.ask("PUT", path, data, _TRANSFER)
+            except QuorateError as error:
+                failures += 1
+                if not error.is_temporary or _now() >= end or not self.sleep(_pause(failures)):
+                    raise
 
     def _has_lapsed(self) -> bool:
         """After a pause of this process the cluster is asked first, because it may have stood still too."""
@@ -615,7 +700,8 @@ class Context:
     def _renew(self, nodes: _Nodes) -> bool:
         """Returns False if it has to be tried again. Each renewal repeats the progress, for a new leader."""
         with self._lock:
-            output, offset, self._has_news, self._must_renew = self._output, self._offset, False, False
+            offset, output = self._output.piece()
+            self._has_news, self._must_renew = False, self._output.is_behind
             body = _fields(
                 fence=self.fence, **self._news, output={"text": output.decode(), "offset": offset} if output else None
             )
@@ -630,8 +716,7 @@ class Context:
                 self._stop("lost")
             return not error.is_temporary
         with self._lock:
-            taken = max(0, offset + len(output) - self._offset)
-            self._output, self._offset = self._output[taken:], self._offset + taken
+            self._output.drop_before(offset + len(output))
         # Counted from when it was sent, and shortened, so the handler stops first even if the leader's clock is fast.
         self._renewed, self._lease_ends = sent, sent + min(0.9 * answer.lease_ms / 1000, 0.8 * self._ttl)
         with self._lock:
@@ -641,8 +726,18 @@ class Context:
             self._stop("cancelled")
         return True
 
+    def _send_last_output(self, nodes: _Nodes) -> None:
+        """The report ends the fence under which output has to be sent. If time runs out, only the end is sent."""
+        end = _now() + _PATIENCE
+        while self._output.is_behind and self._why in (None, "cancelled") and _now() < end and self._renew(nodes):
+            pass
+        with self._lock:
+            self._output.drop_head()
+        while self._output and not self._renew(nodes) and self._why is None and _now() < end:
+            time.sleep(_LOOK)
+
     def _is_due(self) -> bool:
-        pause = min(self._lease / 3, self._ttl / 4, 1.0 if self._has_news else math.inf)
+        pause = min(self._lease / 3, self._ttl / 4, 0.25 if self._output else 1.0 if self._has_news else math.inf)
         return self._must_renew or _now() - self._renewed >= pause
 
 
@@ -887,7 +982,7 @@ class Worker:
             for claimed in answer["items"] if answer else ():
                 if claimed["fence"] not in self._held:
                     ttl = self._registration.get("ttlMs", 10_000) / 1000
-                    ctx = self._held[claimed["fence"]] = Context(claimed, ttl)
+                    ctx = self._held[claimed["fence"]] = Context(claimed, ttl, self._nodes)
                     _start(self._hold, ctx)
 
     def _release_strays(self) -> None:
@@ -940,9 +1035,7 @@ class Worker:
                 verb, body = "fail", {"error": "the attempt timed out"}
             else:
                 verb, body = "release", {"begun": handler is not None}
-            # The report ends the fence under which the last output has to be sent.
-            if ctx._output:
-                ctx._renew(self._nodes)
+            ctx._send_last_output(self._nodes)
             self._report(ctx, verb, body)
         finally:
             ctx._is_reported = True

@@ -19,6 +19,7 @@ export interface Context {
   readonly stderrIsTerminal: boolean;
   /** Writes to stdout as given. */
   readonly out: (text: string) => void;
+  readonly outBytes: (bytes: Uint8Array) => void;
   /** Writes to stderr as given. */
   readonly err: (text: string) => void;
   /** Reads stdin to its end. @throws CliError as soon as it passes the limit. */
@@ -47,6 +48,7 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   readLine: () => Promise.resolve(''),
   onStdinText: () => {},
   onKey: () => () => {},
+  outBytes: (bytes) => parts.out(new TextDecoder().decode(bytes)),
   onStdinEnd: () => {},
   ...parts,
 });

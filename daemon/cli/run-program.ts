@@ -89,7 +89,9 @@ process.stderr.on('error', () => {});
 const isWatched = (fd: number): boolean => fstatSync(fd).isFIFO() || fstatSync(fd).isSocket() || isatty(fd);
 
 /** Writes synchronously to files, so that a full disk is an error. Node's stream for files ignores short writes. */
-const writeOut: (text: string) => void = isWatched(1) ? (text) => process.stdout.write(text) : (text) => writeFileSync(1, text);
+const writeOut: (text: string | Uint8Array) => void = isWatched(1)
+  ? (text) => process.stdout.write(text)
+  : (text) => writeFileSync(1, text);
 
 async function readAll(maxBytes: number): Promise<Buffer> {
   if (process.stdin.readableEnded) throw usageError('- is given twice, but stdin has only one value', 'name a file with @');
@@ -144,6 +146,7 @@ const context: Context = {
   stdoutIsTerminal: process.stdout.isTTY,
   stderrIsTerminal: process.stderr.isTTY,
   out: writeOut,
+  outBytes: writeOut,
   err: (text) => void process.stderr.write(text),
   readStdin: (maxBytes) => Promise.race([stopped, readAll(maxBytes)]),
   readLine: () => Promise.race([stopped, readLine()]),

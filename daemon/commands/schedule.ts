@@ -11,7 +11,7 @@ import { factLines } from '../cli/facts.ts';
 import { openSession } from '../cli/session.ts';
 import { taskFieldsOf, type TaskFlags, withTaskFlags } from './task/task-flags.ts';
 
-const scheduleSchema = pickFields(scheduleAnswer, 'name', 'cron', 'tz', 'overlap', 'missed', 'task', 'nextAt', 'lastTask')
+const scheduleSchema = pickFields(scheduleAnswer, 'name', 'cron', 'tz', 'overlap', 'missed', 'task', 'nextAt', 'lastTask', 'paused')
   .extend({ task: pickFields(taskAnswer, 'type').loose() })
   .loose();
 
@@ -23,11 +23,11 @@ interface SetFlags extends TaskFlags {
 
 const pathOf = (name: string): string => `/v1/schedules/${encodeURIComponent(name)}`;
 
-function scheduleText({ name, cron, tz, overlap, missed, task, nextAt, lastTask }: z.infer<typeof scheduleSchema>): string {
+function scheduleText({ name, cron, tz, overlap, missed, task, nextAt, lastTask, paused }: z.infer<typeof scheduleSchema>): string {
   return factLines([
     ['schedule', name],
     ['dates', `${cron} in ${tz}`],
-    ['next', nextAt ?? 'none'],
+    ['next', paused ? 'paused' : (nextAt ?? 'none')],
     ['last', lastTask],
     ['overlap', overlap],
     ['missed', missed],
@@ -35,7 +35,7 @@ function scheduleText({ name, cron, tz, overlap, missed, task, nextAt, lastTask 
   ]).join('\n');
 }
 
-/** `schedule list`, `get`, `set`, `delete`. */
+/** `schedule list`, `get`, `set`, `pause`, `resume`, `delete`. */
 export function addScheduleCommands(program: Command, context: Context): void {
   const schedule = program.command('schedule').description('submit tasks at the dates of a cron pattern');
   withPages(schedule.command('list').description('list schedules'))
@@ -48,7 +48,14 @@ export function addScheduleCommands(program: Command, context: Context): void {
         answer,
         items,
         ['SCHEDULE', 'CRON', 'ZONE', 'TYPE', 'NEXT', 'LAST TASK'],
-        ({ name, cron, tz, task, nextAt, lastTask }) => [name, cron, tz, task.type, nextAt ?? '-', lastTask ?? '-'],
+        ({ name, cron, tz, task, nextAt, lastTask, paused }) => [
+          name,
+          cron,
+          tz,
+          task.type,
+          paused ? 'paused' : (nextAt ?? '-'),
+          lastTask ?? '-',
+        ],
       );
       printer.more(cursor);
     });
@@ -63,6 +70,8 @@ export function addScheduleCommands(program: Command, context: Context): void {
       printer.value(answer, () => scheduleText(scheduleSchema.parse(answer)));
     });
   addSet(schedule, context);
+  addPause(schedule, context, 'pause', 'skip the dates of a schedule until it is resumed');
+  addPause(schedule, context, 'resume', 'let a paused schedule go on with its next date');
   schedule
     .command('delete')
     .description('delete a schedule; the tasks that it has submitted stay')
@@ -71,6 +80,19 @@ export function addScheduleCommands(program: Command, context: Context): void {
     .action(async (name: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
       printer.value(await http.request('DELETE', pathOf(name)), () => `schedule ${name} deleted`);
+    });
+}
+
+function addPause(schedule: Command, context: Context, verb: 'pause' | 'resume', description: string): void {
+  schedule
+    .command(verb)
+    .description(description)
+    .argument('<name>')
+    .addHelpText('after', example(`quorate schedule ${verb} nightly`))
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('POST', `${pathOf(name)}/${verb}`, { isRepeatable: true, idempotencyKey: randomUUID() });
+      printer.value(answer, () => `schedule ${name} ${verb}d`);
     });
 }
 

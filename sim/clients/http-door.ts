@@ -13,13 +13,15 @@ export interface HttpRequest {
   readonly method: string;
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: string | undefined;
+  readonly body: string | Uint8Array | undefined;
   readonly signal: AbortSignal;
 }
 
 interface HttpResponse {
   readonly status: number;
   readonly text: string;
+  /** In place of the text, for a download. */
+  readonly bytes?: Uint8Array;
   readonly onEnded?: RouteAnswer['onEnded'] | undefined;
 }
 
@@ -58,7 +60,7 @@ export class HttpDoor {
     const params = Object.fromEntries(
       Object.entries(groups).map(([name, text]) => [name === 'rest' ? '*' : name, decodeURIComponent(text)]),
     );
-    const parts = { params, query: Object.fromEntries(url.searchParams), body: body === undefined ? undefined : parseJson(body) };
+    const parts = { params, query: Object.fromEntries(url.searchParams), body: typeof body === 'string' ? parseJson(body) : body };
     const response = Object.assign(new EventEmitter(), { destroyed: false, writableFinished: false });
     const signal = this.#open.signalOf(response, found.route.isWait);
     left.addEventListener('abort', () => response.emit('close'));
@@ -79,6 +81,7 @@ export class HttpDoor {
           throw new Error('only streams write their answers themselves');
         },
       });
+      if (answer.body instanceof Uint8Array) return { status: 200, text: '', bytes: answer.body };
       const text = typeof answer.body === 'string' ? answer.body : JSON.stringify(answer.body);
       return { status: answer.status ?? 200, text, onEnded: answer.onEnded };
     } catch (error) {

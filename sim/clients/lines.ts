@@ -59,11 +59,13 @@ export class Lines {
         const door = this.#parts.doorOf(nodeOf(url.href));
         if (door === undefined) return reject(new Error('connection refused'));
         const reply = async (): Promise<void> => {
-          const { status, text, onEnded } = await door.http.answer({ method, url, headers, body, signal });
+          const { status, text, bytes, onEnded } = await door.http.answer({ method, url, headers, body, signal });
           // Late, so that faults often come between the answer and what the node does next.
           if (onEnded !== undefined) door.timers.after(random.below(500), () => onEnded(signal.aborted ? 'part' : 'all'));
           door.timers.defer(() =>
-            queue.after(1000, () => resolve({ ok: status < 300, status, body: null, text: () => Promise.resolve(text) })),
+            queue.after(1000, () =>
+              resolve({ ok: status < 300, status, body: bytes === undefined ? null : chunksOf(bytes), text: () => Promise.resolve(text) }),
+            ),
           );
         };
         return door.timers.defer(() => void reply().catch((error: unknown) => queue.fail(error)));
@@ -93,3 +95,7 @@ export class Lines {
 }
 
 export const nodeOf = (url: string): number => Number(/n(\d+):/.exec(url)?.[1]) - 1;
+
+async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}

@@ -18,6 +18,7 @@ import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
 import { runPlainAgent } from './plain-agent.ts';
+import { Scribes } from './scribes.ts';
 import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
 import { Uplink } from './uplink.ts';
 import type { Watcher } from './watcher.ts';
@@ -82,6 +83,7 @@ export class People {
   readonly #lines: Lines;
   readonly #customers: Customers;
   readonly #deputies: Deputies;
+  #scribes: Scribes | undefined;
   #workers = 0;
   /** Of the workers' clocks. */
   #rate = 1;
@@ -125,6 +127,14 @@ export class People {
     this.#rate = workersRate(plan);
     this.#sleepMs = plan.clients.areSleepy ? nightMs : 0;
     this.#areQuick = plan.clients.areQuick === true;
+    if (plan.clients.areChatty)
+      this.#scribes = new Scribes({
+        client: () => this.#client(this.#allNodes().toReversed()),
+        pause: (ms) => this.#pause(ms),
+        fail: (violation) => this.#fail(violation),
+        below: (bound) => this.#below(bound),
+        isCalm: this.#parts.isCalm,
+      });
     const submitter = this.#client();
     for (let number = 0; number < this.#workers; number++)
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
@@ -278,19 +288,22 @@ export class People {
       free -= more;
       this.#parts.observer.asking(id, isThere && free > 0);
     };
-    worker.onTask('errand', async (task, { signal }) => {
+    worker.onTask('errand', async (task, context) => {
+      const { signal } = context;
       const errand = this.#begin(id, task.id, signal);
       if (this.#areQuick && this.#below(12) > 0) {
         errand.signal = undefined;
         return task.payload;
       }
       take(1);
+      const writeRest = this.#scribes && (await this.#scribes.begin(task.id, context));
       this.#disturb(id, uplink);
       const isLong = this.#below(this.#areQuick ? 5 : 15) === 0;
       if (isLong && this.#below(2) === 0) void this.#cancel(errand, signal);
       if (isLong && this.#sleepMs > 0) this.#sleep(errand, signal, () => (sleptMs += isThere ? this.#sleepMs : 0));
       await this.#pause(isLong ? 5000 : 10 + this.#below(800), signal);
       if (uplink.downMs > 0 && !signal.aborted) await this.#pause(uplink.downMs, signal);
+      writeRest?.();
       take(-1);
       if (errand.signal === signal) errand.signal = undefined;
       if (this.#below(10) === 0) throw new Error('the handler failed');

@@ -3,6 +3,7 @@ import type { Random } from '../../src/core/random.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
+import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
 import type { Task, TaskState } from '../../src/tasks/task.ts';
 import type { Desk } from '../clients/work/office.ts';
@@ -12,6 +13,8 @@ import { deedsIn } from '../invariants/batch-deeds.ts';
 export class Bench implements Desk {
   readonly random: Random;
   readonly state: ClusterState;
+  /** The records of the history that it has made. */
+  readonly kept: HistoryRecord[] = [];
   /** The time of the next command. */
   ts = 1_800_000_000_000;
   onAccepted: ((command: Command, events: readonly StateEvent[], isStateAhead?: boolean) => void) | undefined;
@@ -51,7 +54,13 @@ export class Bench implements Desk {
     const events: StateEvent[] = [];
     const index = this.state.index + 1;
     const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, ...sender, command };
-    const whole = { index, command: sent, result: this.state.apply(index, this.ts, sent, events), effects: events, isFirst: true };
+    const whole = {
+      index,
+      command: sent,
+      result: this.state.apply(index, this.ts, sent, events, this.kept),
+      effects: events,
+      isFirst: true,
+    };
     for (const { command: each, result, effects, isStateAhead } of deedsIn(whole))
       if (result.ok && result.index === index) this.onAccepted?.(each.command, effects, isStateAhead);
   }

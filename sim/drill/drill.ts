@@ -9,6 +9,7 @@ import { workInvariants, WorkIsInOrder } from '../invariants/work/all.ts';
 import { sendBatches } from './batch-steps.ts';
 import { Bench } from './bench.ts';
 import { drillIntake } from './intake.ts';
+import { drillOutput } from './output.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
 import { drillRuns } from './runs.ts';
 import { drillTurns } from './turns.ts';
@@ -23,6 +24,7 @@ export function drill(random: Random, steps: number): void {
   if (random.below(4) === 0) drillCrowd(new Bench(random));
   drillIntake(new Bench(random));
   drillRuns(random, 4);
+  drillOutput(new Bench(random));
 }
 
 function drillWork(bench: Bench, steps: number): void {
@@ -68,10 +70,11 @@ function passTime(bench: Bench): void {
   bench.send({ op: bench.oneIn(4) ? 'AuditState' : 'Tick' });
 }
 
-/** Sets the rules or the schedule, or fires its next date. */
+/** Sets the rules or the schedule, pauses that, or fires its next date. */
 function plan(bench: Bench): void {
   const [{ name = '', nextTs: atTs = Infinity } = {}] = bench.state.schedules.values();
   if (bench.oneIn(4)) bench.send({ op: 'PutRoutes', rules: drawRules(bench), ifVersion: undefined });
+  else if (bench.oneIn(8)) bench.send({ op: 'PauseSchedule', schedule: name, paused: bench.oneIn(2) });
   else if (atTs > bench.ts || bench.oneIn(3)) putSchedule(bench);
   else bench.send({ op: 'FireSchedule', schedule: name, atTs, dateTs: atTs, nextTs: atTs + 1000 });
 }

@@ -137,6 +137,7 @@ function formatClients({
   areLagging,
   areSleepy,
   areQuick,
+  areChatty,
   rivals,
   areImpatient,
   ...more
@@ -149,6 +150,7 @@ function formatClients({
     areLagging ? ' lagging' : '',
     areSleepy ? ' sleepy' : '',
     areQuick ? ' quick' : '',
+    areChatty ? ' chatty' : '',
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
     ...(['tenants', 'sessions', 'claimers', 'keys'] as const).map((name) => count(name, more[name])),
@@ -242,6 +244,7 @@ function readClients(r: LineReader): Plan['clients'] {
     ...(r.maybe('lagging') ? { areLagging: true } : {}),
     ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
     ...(r.maybe('quick') ? { areQuick: true } : {}),
+    ...(r.maybe('chatty') ? { areChatty: true } : {}),
     ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
     ...(r.maybe('impatient') ? { areImpatient: true } : {}),
     ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),

@@ -259,6 +259,8 @@ export interface Clients {
   readonly areSleepy?: true;
   /** People submit runs of alike tasks, and most handlers end at once. So their workers claim ahead. */
   readonly areQuick?: true;
+  /** The people's handlers write output and attach files. */
+  readonly areChatty?: true;
   /** Users of the client library that submit in bulk. With any, others compete for ids, and one reads slowly. */
   readonly rivals?: number;
   /** The rivals instead read at all nodes what they write, and give up on calls. */

@@ -79,6 +79,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'PutRoutes',
   'PutSchedule',
   'DeleteSchedule',
+  'PauseSchedule',
   'FireSchedule',
   'RegisterAgent',
   'DrainAgent',

@@ -2,6 +2,7 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { Clock, Timers } from '../../src/core/clock.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
+import { type HistoryLimits, usualHistoryLimits } from '../../src/history/limits.ts';
 import type { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
 import { Shortage } from '../../src/node/disk/shortage.ts';
@@ -35,6 +36,7 @@ const storeCheckMs = 1000;
 
 /** Settings of one node. */
 export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
+  readonly history: HistoryLimits;
   /** Of all machines. */
   readonly ids: readonly NodeId[];
   readonly founding: Configuration;
@@ -56,7 +58,7 @@ export const foundingOf = ({ founders, regions }: Plan, ids: readonly NodeId[]):
   configurationOf(ids.slice(0, founders), regions === undefined ? [] : ids.slice(founders));
 
 /** Returns a node's settings. With `mixed`, nodes differ in how much they keep and send. */
-export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): NodeSettings {
+export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, hasGuests = false): NodeSettings {
   const { release = newestVersion, stateVersion = release, limits = {}, work = { jobUs: 0, byteUs: 0, commandUs: 0 } } = plan;
   const { snapshotBytes, appendBytes, auditMs = Infinity, mixed, reads, clients } = plan;
   const sizes = mixed
@@ -72,6 +74,8 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     release,
     limits,
     work,
+    // Files need the usual room, and a user's handlers may attach some.
+    history: hasGuests || clients.areChatty ? usualHistoryLimits : historyLimitsOf(index),
     hasAutopilot: plan.autopilot !== undefined,
     hasVotes: clients.deciders > 0,
     isUnwatched: plan.watch === 'off',
@@ -159,7 +163,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     gossip: { carrier: 'mesh' },
     autoApprove: [settings.hasAutopilot ? 'autopilot' : 'membership'],
     storeCheckMs,
-    history: historyLimitsOf(index),
+    history: settings.history,
     isUnwatched: settings.isUnwatched,
   };
 }

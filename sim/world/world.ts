@@ -225,7 +225,7 @@ export class World implements MachineWorld {
           {
             index,
             id,
-            settings: settingsOf(plan, ids, index),
+            settings: settingsOf(plan, ids, index, this.#options.hasGuests),
             earlier,
             disk: plan.storage === 'level' ? new LevelDisk(id, crashRandom) : new MemoryDisk(crashRandom),
             random: this.stream(streams.nodes + index),

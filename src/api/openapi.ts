@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { problemAnswer } from '../contract/answers/general.ts';
 import { maxAgeQuery } from '../contract/requests/general.ts';
+import { bytesType } from '../core/bytes.ts';
 import { isReadQuery, type Route } from './route.ts';
 
 type Json = Record<string, unknown>;
@@ -62,7 +63,8 @@ const idempotencyKey = {
   schema: { type: 'string', maxLength: 256 },
 };
 
-function operation({ method, path, needs, summary, params, query, body, answers }: Route, shownPath: string, schemas: Schemas): Json {
+function operation(route: Route, shownPath: string, schemas: Schemas): Json {
+  const { method, path, needs, summary, params, query, body, maxUploadBytes, answers } = route;
   const isRead = isReadQuery(query);
   const parameters = [
     ...fields(params, 'path', schemas),
@@ -95,7 +97,10 @@ function operation({ method, path, needs, summary, params, query, body, answers 
       : {
           requestBody: {
             required: !body.safeParse(undefined).success,
-            content: { 'application/json': { schema: schemas.of(body, 'input') } },
+            content:
+              maxUploadBytes === undefined
+                ? { 'application/json': { schema: schemas.of(body, 'input') } }
+                : { [bytesType]: { schema: { type: 'string' } } },
           },
         }),
     responses: { ...Object.fromEntries(responses), default: { $ref: '#/components/responses/Problem' } },

@@ -59,7 +59,7 @@ export type Sent = 'all' | 'part' | 'nothing';
 export interface RouteAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** A JSON value, or text if `contentType` says so. Undefined if the handler writes the response itself. */
+  /** JSON, bytes to download, or text if `contentType` says so. Undefined if the handler writes the response. */
   readonly body: unknown;
   readonly contentType?: string;
   /** Some items failed for now: a repeated request is executed again. */
@@ -82,6 +82,8 @@ export interface Route {
   readonly isWait: boolean;
   /** The response is endless, or too large to produce for a HEAD request. */
   readonly isStream?: boolean | undefined;
+  /** Its body is bytes and not JSON, and may have so many. */
+  readonly maxUploadBytes?: number | undefined;
   readonly params: z.ZodType | undefined;
   readonly query: z.ZodType;
   readonly body: z.ZodType | undefined;
@@ -99,6 +101,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
   readonly summary: string;
   readonly isWait?: boolean;
   readonly isStream?: boolean;
+  readonly maxUploadBytes?: number;
   readonly params?: P;
   readonly query: Q;
   readonly body?: B;

@@ -2,6 +2,7 @@ import type { Server, ServerResponse } from 'node:http';
 import { finished } from 'node:stream/promises';
 import { anyAnswer } from '../contract/answers/general.ts';
 import { noQuery } from '../contract/requests/general.ts';
+import { asBuffer, bytesType } from '../core/bytes.ts';
 import { codeOf, QuorateError } from '../core/errors.ts';
 import { parsedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
@@ -34,6 +35,7 @@ import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
 import { historyRoutes } from './routes/history.ts';
+import { historyStatsRoute } from './routes/history-stats.ts';
 import { holdingsRoute } from './routes/holdings.ts';
 import { kvRoutes } from './routes/kv.ts';
 import { layoutRoutes } from './routes/layout.ts';
@@ -133,6 +135,7 @@ async function routesOf(
     holdingsRoute(node),
     ...treeRoutes(node),
     ...historyRoutes(node).map(administered),
+    historyStatsRoute(node),
     ...queueRoutes(node),
     ...queueStatsRoutes(node),
     ...groupRoutes(node),
@@ -181,8 +184,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
       sendProblem(reply, guard(request.raw) ?? problem(400, 'invalid_argument', error.message));
     },
   });
-  const open = new OpenRequests();
-  const firstAnswers = new FirstAnswers();
+  const [open, firstAnswers] = [new OpenRequests(), new FirstAnswers()];
   const callers = new WeakMap<FastifyRequest, Caller>();
   const guard = browserGuard(rules);
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
@@ -191,11 +193,12 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   boundRequests(app, open, guard, rules, clientOf);
   describeRequests(app, node);
   followDrain(app, drain);
-  const parsedBytes = acceptJson(app, turn);
+  const parsedBytes = acceptJson(app, turn, routes);
   for (const each of routes) {
     app.route({
       method: each.method,
       url: each.path,
+      bodyLimit: each.maxUploadBytes ?? maxBodyBytes,
       exposeHeadRoute: each.method === 'GET' && each.isStream !== true,
       ...(access.asksFor(each.needs)
         ? {
@@ -268,7 +271,8 @@ function boundRequests(
     next(null, body);
   });
   app.addHook('onSend', (request, reply, payload, next) => {
-    if (typeof payload !== 'string' || open.answer(clientOf(request), reply, Buffer.byteLength(payload))) return next(null, payload);
+    const isWhole = typeof payload === 'string' || payload instanceof Uint8Array;
+    if (!isWhole || open.answer(clientOf(request), reply, Buffer.byteLength(payload))) return next(null, payload);
     const why = 'too many responses are waiting to be read by clients';
     const refused =
       request.method === 'GET' || request.method === 'HEAD'
@@ -280,10 +284,15 @@ function boundRequests(
 }
 
 /**
- * Parses every body as JSON in UTF-8, regardless of its content type. An empty body counts as no body. Returns the
- * memory that the parsed bodies take, but for the small ones.
+ * Parses every body but an upload as JSON in UTF-8, regardless of its content type. An empty body counts as no body.
+ * Returns the memory that the parsed bodies take, but for the small ones.
  */
-function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Promise<void>): WeakMap<FastifyRequest, number> {
+function acceptJson(
+  app: FastifyInstance,
+  turn: (request: FastifyRequest) => Promise<void>,
+  routes: readonly Route[],
+): WeakMap<FastifyRequest, number> {
+  const uploads = new Set<unknown>(routes.flatMap(({ path, maxUploadBytes }) => (maxUploadBytes === undefined ? [] : path)));
   const parsedBytes = new WeakMap<FastifyRequest, number>();
   const utf8 = new TextDecoder('utf-8', { fatal: true });
   app.removeAllContentTypeParsers();
@@ -295,6 +304,7 @@ function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Pro
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (request, body: Buffer, done) => {
     const read = (): void => {
       if (body.length === 0) return done(null, undefined);
+      if (uploads.has(request.routeOptions.url)) return done(null, body);
       try {
         const text = utf8.decode(body);
         const bytes = parsedBytesOf(text);
@@ -400,12 +410,21 @@ async function serve(
       onEnded(sent);
     });
   if (answer.body === undefined) return reply;
+  if (answer.body instanceof Uint8Array) return reply.headers({ ...answer.headers, ...downloadHeaders }).send(asBuffer(answer.body));
   return reply
     .code(answer.status ?? 200)
     .headers({ 'cache-control': 'no-store', ...answer.headers })
     .type(answer.contentType ?? 'application/json; charset=utf-8')
     .send(answer.body);
 }
+
+/** A worker has chosen the bytes, so no browser may take them for a page or a script. */
+const downloadHeaders = {
+  'content-type': bytesType,
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+  'content-security-policy': "default-src 'none'; sandbox",
+};
 
 /** Responses that are being sent, by what they share: a repeated request gets the first answer. */
 const unended = new WeakMap<object, number>();
@@ -457,7 +476,8 @@ function answerStrays(app: FastifyInstance, node: NodeService, routes: readonly 
       logger.error({ error: error.stack ?? error.message, path: request.url }, 'request failed');
       return sendProblem(reply, problem(500, 'internal', 'the node failed to answer; its log says why'));
     }
-    if (status === 413) return sendProblem(reply, problem(413, 'too_large', `the body is too large; the limit is ${maxBodyBytes} bytes`));
+    if (status === 413)
+      return sendProblem(reply, problem(413, 'too_large', `the body is too large; the limit is ${request.routeOptions.bodyLimit} bytes`));
     if (request.routeOptions.url === '/a2a') return reply.code(200).send(new A2aError('PARSE_ERROR', error.message).responseTo(null));
     return sendProblem(reply, problem(status, 'invalid_argument', error.message));
   });

@@ -394,14 +394,32 @@ export interface TaskBeatOptions extends CallOptions {
   readonly output?: { readonly text: string; readonly offset?: number | undefined } | undefined;
 }
 
-/** The last output of a task's newest attempt. `offset` and `end` count bytes of UTF-8 from the attempt's beginning. */
+/** The output of an attempt. `offset` and `end` count bytes of UTF-8 from the attempt's beginning. */
 export interface TaskOutput {
   readonly id: string;
   readonly state: TaskState;
   readonly fence: number;
   readonly offset: number;
   readonly end: number;
+  /** All of it, or what follows the last part that is not kept. */
   readonly text: string;
+  /** The parts before `text`, if something between them is not kept. */
+  readonly earlier?: readonly { readonly offset: number; readonly end: number; readonly text: string }[];
+  /** The task has left the state, and only the history has it. */
+  readonly archived?: true;
+  /** Times for which the history lacks records. */
+  readonly gaps?: readonly { readonly from: string; readonly to: string }[];
+}
+
+export interface AttemptOptions extends ReadOptions {
+  /** From 1; by default the newest. After a retry, the newest with this number. */
+  readonly attempt?: number | undefined;
+}
+
+export interface AttachedFile {
+  readonly name: string;
+  readonly bytes: number;
+  readonly sha256: string;
 }
 
 export interface TaskHeartbeatAnswer {

@@ -40,3 +40,6 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
 }
+
+/** The media type of bytes whose format is unknown. */
+export const bytesType = 'application/octet-stream';

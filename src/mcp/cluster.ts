@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import type * as z from 'zod';
+import * as z from 'zod';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import { isTemporary } from '../core/retry.ts';
 
@@ -9,6 +9,7 @@ export type McpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 export interface McpRequest {
   readonly query?: Readonly<Record<string, string | number | undefined>>;
   readonly body?: unknown;
+  readonly accept?: 'bytes';
   readonly idempotencyKey?: string | undefined;
   /** True if sending it twice has the same effect as sending it once. */
   readonly isRepeatable?: boolean;
@@ -72,9 +73,13 @@ export class Asker {
     return value;
   }
 
+  download(path: string): Promise<Uint8Array> {
+    return this.#ask(z.instanceof(Uint8Array), 'GET', path, { accept: 'bytes' });
+  }
+
   /** Sends a write that is harmless if it is carried out twice. */
-  send<T>(answer: z.ZodType<T>, method: McpMethod, path: string, body?: unknown): Promise<T> {
-    return this.#ask(answer, method, path, { body });
+  send<T>(answer: z.ZodType<T>, method: McpMethod, path: string, body?: unknown, query: McpRequest['query'] = {}): Promise<T> {
+    return this.#ask(answer, method, path, { body, query });
   }
 
   /** Sends a write under an idempotency key. */

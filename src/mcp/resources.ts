@@ -1,6 +1,8 @@
+import { isUtf8 } from 'node:buffer';
 import * as z from 'zod';
 import { statusAnswer } from '../contract/answers/status.ts';
 import { pickFields } from '../contract/lenient.ts';
+import { asBuffer, bytesType } from '../core/bytes.ts';
 import { type Asker, type McpCluster, segment, unless } from './cluster.ts';
 import { workPath } from './standing.ts';
 import { noteAt } from './tools/notes.ts';
@@ -13,13 +15,20 @@ export const mcpResources = [
 
 export const mcpTemplates = [
   { uriTemplate: 'quorate://work/{id}', name: 'work', description: 'A piece of work, with its result and history', mimeType: json },
+  {
+    uriTemplate: 'quorate://output/{id}',
+    name: 'output',
+    description: 'The output of the newest attempt at a piece of work',
+    mimeType: json,
+  },
+  { uriTemplate: 'quorate://files/{id}/{name}', name: 'file', description: 'A file that is attached to a piece of work' },
   { uriTemplate: 'quorate://notes/{key}', name: 'note', description: 'The text of a note', mimeType: 'text/plain' },
   { uriTemplate: 'quorate://votes/{id}', name: 'vote', description: 'A vote, with its certificate', mimeType: json },
 ];
 
 /** The kind and name in a URI; undefined if it is none of ours. */
 function partsOf(uri: string): { readonly kind: string; readonly name: string } | undefined {
-  const [, kind = 'status', name = ''] = /^quorate:\/\/(work|notes|votes)\/(.+)$/s.exec(uri) ?? [];
+  const [, kind = 'status', name = ''] = /^quorate:\/\/(work|output|files|notes|votes)\/(.+)$/s.exec(uri) ?? [];
   try {
     return kind === 'status' && uri !== 'quorate://status' ? undefined : { kind, name: decodeURIComponent(name) };
   } catch {
@@ -29,8 +38,10 @@ function partsOf(uri: string): { readonly kind: string; readonly name: string } 
 
 export const isResource = (uri: string): boolean => partsOf(uri) !== undefined;
 
+type Content = { readonly uri: string; readonly mimeType: string } & ({ readonly text: string } | { readonly blob: string });
+
 /** The content of a resource; undefined if there is none. */
-export async function readResource(ask: Asker, uri: string): Promise<{ uri: string; mimeType: string; text: string } | undefined> {
+export async function readResource(ask: Asker, uri: string): Promise<Content | undefined> {
   const { kind, name = '' } = partsOf(uri) ?? {};
   if (kind === undefined) return undefined;
   const missing = unless('not_found', 'unknown_task', 'invalid_argument');
@@ -38,9 +49,22 @@ export async function readResource(ask: Asker, uri: string): Promise<{ uri: stri
     const note = await noteAt(ask, name).catch(missing);
     return note && { uri, mimeType: 'text/plain', text: note.text };
   }
-  const path = kind === 'work' ? workPath(name) : kind === 'votes' ? `/v1/votes/${segment(name)}` : '/v1/status';
-  const found = await ask.get(z.unknown(), path).catch(missing);
+  if (kind === 'files') return await readFile(ask, uri, name).catch(missing);
+  const found = await ask.get(z.unknown(), pathOf(kind, name)).catch(missing);
   return found === undefined ? undefined : { uri, mimeType: json, text: JSON.stringify(found) };
+}
+
+function pathOf(kind: string, name: string): string {
+  if (kind === 'output') return `${workPath(name)}/output`;
+  return kind === 'work' ? workPath(name) : kind === 'votes' ? `/v1/votes/${segment(name)}` : '/v1/status';
+}
+
+async function readFile(ask: Asker, uri: string, place: string): Promise<Content> {
+  const [id = '', ...name] = place.split('/');
+  const bytes = asBuffer(await ask.download(`${workPath(id)}/files/${segment(name.join('/'))}`));
+  return isUtf8(bytes)
+    ? { uri, mimeType: 'text/plain', text: bytes.toString() }
+    : { uri, mimeType: bytesType, blob: bytes.toString('base64') };
 }
 
 const eventSchema = z.object({ kind: z.string(), task: z.string().optional(), key: z.string().optional(), vote: z.string().optional() });

@@ -69,6 +69,7 @@ import type { SignedRoster } from './members/signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
 import { writeSnapshotFile } from './disk/snapshot-file.ts';
 import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
+import { OutputKeeper } from './work/output-keeper.ts';
 import { TaskOutputs } from './work/task-outputs.ts';
 import { upgradeStatus } from './upgrade/upgrade-status.ts';
 import { UpgradeSteps } from './upgrade/upgrade-steps.ts';
@@ -108,6 +109,7 @@ export class LocalService implements NodeService {
   readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
+  readonly #outputKeeper: OutputKeeper;
   readonly #waits: Waits;
   readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
@@ -130,9 +132,24 @@ export class LocalService implements NodeService {
     this.queueStats = new QueueStats(() => this.state(), parts.clock.unixMs());
     events.subscribe((batch) => this.queueStats.onEvents(batch));
     const { send, clock, timers } = parts;
-    this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), heard: () => this.#heard(), send, clock, timers });
+    const own = (this.#outputKeeper = this.#makeOutputKeeper());
+    this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), own, heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
     this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
+  }
+
+  #makeOutputKeeper(): OutputKeeper {
+    const { requests, events } = this.#replica;
+    const keeper = new OutputKeeper({
+      state: () => this.state(),
+      clock: this.#parts.clock,
+      propose: (command, done) =>
+        this.#refusalOf(command) === undefined ? requests.submit(command, undefined, undefined, ({ ok }) => done(ok)) : done(false),
+    });
+    events.subscribe((batch) => {
+      if (!keeper.isIdle) for (const event of batch) if (event.kind === 'task') keeper.advance(event.fence);
+    });
+    return keeper;
   }
 
   // This node's own knowledge.
@@ -220,7 +237,7 @@ export class LocalService implements NodeService {
     return this.#replica.progress.of(task);
   }
 
-  readOutput(fence: number, from: number, { signal, by }: TokenBounds = {}): Promise<OutputPiece> {
+  readOutput(fence: number, from: number, { signal, by }: TokenBounds = {}): Promise<readonly OutputPiece[]> {
     return settle((done) => this.outputs.read(fence, from, done, by), signal, false);
   }
 
@@ -249,6 +266,7 @@ export class LocalService implements NodeService {
 
   tick(): void {
     this.steps.tick();
+    this.#outputKeeper.tick();
     this.#waits.onTick(this.#replica.requests.isMinority);
   }
 
@@ -352,7 +370,7 @@ export class LocalService implements NodeService {
     const { usage, note, output }: TaskReport = this.state().version < versionWith.taskReports ? {} : report;
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
     // The leader has confirmed the fence.
-    if (output !== undefined) this.outputs.write(fence, output);
+    if (output !== undefined) this.#outputKeeper.write(task, fence, output);
     return { leaseMs, cancelRequested };
   }
 

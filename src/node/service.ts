@@ -36,7 +36,7 @@ import type { AutopilotStatus } from './placement/autopilot-status.ts';
 import type { QueueStats } from './work/queue-stats.ts';
 import type { UpgradeSteps } from './upgrade/upgrade-steps.ts';
 import type { SignedRoster } from './members/signed-roster.ts';
-import type { WrittenOutput } from './work/task-outputs.ts';
+import type { WrittenOutput } from './work/output-keeper.ts';
 
 export interface NodeStatus {
   readonly nodeId: NodeId;
@@ -378,8 +378,8 @@ export interface NodeService {
   readonly history: NodeHistory;
   /** The progress that the task's agent last reported; undefined if none, or if it no longer has the task. */
   progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined;
-  /** The output of the attempt with this fence from an offset on, as far as the nodes that answer still have it. */
-  readOutput(fence: number, from: number, options?: TokenBounds): Promise<OutputPiece>;
+  /** The next piece of an attempt's output from an offset on, from the memory of each node that answers. */
+  readOutput(fence: number, from: number, options?: TokenBounds): Promise<readonly OutputPiece[]>;
   /**
    * Resolves when the change is applied and a joint configuration that leaves itself is left. A repeated request
    * succeeds. `context`: base64 of the certificate that permits the change, if one is required.

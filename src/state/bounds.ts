@@ -75,6 +75,10 @@ export const earlierMaxProgress = 1e9;
 export const maxProgressNoteLength = 4 * 1024;
 /** The end of an attempt's output that is kept. One heartbeat may carry as many characters. */
 export const maxOutputBytes = 64 * 1024;
+/** The beginning of an attempt's output that is kept too. */
+export const maxOutputHeadBytes = 4 * 1024 * 1024;
+/** The files of one attempt. They pass through the log in pieces, so that heartbeats fit in between. */
+export const fileBounds = { count: 16, bytes: 8 * 1024 * 1024, totalBytes: 32 * 1024 * 1024, pieceBytes: 256 * 1024 } as const;
 /** Labels of a task: their number, and the lengths of names and values. */
 export const taskLabels = { most: 16, name: 64, value: 256 };
 /** Predecessors of one task. */

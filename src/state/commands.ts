@@ -9,6 +9,7 @@ import { agentsDown } from './commands/agents-down.ts';
 import { askChange } from './commands/ask-change.ts';
 import { askDecision } from './commands/ask-decision.ts';
 import { assignTasks } from './commands/assign-tasks.ts';
+import { attachFile } from './commands/attach-file.ts';
 import { auditState } from './commands/audit-state.ts';
 import { beginRequest } from './commands/begin-request.ts';
 import { beginTerm } from './commands/begin-term.ts';
@@ -32,10 +33,12 @@ import { fireSchedule } from './commands/fire-schedule.ts';
 import { forgetMember } from './commands/forget-member.ts';
 import { handShare } from './commands/hand-share.ts';
 import { joinMember } from './commands/join-member.ts';
+import { keepOutput } from './commands/keep-output.ts';
 import { moveSeat } from './commands/move-seat.ts';
 import { nameHeirs } from './commands/name-heirs.ts';
 import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
+import { pauseSchedule } from './commands/pause-schedule.ts';
 import { purgeTask } from './commands/purge-task.ts';
 import { putAutopilot } from './commands/put-autopilot.ts';
 import { putHandleKey } from './commands/put-handle-key.ts';
@@ -138,11 +141,14 @@ const types = [
   openGate,
   takeTask,
   reportUsage,
+  keepOutput,
+  attachFile,
   moveSeat,
   nameHeirs,
   checkpointSeat,
   putSchedule,
   deleteSchedule,
+  pauseSchedule,
   fireSchedule,
   sendMessage,
   readMessages,

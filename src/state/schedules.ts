@@ -24,6 +24,7 @@ export const scheduleFields = {
 export interface Schedule extends ValuesOf<typeof scheduleFields> {
   /** The task of the last date that made one. */
   readonly lastTask: TaskId | undefined;
+  readonly paused: boolean;
 }
 
 /** Returns for example `nightly@2026-12-18T01:00Z`. */

@@ -19,7 +19,11 @@ export function keepsOutcome(machine: TaskMachine, task: Task, hasFailed: boolea
 }
 
 /** Writes a record, whatever the task's queue keeps. */
-export function keepRecord({ version, history, kept, ts }: TaskMachine, { id, createdIndex, queue }: Task, content: RecordContent): void {
+export function keepRecord(
+  { version, history, kept, ts }: TaskMachine,
+  { id, createdIndex, queue }: Pick<Task, 'id' | 'createdIndex' | 'queue'>,
+  content: RecordContent,
+): void {
   if (version >= versionWith.history) kept.push({ position: history.count(ts), ts, id, createdIndex, queue, ...content });
 }
 

@@ -23,8 +23,8 @@ export const mayShare = (a: TaskExtras | undefined, b: TaskExtras | undefined): 
 
 function standsAlone(extras: TaskExtras | undefined): boolean {
   if (extras === undefined) return false;
-  const { key, after, approval, usage, spent, passedTo, trials, stack, retriedIndex, losses = 0 } = extras;
-  return losses > 0 || (key ?? after ?? approval ?? usage ?? spent ?? passedTo ?? trials ?? stack ?? retriedIndex) !== undefined;
+  const { key, after, approval, usage, spent, files, passedTo, trials, stack, retriedIndex, losses = 0 } = extras;
+  return losses > 0 || (key ?? after ?? approval ?? usage ?? spent ?? files ?? passedTo ?? trials ?? stack ?? retriedIndex) !== undefined;
 }
 
 /** The sum of a measure that depends only on a task's shared fields and extras. Neighbours often have the same. */

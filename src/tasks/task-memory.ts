@@ -27,9 +27,10 @@ function sharedMemory({ type, queue, signature, requires, excluded, history, che
 
 function extrasMemory({ queue, extras }: StoredTask): number {
   if (extras === undefined) return 0;
-  const { key, after = [], labels = {}, usage, spent } = extras;
+  const { key, after = [], labels = {}, usage, spent, files = [] } = extras;
   let bytes = key === undefined ? 0 : keyBytes + 3 * (queue.length + key.length);
   // Each may be in `waitsFor`, too.
   for (const before of after) bytes += 3 * itemBytes + before.length;
+  for (const { name, sha256 } of files) bytes += fieldBytes + name.length + sha256.length;
   return bytes + extrasBytes + fieldBytes * (Object.keys(labels).length + (usage?.amounts.size ?? 0) + (spent?.size ?? 0));
 }

@@ -62,6 +62,8 @@ export interface TaskExtras extends TaskOptions {
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
   /** Usage of its earlier attempts, since the last retry by hand. `spentBy` adds the newest. */
   readonly spent?: Amounts | undefined;
+  /** The uploads of its running attempt, oldest first. */
+  readonly files?: readonly AttemptFile[] | undefined;
   /** How often an agent was lost while it ran the task. */
   readonly losses?: number | undefined;
   /** How often it failed during an outage of its queue, which cost no attempt. */
@@ -72,6 +74,15 @@ export interface TaskExtras extends TaskOptions {
   readonly retriedIndex?: LogIndex | undefined;
   /** The capability that a release has added to what it requires, or the one agent to which a release has passed it. */
   readonly passedTo?: { readonly capability: string } | { readonly agent: string } | undefined;
+}
+
+/** A file as the state counts it. Only the history has its bytes. */
+export interface AttemptFile {
+  readonly name: string;
+  readonly size: number;
+  readonly sha256: string;
+  /** Bytes that have come so far. */
+  readonly received: number;
 }
 
 /** The pause before attempt n+1 is min(maxMs, baseMs * factor^(n-1)), with a deterministic jitter. */

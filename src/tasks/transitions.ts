@@ -73,6 +73,7 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
   const assignedTs = isHeld(state) || (isTerminal(state) && machine.version >= versionWith.history) ? task.assignedTs : undefined;
   const history = extended(task.history, historyItem(machine, state, agent, reason, note));
   machine.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
+  if (task.extras?.files !== undefined && !isHeld(state)) machine.tasks.move(task, { extras: { ...task.extras, files: undefined } });
   if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -run.length);
   if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, run.length);
   emitRun(machine, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);

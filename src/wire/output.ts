@@ -23,19 +23,18 @@ export const textOfPiece = ({ bytes }: OutputPiece): string => new TextDecoder('
 /** The part from an offset on. It begins with a whole character. */
 export function restOf({ offset, bytes }: OutputPiece, from: number): OutputPiece {
   let at = Math.min(Math.max(0, from - offset), bytes.length);
-  while (((bytes[at] ?? 0) & 0xc0) === 0x80) at++;
+  while (isWithinCharacter(bytes, at)) at++;
   return { offset: offset + at, bytes: bytes.subarray(at) };
 }
 
-/** The last 64 KiB of two pieces. A repeated part counts once. If there is a gap, only what follows it stays. */
-export function joined(a: OutputPiece, b: OutputPiece): OutputPiece {
-  const [first, second] = a.offset <= b.offset ? [a, b] : [b, a];
-  const overlap = offsetAfter(first) - second.offset;
-  const whole = overlap < 0 ? second : { offset: first.offset, bytes: concatBytes([first.bytes, second.bytes.subarray(overlap)]) };
-  const { offset, bytes } = restOf(whole, offsetAfter(whole) - maxOutputBytes);
-  // A view would keep all that it was cut from in memory.
-  return { offset, bytes: bytes.length === bytes.buffer.byteLength ? bytes : copyBytes(bytes) };
+/** The part before an offset. It ends with a whole character. */
+export function partBefore({ offset, bytes }: OutputPiece, to: number): OutputPiece {
+  let at = Math.min(Math.max(0, to - offset), bytes.length);
+  while (at > 0 && isWithinCharacter(bytes, at)) at--;
+  return { offset, bytes: bytes.subarray(0, at) };
 }
+
+const isWithinCharacter = (bytes: Uint8Array, at: number): boolean => ((bytes[at] ?? 0) & 0xc0) === 0x80;
 
 /** A node's question for the output of the attempt with a fence, and the answer of another one. */
 type OutputFrame =

@@ -81,6 +81,23 @@ describe('api: MCP', () => {
       expect(await hal('finish', { work: 'heavy', outcome: 'done' })).to.include({ state: 'succeeded' });
     });
 
+    it('takes files with its end, which are resources like its output', async () => {
+      const fay = await able('fay', 'filing');
+      await submit('filing', { id: 'filed' });
+      const body = JSON.stringify({ fence: (await fay('take_work')).work?.fence, output: { text: 'thinking' } });
+      await json(`${local.base}/v1/tasks/filed/heartbeat`, { method: 'POST', body });
+      const done = { work: 'filed', outcome: 'done', files: { 'notes.md': '# Grüße' } };
+      const read = async (uri: string) => (await client.readResource({ uri })).contents[0];
+
+      expect(await fay('finish', { ...done, files: { 'a/b': '' } })).to.include({ code: 'invalid_argument' });
+      for (let call = 0; call < 2; call++) expect(await fay('finish', done)).to.include({ state: 'succeeded' });
+
+      expect(await read('quorate://files/filed/notes.md')).to.include({ text: '# Grüße' });
+      expect(await read('quorate://output/filed'))
+        .to.have.property('text')
+        .that.includes('thinking');
+    });
+
     it('goes to one agent with the results that it waited for, and a repeat of take_work or finish changes nothing', async () => {
       const [ada, bob] = [await able('ada', 'a'), await able('bob', 'a')];
       await submit('a', { id: 'a1', title: 'First', payload: { n: 1 } }, { id: 'a2', after: ['a1'] });

@@ -264,7 +264,7 @@ describe('daemon: examples of commands', () => {
     it(`are accepted: ${example}`, async () => {
       const whole = await program();
       const command = leaves(whole).find(([path]) => path === name)?.[1];
-      const words = [...(/quorate ([^)]*)/.exec(example)?.[1] ?? '').matchAll(/'([^']*)'|(\S+)/g)].map(
+      const words = [...(/quorate ([^)]*)/.exec(example.replace(/ > \S+$/, ''))?.[1] ?? '').matchAll(/'([^']*)'|(\S+)/g)].map(
         ([, quoted, word]) => quoted ?? word ?? '',
       );
       let runs = 0;

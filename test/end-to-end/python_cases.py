@@ -392,6 +392,18 @@ def test_a_full_queue_refuses_the_rest_of_an_ordered_bulk_submission_at_once():
     equal([item.get("code") for item in items], [None, "overloaded"])
 
 
+def test_long_output_is_sent_as_its_first_4_mib_and_its_last_64_kib():
+    output, sent = quorate._Output(), []
+    for _ in range(50):
+        output.write(("€" * 40_000).encode())
+    while output:
+        offset, piece = output.piece()
+        output.drop_before(offset + len(piece))
+        sent.append((offset, len(piece.decode())))
+    equal(sum(3 * length for _, length in sent[:-1]), 4 * 1024 * 1024 + 2)
+    equal(sent[-1], (6_000_000 - 65_535, 21_845))
+
+
 def test_a_worker_reports_results_failures_progress_output_and_usage():
     worker = Worker(name="a-1", capabilities=["python"], concurrency=8, token=token("work", agents="a-*").token)
     parent = f"00-{'1' * 32}-{'2' * 16}-01"
@@ -402,6 +414,7 @@ def test_a_worker_reports_results_failures_progress_output_and_usage():
         until(lambda: client.task(task.id).get("note") == "half")
         ctx.output("ü" * 40_000)
         ctx.output("end")
+        ctx.attach("sum.bin", bytes(range(256)) * 5000)
         ctx.usage(usd=0.25)
         return {
             "sum": sum(task.payload),
@@ -433,6 +446,10 @@ def test_a_worker_reports_results_failures_progress_output_and_usage():
     equal((done.result, done.usage), ({"sum": 3, "before": "third", "fence": done.fence}, {"usd": 0.25}))
     output = client.request("GET", f"/v1/tasks/{second.id}/output")
     equal((output.text[-4:], output.end), ("üend", 80_003))
+    equal(client.output(second.id, attempt=1).text, "ü" * 40_000 + "end")
+    equal(client.file(second.id, "sum.bin"), bytes(range(256)) * 5000)
+    failed = client.request("GET", f"/v1/history/tasks/{first.id}").attempts[1]
+    equal((failed["error"][:8], "in flaky" in failed["stack"]), ("KeyError", True))
     equal({(task.state, task.attempt) for task in dead}, {("dead", 1)})
     reasons = ["never"] + 2 * ["the result is not JSON"] + 2 * ["the result was rejected"]
     equal([task.error.split(":")[0] for task in dead], reasons)

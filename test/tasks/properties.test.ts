@@ -62,6 +62,9 @@ const ops: readonly Step['op'][] = [
   'PutKey',
   'DeleteKey',
   'TransactKeys',
+  'PauseSchedule',
+  'KeepOutput',
+  'AttachFile',
   'PutSecret',
   'SealSecret',
   'HandShare',
@@ -80,6 +83,7 @@ const ops: readonly Step['op'][] = [
   'SubmitTask',
   'SubmitTask',
   'CancelTask',
+  'RetryTask',
   'RetryTask',
   'PurgeTask',
   'PutHistory',
@@ -285,6 +289,29 @@ function commandOf(step: Step, state: ClusterState): Command {
       };
     case 'DeleteSchedule':
       return { op: step.op, schedule: 's' };
+    case 'PauseSchedule':
+      return { op: step.op, schedule: 's', paused: step.bit };
+    case 'KeepOutput':
+      return {
+        op: step.op,
+        task,
+        fence,
+        createdIndex: state.tasks.get(task)?.createdIndex ?? 0,
+        queue: 'default',
+        offset: step.small,
+        text: 'words',
+      };
+    case 'AttachFile':
+      return {
+        op: step.op,
+        task,
+        fence,
+        name: `f${step.small}`,
+        size: 2,
+        sha256: 'ab'.repeat(32),
+        offset: Number(step.bit),
+        bytes: Uint8Array.of(1),
+      };
     case 'FireSchedule': {
       const atTs = state.schedules.get('s')?.nextTs ?? 0;
       return { op: step.op, schedule: 's', atTs, dateTs: atTs, nextTs: atTs + 60_000 };

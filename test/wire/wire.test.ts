@@ -100,6 +100,9 @@ const commands: readonly Command[] = [
   { op: 'CheckpointSeat', group: 'g', fence: 9, seq: 1, digest: 'd', ref: 'r' },
   { op: 'PutSchedule', name: 's', cron: '* * * * *', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [submitted], nextTs: 60_000 },
   { op: 'DeleteSchedule', schedule: 's' },
+  { op: 'PauseSchedule', schedule: 's', paused: true },
+  { op: 'KeepOutput', task, fence: 9, createdIndex: 1, queue: 'q', offset: 3, text: 'läst' },
+  { op: 'AttachFile', task, fence: 9, name: 'a.pdf', size: 2, sha256: 'ab'.repeat(32), offset: 0, bytes: Buffer.from([0, 255]) },
   { op: 'FireSchedule', schedule: 's', atTs: 60_000, dateTs: undefined, nextTs: 120_000 },
   {
     op: 'RegisterAgent',

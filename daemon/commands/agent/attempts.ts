@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import { type TaskContext, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
 import { messageOf } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
+import { withAttachments } from './attachments.ts';
 import { type Attempt, ExitError, type Job, type JobOf, unavailable, WorkerBrokenError } from './job.ts';
 import { resultOf, type ResultRules } from './result.ts';
 import { type Printed, Subprocess, type SubprocessResult } from './subprocess.ts';
@@ -74,7 +75,8 @@ export class Attempts {
       QUORATE_FENCE: `${context.fence}`,
     };
     try {
-      return await this.#runCommand(job, { ...this.#options.env, ...about, ...files.env, ...job.env }, attempt);
+      const env = { ...this.#options.env, ...about, ...files.env, ...job.env };
+      return await withAttachments(attempt, (folder) => this.#runCommand(job, { ...env, QUORATE_FILES_DIR: folder }, attempt));
     } finally {
       const flaw = files.close();
       if (flaw !== undefined) this.#options.log(`task ${task.id}: its usage file is ignored: ${flaw}`);

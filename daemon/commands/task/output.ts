@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type * as z from 'zod';
 import { outputAnswer } from '../../../src/contract/answers/task-output.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
@@ -9,45 +10,64 @@ import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 
-const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text').loose();
+const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text', 'earlier', 'gaps').loose();
 type Output = z.infer<typeof outputSchema>;
 
-/** Pause between two reads. Workers send their output once a second. */
+/** Pause between two reads. */
 const followMs = 500;
 
 /** `task output`. `terminal`: the states in which a task has ended. */
 export function addOutput(task: Command, context: Context, terminal: ReadonlySet<string>): void {
   task
     .command('output')
-    .description("print the last 64 KiB of the output of a task's newest attempt; it is only in the memory of one node")
+    .description('print the output of an attempt: its first 4 MiB and its last 64 KiB')
     .argument('<id>')
+    .option('--attempt <n>', 'from 1 (default: the newest)', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('-f, --follow', 'go on until the task has ended')
     .addHelpText('after', example('quorate task output 7f3c --follow'))
     .action(
-      onTask(context, 'reads', async (id, session, { follow = false }: { readonly follow?: boolean }) => {
-        const { http, printer, settings } = session;
-        const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
-        for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
-          const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence };
-          const output = outputSchema.parse(
-            await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
-          );
-          const isLast = !follow || terminal.has(output.state);
-          if (printer.format === 'table') show(session, output, last);
-          else if (!follow) printer.value(output, () => '');
-          else if (isLast || output.text !== '') printer.event(output, () => '');
-          if (isLast && output.end === 0 && printer.format === 'table')
-            printer.note(`task ${id} is ${output.state}, and no node has output of it`);
-          if (isLast) return;
-          last = output;
-        }
-      }),
+      onTask(
+        context,
+        'reads',
+        async (id, session, { follow = false, attempt }: { readonly follow?: boolean; readonly attempt?: number }) => {
+          const { http, printer, settings } = session;
+          const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
+          for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
+            const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence, attempt };
+            const output = outputSchema.parse(
+              await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
+            );
+            const isLast = !follow || terminal.has(output.state);
+            // The attempt before may have written more after the last read.
+            if (printer.format === 'table' && last !== undefined && last.fence !== 0 && last.fence !== output.fence)
+              await http.request('GET', path, { query: { ...query, attemptFence: last.fence } }).then(
+                (rest) => show(session, outputSchema.parse(rest), last),
+                () => {},
+              );
+            if (printer.format === 'table') show(session, output, last);
+            else if (!follow) printer.value(output, () => '');
+            else if (isLast || output.text !== '') printer.event(output, () => '');
+            if (isLast && output.end === 0 && printer.format === 'table')
+              printer.note(`task ${id} is ${output.state}, and no node has output of it`);
+            if (last === undefined) noteGaps(printer, output.gaps);
+            if (isLast) return;
+            last = output;
+          }
+        },
+      ),
     );
 }
 
-function show({ printer, context }: Session, { fence, offset, text }: Output, last: Output | undefined): void {
-  if (last !== undefined && last.fence !== 0 && last.fence !== fence) printer.note('-- another attempt has begun');
-  const missing = offset - (last?.fence === fence ? last.end : 0);
-  if (missing > 0) printer.note(`-- ${missing} bytes are not kept`);
-  if (text !== '') context.out(context.stdoutIsTerminal ? visible(text, '\n\t') : text);
+function show({ printer, context }: Session, output: Output, last: Output | undefined): void {
+  if (last !== undefined && last.fence !== 0 && last.fence !== output.fence) printer.note('-- another attempt has begun');
+  let shownEnd = last?.fence === output.fence ? last.end : 0;
+  for (const { offset, end, text } of [...(output.earlier ?? []), output]) {
+    if (offset > shownEnd) printer.note(`-- ${offset - shownEnd} bytes are not kept`);
+    if (text !== '') context.out(context.stdoutIsTerminal ? visible(text, '\n\t') : text);
+    shownEnd = end;
+  }
+}
+
+export function noteGaps(printer: Session['printer'], gaps: Output['gaps'] = []): void {
+  for (const { from, to } of gaps) printer.note(`-- the history lacks the records from ${from} to ${to}`);
 }

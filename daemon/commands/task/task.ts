@@ -16,6 +16,7 @@ import { onTask, wholeTaskId } from '../../cli/short-ids.ts';
 import { startTime } from '../../cli/start-time.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
+import { addFile } from './attached-files.ts';
 import { addOutput } from './output.ts';
 import { againWith, submitMany } from './submit-many.ts';
 import { taskList } from './task-file.ts';
@@ -40,6 +41,7 @@ export function addTaskCommands(program: Command, context: Context): void {
   addReads(task, context);
   addGraphCommands(task, context);
   addOutput(task, context, terminal);
+  addFile(task, context);
   task
     .command('cancel')
     .description('cancel a task')

@@ -20,6 +20,9 @@ export function steer(office: Office): void {
   office.every(250, () => changeQueue(office));
   office.every(1500, () => office.send({ op: 'PutRoutes', rules: drawRules(office), ifVersion: undefined }));
   office.every(1000, () => putSchedule(office));
+  office.every(2000, () => {
+    if (office.isUpgraded) office.send({ op: 'PauseSchedule', schedule: 'pulse', paused: office.oneIn(4) });
+  });
   office.every(150, () => steerTask(office));
   office.every(1000, () => steerAgent(office));
   office.every(10_000, () => office.blackout());

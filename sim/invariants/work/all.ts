@@ -45,6 +45,7 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   records.blockedWhileClosed,
   records.datesFireOnce(),
   records.datesDontOverlap(),
+  records.pausedDatesPass(),
   records.noDateIsSkipped(),
   records.deadlinesHold(),
   records.routedByTheRules,

@@ -130,6 +130,21 @@ export function datesFireOnce(): WorkInvariant {
   };
 }
 
+/** A paused schedule makes no task, also if it is set again. */
+export function pausedDatesPass(): WorkInvariant {
+  const paused = new Set<string>();
+  return {
+    name: 'paused-dates-pass',
+    onCommand(_book, command, effects) {
+      if (command.op === 'PauseSchedule') paused[command.paused ? 'add' : 'delete'](command.schedule);
+      if (command.op === 'DeleteSchedule') paused.delete(command.schedule);
+      if (command.op !== 'FireSchedule') return undefined;
+      const isSkipped = effects.every(({ kind }) => kind !== 'task');
+      return unless(isSkipped || !paused.has(command.schedule), () => `${command.schedule} has made a task while it is paused`);
+    },
+  };
+}
+
 /** With `overlap: skip`, a date makes no task while the last one of its schedule is unfinished ("Schedules"). */
 export function datesDontOverlap(): WorkInvariant {
   const skipping = new Set<string>();

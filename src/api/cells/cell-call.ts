@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { bytesType } from '../../core/bytes.ts';
 import { cellsFrom } from '../../core/cell.ts';
 import { type Failure, failure, type FailureCode, QuorateError } from '../../core/errors.ts';
 import type { CellBook } from '../../node/members/cell-book.ts';
@@ -64,7 +65,8 @@ export class CellCall {
     if (cell !== this.own.number) {
       // A key like `..` would lead to another path.
       parsePart(route.params, params, 'path');
-      const sending = { method: route.method, path, query, body, waitMs: this.#waitMs(query), ...changes };
+      const accept = route.answers[200] === bytesType ? 'bytes' : 'json';
+      const sending: Sending = { method: route.method, path, query, body, accept, waitMs: this.#waitMs(query), ...changes };
       return await this.#forwarder.send(cell, sending, context);
     }
     const given = definedIn(query);

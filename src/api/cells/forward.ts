@@ -27,6 +27,7 @@ export interface Sending {
   readonly path: string;
   readonly query: Readonly<Record<string, string | undefined>>;
   readonly body: unknown;
+  readonly accept?: 'json' | 'bytes';
   /** How long the cell may wait on purpose, in all. */
   readonly waitMs?: number | undefined;
   /** When to give up the cell, even if some of its nodes were not asked yet. */
@@ -46,7 +47,7 @@ export class CellError extends QuorateError {
 }
 
 const sentHeaders = ['idempotency-key', 'traceparent', 'baggage', 'a2a-version', 'if-match', 'if-none-match'];
-const keptHeaders = /^(quorate-[a-z-]+|location|retry-after|www-authenticate)$/;
+const keptHeaders = /^(quorate-[a-z-]+|location|content-disposition|retry-after|www-authenticate)$/;
 /** Longer than a node takes to give up a request by itself. A node that is frozen is noticed earlier. */
 const answerMs = 8000;
 /** Least time for all nodes of a cell together: a small cell has no other node to try. */
@@ -74,7 +75,7 @@ export class Forwarder {
 
   /** A write whose answer is lost is not sent again: only the client knows whether that is safe. @throws CellError */
   async send(cell: number, sending: Sending, context: RouteContext): Promise<RouteAnswer> {
-    const { method, path, query, body, waitMs = 0, withinMs, eachMs = answerMs } = sending;
+    const { method, path, query, body, accept, waitMs = 0, withinMs, eachMs = answerMs } = sending;
     const { signal, by } = context;
     const room = waitMs > 0 ? this.#waitsAt(cell) : undefined;
     if (room?.take(by, 0) === false) {
@@ -96,7 +97,7 @@ export class Forwarder {
     const nodes = isRead ? this.#book.endpointsOf(cell).length : 1;
     const timeoutMs = withinMs === undefined ? Math.max(minMs, eachMs * nodes) : Math.max(withinMs, (withinMs * nodes) / 2);
     const read = (answer: HttpAnswer): Promise<string> => textWithin(context, answer, isRead);
-    const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer, read };
+    const init = { query: { ...query, cell }, body, accept, headers: headersOf(context), signal: abort.signal, onAnswer, read };
     try {
       const ask = () => this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
       const answer = await (by === undefined || waitMs > 0 ? ask() : this.#inLane(`${cell} ${by}`, abort.signal, ask));

@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import { statsAnswer } from '../../contract/history-stats.ts';
+import { sumOfStats } from '../../contract/stats-sums.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { byText } from '../../core/text-order.ts';
@@ -119,17 +121,31 @@ const taskPage = page.extend({ items: z.array(z.looseObject({ position: z.string
 /** In a cursor of tasks: the cell has no more. */
 const ended = 'x';
 
-/** Tasks by one of their times. The cursor has a position for each cell; an empty one is the beginning. */
+/** Asks the cells that have more. The cursor has a position for each; an empty one is the beginning. */
+async function nextPages<T>(call: CellCall, schema: z.ZodType<T>) {
+  const { cursor: given, ...fields } = call.query;
+  const positions = given === undefined ? call.cells.map(() => '') : [given].join().split('_');
+  if (positions.length !== call.own.of || !positions.every((position) => /^(x|\d{1,16}(\.\d{1,10})?)?$/.test(position)))
+    throw new QuorateError(failure('invalid_argument', 'query cursor: must be the cursor of a page', { path: 'cursor', in: 'query' }));
+  const query = call.parsedQuery(fields);
+  const asked = call.cells.filter((cell) => positions[cell] !== ended);
+  const outcomes = await fromAll(call, schema, (cell) => ({ query: { ...fields, cursor: positions[cell] || undefined } }), asked);
+  return { query, positions, outcomes };
+}
+
+export const summedStats: Way = async (call) => {
+  const { positions, outcomes } = await nextPages(call, statsAnswer);
+  for (const each of outcomes) if ('value' in each) positions[each.cell] = each.value.cursor ?? ended;
+  const hasMore = valuesIn(outcomes).some(({ cursor }) => cursor !== undefined);
+  return { body: { ...sumOfStats(valuesIn(outcomes)), cursor: hasMore ? positions.join('_') : undefined, ...missingIn(outcomes) } };
+};
+
+/** Tasks by one of their times. */
 export const tasksInOrderOf =
   (time: 'createdAt' | 'endedAt'): Way =>
   async (call) => {
-    const { cursor: given, ...query } = call.query;
-    const positions = given === undefined ? call.cells.map(() => '') : [given].join().split('_');
-    if (positions.length !== call.own.of || !positions.every((position) => /^(x|\d{1,16}(\.\d{1,10})?)?$/.test(position)))
-      throw new QuorateError(failure('invalid_argument', 'query cursor: must be the cursor of a page', { path: 'cursor', in: 'query' }));
-    const { limit, order } = z.object({ limit: z.number(), order: z.string() }).parse(call.parsedQuery(query));
-    const asked = call.cells.filter((cell) => positions[cell] !== ended);
-    const outcomes = await fromAll(call, taskPage, (cell) => ({ query: { ...query, cursor: positions[cell] || undefined } }), asked);
+    const { query, positions, outcomes } = await nextPages(call, taskPage);
+    const { limit, order } = z.object({ limit: z.number(), order: z.string() }).parse(query);
     const pages = outcomes.flatMap((each) => ('value' in each ? { cell: each.cell, ...each.value, taken: 0 } : []));
     const sign = order === 'newest' ? -1 : 1;
     const timeOf = ({ items, taken }: (typeof pages)[number]): string => String(items[taken]?.[time]);

@@ -6,7 +6,7 @@ import { failure, type FailureCode, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
 import { parsePart } from '../route.ts';
 import { type CellCall, isOutage, type Way } from './cell-call.ts';
-import { joinAgents, joinedBy, mergedBy, summing, tasksInOrderOf, waiting } from './listings.ts';
+import { joinAgents, joinedBy, mergedBy, summedStats, summing, tasksInOrderOf, waiting } from './listings.ts';
 import { creatingToken, erasing, submitting, toAllCells } from './writes.ts';
 
 /** The cell that holds what a request names; undefined if the request is for any cell. */
@@ -97,6 +97,7 @@ const ways = new Map<string, Way>([
   ['POST /v1/tasks', submitting],
   ['GET /v1/tasks', tasksInOrderOf('createdAt')],
   ['GET /v1/history', tasksInOrderOf('endedAt')],
+  ['GET /v1/history/stats', summedStats],
   ['PUT /v1/history/settings', toAllCells()],
   ['POST /v1/history/erase', erasing],
   ['DELETE /v1/tasks', toAllCells('purged')],

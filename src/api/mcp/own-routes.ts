@@ -19,19 +19,18 @@ const problemSchema = z.looseObject({ code: z.string(), detail: z.string() });
 export class OwnRoutes {
   readonly #node: NodeService;
   readonly #access: Access;
-  readonly #places: readonly { readonly route: Route; readonly pattern: RegExp; readonly name: string }[];
+  readonly #places: readonly { readonly route: Route; readonly pattern: RegExp; readonly names: readonly string[] }[];
   readonly #turns = eventTurns(systemTimers);
 
   constructor(node: NodeService, routes: readonly Route[], access: Access) {
     this.#node = node;
     this.#access = access;
-    // No route that the tools use has more than one parameter.
     this.#places = routes
       .filter(({ isStream }) => isStream !== true)
       .map((route) => ({
         route,
-        pattern: new RegExp(`^${route.path.replace('*', '(.+)').replace(/:\w+/, '([^/]+)')}$`),
-        name: /:(\w+)/.exec(route.path)?.[1] ?? '*',
+        pattern: new RegExp(`^${route.path.replace('*', '(.+)').replaceAll(/:\w+/g, '([^/]+)')}$`),
+        names: route.path.match(/(?<=:)\w+|\*/g) ?? [],
       }));
   }
 
@@ -78,12 +77,12 @@ export class OwnRoutes {
     setMaxListeners(0, signal);
     const place = this.#places.find(({ route, pattern }) => route.method === method && pattern.test(path));
     if (place === undefined) throw new QuorateError(failure('not_found', `unknown path ${path}`));
-    const { route, pattern, name } = place;
+    const { route, pattern, names } = place;
     const authorization = outer.header('authorization');
     const caller = await this.#access.admit(route.needs, bearerOf(authorization), route.awaitsReplay);
     const { idempotencyKey, check, submit } = rightsOf(route, caller, key, node, signal);
-    const [, param] = pattern.exec(path) ?? [];
-    const params = param === undefined ? {} : { [name]: decodeURIComponent(param) };
+    const [, ...values] = pattern.exec(path) ?? [];
+    const params = Object.fromEntries(names.map((name, at) => [name, decodeURIComponent(values[at] ?? '')]));
     const query = Object.fromEntries(
       Object.entries(request.query ?? {}).flatMap(([field, value]) => (value === undefined ? [] : [[field, String(value)]])),
     );
@@ -143,7 +142,8 @@ export class OwnRoutes {
 }
 
 /** The value as it would arrive over the network: without the fields that are undefined. */
-const asJson = (value: unknown): unknown => (value === undefined ? undefined : JSON.parse(JSON.stringify(value)));
+const asJson = (value: unknown): unknown =>
+  value === undefined || value instanceof Uint8Array ? value : JSON.parse(JSON.stringify(value));
 
 /** @throws QuorateError for the error of a voter that was asked in turn. */
 function jsonOf({ status = 200, body }: RouteAnswer): unknown {

@@ -1,6 +1,6 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedules.ts';
-import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { emptyBody, noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { weightOfJson } from '../../core/json-text.ts';
@@ -74,7 +74,25 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
       return { headers: indexHeader(index), body: { index } };
     },
   }),
+  pauseRoute(node, 'pause', 'Pause a schedule: its dates make no task'),
+  pauseRoute(node, 'resume', 'Let a paused schedule go on with its next date'),
 ];
+
+const pauseRoute = (node: NodeService, verb: 'pause' | 'resume', summary: string): Route =>
+  route({
+    method: 'POST',
+    path: `/v1/schedules/:name/${verb}`,
+    needs: 'admin',
+    summary,
+    params: scheduleParams,
+    query: noQuery,
+    body: emptyBody,
+    answers: { 200: scheduleAnswer },
+    handle: async ({ params: { name }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'PauseSchedule', schedule: name, paused: verb === 'pause' }, idempotencyKey));
+      return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
+    },
+  });
 
 /** @throws QuorateError if the time zone or the pattern is not valid, or has no date. */
 function firstDate({ cron, tz }: Pick<Schedule, 'cron' | 'tz'>, ts: number): number {
@@ -99,11 +117,11 @@ function scheduleNamed(node: NodeService, name: string): Schedule {
   return schedule;
 }
 
-function scheduleView({ tasks, nextTs, ...schedule }: Schedule): Record<string, unknown> {
+function scheduleView({ tasks, nextTs, paused, ...schedule }: Schedule): Record<string, unknown> {
   const [task] = tasks.map(({ task: _id, digest: _digest, own = [], options, payload, ...fields }) => {
     // These get the values of their queue.
     const leftOut = queuedFields.filter((field) => !own.includes(field) && hasDefault(fields, field)).map((field) => [field, undefined]);
     return { ...fields, ...options, ...Object.fromEntries(leftOut), payload: shownJson(payload) };
   });
-  return { ...schedule, task, nextAt: dateOf(nextTs) ?? null };
+  return { ...schedule, task, nextAt: dateOf(nextTs) ?? null, paused: paused || undefined };
 }

@@ -36,6 +36,7 @@ import { beginningOf } from '../repeats/first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { fitting, taskView, weightOfTask } from '../views.ts';
+import { taskFileRoutes } from './task-files.ts';
 import { taskOutputRoute } from './task-output.ts';
 
 /** Approximate memory of the command and the result of a task, without its payload. */
@@ -209,6 +210,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
       stateAnswer(id, await submit({ op: 'RetryTask', task: taskId(id) }, idempotencyKey)),
   }),
   taskOutputRoute(node),
+  ...taskFileRoutes(node),
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
   gateRoute('after', 'submit', 'Let a task go on without its failed predecessors, or without all if none has failed; or cancel it'),
 ];

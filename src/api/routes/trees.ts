@@ -1,11 +1,15 @@
-import { treeAnswer, treeTitleLength } from '../../contract/answers/trees.ts';
+import { flowAnswer, treeAnswer, treeTitleLength } from '../../contract/answers/trees.ts';
 import { readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import { byCreation, type Task } from '../../tasks/task.ts';
+import { findTask } from '../find-task.ts';
+import { attemptsView, FlowSearch, maxFlowTasks } from '../past/flow.ts';
+import { TaskRecords } from '../past/task-records.ts';
 import { route, type Route } from '../route.ts';
+import { dateOf } from '../views.ts';
 
 /** Limits on each side of a task: of the tasks in an answer, and of the edges that are followed for it. */
 const [maxTasks, maxEdges] = [1000, 50_000];
@@ -33,6 +37,28 @@ export const treeRoutes = (node: NodeService): Route[] => [
       const edges = edgesAmong([task, ...[...after.items, ...blocks.items].flatMap((each) => tasks.get(each.id) ?? [])]);
       const isCut = after.isCut || blocks.isCut || edges.length === maxListedEdges;
       return { body: { task: viewOf(task, undefined), after: after.items, blocks: blocks.items, edges, isCut } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/tasks/:id/flow',
+    needs: 'read',
+    summary: `Up to ${maxFlowTasks} tasks that are tied to this one in any way, also archived ones, with their attempts`,
+    params: taskParams,
+    query: readQuery,
+    answers: { 200: flowAnswer },
+    handle: async ({ params: { id }, query: { consistency }, by, read, signal, turn }) => {
+      await read(consistency);
+      const { task: root } = await findTask(node, id, { signal, by });
+      const records = new TaskRecords(node, { signal, by, turn });
+      const flow = await new FlowSearch(node.state().tasks, records).around(root);
+      const tasks: object[] = [];
+      for (const task of flow.tasks) {
+        const times = { createdAt: dateOf(task.createdTs), endedAt: dateOf(task.endedTs) };
+        tasks.push({ ...viewOf(task, undefined), ...times, attempts: await attemptsView(task, records) });
+      }
+      const edges = edgesAmong(flow.tasks);
+      return { body: { tasks, edges, missing: flow.missing, isCut: flow.isCut || edges.length === maxListedEdges, gaps: records.gaps } };
     },
   }),
 ];

@@ -127,13 +127,14 @@ export class Requester {
     return this.cells.httpFor(path).isCrowded ? crowdedWaitMs : waitMs;
   }
 
-  /** Retries a read while no node can answer it, until the client is closed. */
-  async patiently<T>(signal: AbortSignal | undefined, read: () => Promise<T>): Promise<T> {
+  /** Retries a repeatable request while no node can answer it, until the client is closed or `forMs` is over. */
+  async patiently<T>(signal: AbortSignal | undefined, read: () => Promise<T>, forMs = Infinity): Promise<T> {
+    const endMs = this.surroundings.now() + forMs;
     for (let tries = 1; ; tries++) {
       try {
         return await read();
       } catch (error) {
-        if (!isTemporary(error, 'overload')) throw error;
+        if (!isTemporary(error, 'overload') || this.surroundings.now() >= endMs) throw error;
       }
       await pause(this.surroundings, jittered(retryPauseMs(betweenReads, tries), this.surroundings.random()), signal, this.closed);
     }

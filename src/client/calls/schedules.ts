@@ -15,6 +15,7 @@ export interface ScheduleRecord extends Required<ScheduleSettings> {
   readonly name: string;
   readonly nextAt: string | null;
   readonly lastTask?: string;
+  readonly paused?: true;
 }
 
 export const scheduleCalls = (via: Requester) => ({
@@ -22,6 +23,10 @@ export const scheduleCalls = (via: Requester) => ({
   get: (name: string, options: ReadOptions = {}) => via.send<ScheduleRecord>('GET', `/v1/schedules/${inPath(name)}`, undefined, options),
   set: (name: string, settings: ScheduleSettings, options: WriteOptions = {}) =>
     via.send<ScheduleRecord>('PUT', `/v1/schedules/${inPath(name)}`, settings, options),
+  /** Its dates make no task until `resume`, and are not made up for. */
+  pause: (name: string, options: WriteOptions = {}) => via.send<ScheduleRecord>('POST', `/v1/schedules/${inPath(name)}/pause`, {}, options),
+  resume: (name: string, options: WriteOptions = {}) =>
+    via.send<ScheduleRecord>('POST', `/v1/schedules/${inPath(name)}/resume`, {}, options),
   delete: (name: string, options: CallOptions = {}) =>
     via.send<{ index: number }>('DELETE', `/v1/schedules/${inPath(name)}`, undefined, options),
 });

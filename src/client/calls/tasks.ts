@@ -9,6 +9,7 @@ import { failedWith, isOfEarlierRelease, ofKind } from '../answers.ts';
 import { checkLength, checkPurge, checkUsage, copied, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
 import type { LegacyAnswer } from '../legacy.ts';
 import type {
+  AttemptOptions,
   ClaimedTask,
   FailOptions,
   ReadOptions,
@@ -26,6 +27,7 @@ import type {
   WriteOptions,
 } from '../types.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
+import { fileCalls } from './files.ts';
 import { patientReadMs, type Requester, type WritePlan } from './requester.ts';
 
 type Changed = TaskAnswer & LegacyAnswer;
@@ -58,9 +60,12 @@ export function taskCalls(via: Requester) {
      */
     result: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<TaskRecord> =>
       awaitEnd(via, id, options.signal),
-    /** The last 64 KiB of the task's output, which is volatile. With `after`, only what follows that answer. */
-    output: (id: string, { after, ...options }: ReadOptions & { readonly after?: TaskOutput | undefined } = {}): Promise<TaskOutput> =>
-      via.get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence }),
+    /** The output of an attempt. With `after`, only what follows that answer. */
+    output: (
+      id: string,
+      { after, attempt, ...options }: AttemptOptions & { readonly after?: TaskOutput | undefined } = {},
+    ): Promise<TaskOutput> => via.get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence, attempt }),
+    ...fileCalls(via),
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => via.list('/v1/tasks', options, { ...query }),
     cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'CancelTask', task }), options),

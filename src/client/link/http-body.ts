@@ -1,4 +1,6 @@
+import { concatBytes } from '../../core/bytes.ts';
 import { failure } from '../../core/errors.ts';
+import { fileBounds } from '../../state/bounds.ts';
 import { HttpError } from './http-error.ts';
 
 export interface ServerEvent {
@@ -14,6 +16,18 @@ export function jsonOrNone(text: string): unknown {
   } catch {
     return undefined;
   }
+}
+
+/** The bytes of an attached file. @throws HttpError if there are more than a file may have. */
+export async function fileIn(body: AsyncIterable<Uint8Array> | null): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length;
+    if (bytes > fileBounds.bytes) throw new HttpError(failure('internal', 'the node sent a file that is too long'), 200);
+    chunks.push(chunk);
+  }
+  return concatBytes(chunks);
 }
 
 /** Limit on the text of one event. Nodes never send longer ones. */

@@ -1,16 +1,17 @@
+import { bytesType } from '../../core/bytes.ts';
 import { isDistrust, isUnconnected } from '../../core/connect-errors.ts';
 import { codeOf, type Failure, failure, type FailureCode } from '../../core/errors.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { limit } from '../timers.ts';
-import { jsonOrNone, piecesOf } from './http-body.ts';
+import { fileIn, jsonOrNone, piecesOf } from './http-body.ts';
 import { HttpError, httpErrorOf } from './http-error.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import type { NodeWatch } from './node-watch.ts';
 
 /** A request at one node. */
 interface Attempt extends RequestOptions {
-  /** As JSON text. */
-  readonly body?: string | undefined;
+  /** As JSON text, or bytes. */
+  readonly body?: string | Uint8Array | undefined;
   /** Includes the time that the node is asked to wait. */
   readonly timeoutMs: number;
   /** Ends the request early if the node fails. */
@@ -40,7 +41,7 @@ export class HttpExchange {
     this.#options = options;
   }
 
-  /** Returns the response's JSON. */
+  /** Returns the response's JSON, or its bytes. */
   async request(endpoint: string, method: Method, path: string, init: Attempt): Promise<unknown> {
     const { surroundings, signal } = this.#options;
     const { waitMs, timeoutMs, watch } = init;
@@ -59,12 +60,13 @@ export class HttpExchange {
       const wait = waitMs === undefined ? undefined : `${waitMs}ms`;
       const response = await surroundings.fetch(urlOf(endpoint, path, { ...init.query, ...(wait !== undefined && { wait }) }), {
         method,
-        headers: this.#headers(endpoint, init, 'application/json'),
+        headers: this.#headers(endpoint, init, init.accept === 'bytes' ? bytesType : 'application/json'),
         signal: abort.signal,
         ...(init.body === undefined ? {} : { body: init.body }),
       });
       this.#answered.add(endpoint);
       init.onAnswer?.(response);
+      if (init.accept === 'bytes' && response.ok) return await fileIn(response.body);
       const text = await (init.read?.(response) ?? response.text());
       const answer = jsonOrNone(text);
       if (!response.ok || (answer === undefined && text !== '')) throw httpErrorOf(endpoint, response.status, answer, method === 'GET');
@@ -114,7 +116,7 @@ export class HttpExchange {
     return {
       ...headers,
       accept,
-      ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+      ...(body === undefined ? {} : { 'content-type': typeof body === 'string' ? 'application/json' : bytesType }),
       ...(idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }),
       ...(token === undefined || isWithheld ? {} : { authorization: `Bearer ${token}` }),
     };

@@ -19,7 +19,10 @@ export interface HttpOptions {
 
 export interface RequestOptions {
   readonly query?: HttpQuery;
+  /** Bytes are sent as they are, and all else as JSON. */
   readonly body?: unknown;
+  /** The form of a successful answer; `json` by default. */
+  readonly accept?: 'json' | 'bytes' | undefined;
   /** How long the cluster may wait before it answers, over all nodes tried; sent as the query's `wait`. */
   readonly waitMs?: number | undefined;
   /** How long a node may wait because the query or the body says so. It is added to the timeout. */

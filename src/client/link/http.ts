@@ -31,8 +31,8 @@ interface Call {
   readonly method: Method;
   readonly path: string;
   readonly init: RequestOptions;
-  /** As JSON text. */
-  readonly body: string | undefined;
+  /** As JSON text, or bytes. */
+  readonly body: string | Uint8Array | undefined;
   readonly isRepeatable: boolean;
   /** The end of `init.waitMs`, which all nodes share. */
   readonly waitEndsMs: number;
@@ -81,7 +81,7 @@ export class Http {
         method,
         path,
         init,
-        body: init.body === undefined ? undefined : textOf(init.body),
+        body: init.body === undefined || init.body instanceof Uint8Array ? init.body : textOf(init.body),
         isRepeatable: method === 'GET' || init.isRepeatable === true,
         waitEndsMs: this.#options.surroundings.now() + (init.waitMs ?? 0),
         worst: undefined,

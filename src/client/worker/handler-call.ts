@@ -2,6 +2,7 @@ import { isOmitted } from '../../tasks/handed-texts.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
+import type { AttachedFile } from '../types.ts';
 import type { Attempt } from './attempt.ts';
 import type { TaskContext, TaskHandler, WorkerTask } from './handler.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
@@ -38,6 +39,11 @@ export class HandlerCall {
   prepare(): Promise<void> | undefined {
     const isPartial = this.#attempt.task.after?.some(({ state, result }) => isOmitted(state, result)) === true;
     return isPartial && this.#input.is === 'claimed' ? this.#fetch() : undefined;
+  }
+
+  attach(name: string, content: Uint8Array | string): Promise<AttachedFile> {
+    const { taskId, fence } = this.#attempt.task;
+    return this.#client.tasks.attach(taskId, fence, name, content, { signal: this.abort.signal });
   }
 
   /** Ends a `prepare` that is under way. */
@@ -90,6 +96,7 @@ class HandlerContext implements TaskContext {
   readonly deadlineMs: number | undefined;
   readonly progress: TaskContext['progress'];
   readonly output: TaskContext['output'];
+  readonly attach: TaskContext['attach'];
 
   constructor({ task, news }: Attempt, call: HandlerCall) {
     this.attempt = task.attempt;
@@ -98,6 +105,7 @@ class HandlerContext implements TaskContext {
     this.deadlineMs = task.deadlineMs ?? undefined;
     this.progress = (fraction, note) => news.setProgress(fraction, note);
     this.output = (text) => news.write(text);
+    this.attach = (name, content) => call.attach(name, content);
     Object.defineProperty(this, callKey, { value: call });
     Object.defineProperty(this, 'signal', lazySignal);
   }

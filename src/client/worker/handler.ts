@@ -1,5 +1,5 @@
 import type { TaskState } from '../../tasks/task.ts';
-import type { Usage } from '../types.ts';
+import type { AttachedFile, Usage } from '../types.ts';
 
 export interface WorkerTask {
   readonly id: string;
@@ -46,8 +46,13 @@ export interface TaskContext {
    * them after a second or so, in memory only.
    */
   progress(fraction: number, note?: string): void;
-  /** Adds to the attempt's output. One node keeps the last 64 KiB, in memory only. */
+  /** Adds to the attempt's output. The history keeps its first 4 MiB and its last 64 KiB. */
   output(text: string): void;
+  /**
+   * Keeps a file of up to 8 MiB with this attempt, and resolves once it is durable. Text is written as UTF-8.
+   * @throws QuorateError if the name is a path, a limit is passed, or the queue's `history` is not `all`.
+   */
+  attach(name: string, content: Uint8Array | string): Promise<AttachedFile>;
 }
 
 /**

@@ -17,6 +17,10 @@ const retries: Backoff = { firstMs: 250, maxMs: 2000 };
 const minPatienceMs = 60_000;
 /** How long a report waits at least for the last output before it. */
 const minOutputMs = 1000;
+/** An outcome waits so long for output that needs many heartbeats, unless one of them shows that the link is slow. */
+const [catchUpMs, slowPieceMs] = [10_000, 1000];
+/** Least time between two uploads of a handler's output. A worker that crashes loses what it has written since. */
+const outputEveryMs = 250;
 
 export interface ReporterParts {
   readonly client: QuorateClient;
@@ -34,6 +38,8 @@ interface Sending {
   readonly report: AttemptReport;
   /** With its command and the last output. */
   readonly bytes: number;
+  /** Until when its output may go first, if one heartbeat can't carry that. */
+  readonly catchUpEndsMs?: number | undefined;
   /** Absent in the first try. */
   readonly failures?: { readonly count: number; readonly sinceMs: number; readonly mayHaveArrived: boolean };
 }
@@ -51,6 +57,8 @@ export class Reporter {
   readonly #onAccepted: (attempt: Attempt) => void;
   /** The output of running handlers that is on its way, or waits for its turn. */
   readonly #outputs = new Map<Attempt, Upload>();
+  /** When the last upload of each attempt's output ended. */
+  readonly #outputSentMs = new WeakMap<Attempt, number>();
   /** Attempts whose report waits for its turn, or for their last output. */
   readonly #unsent = new Set<Attempt>();
   readonly #whenSent: Condition;
@@ -89,17 +97,21 @@ export class Reporter {
     return this.#window.backlog.isWaiting(attempt.upload.inBacklog);
   }
 
-  /** Ends the reservation of a handler that takes long. */
+  /** Ends the reservation of a handler that takes long, and sends its new output. */
   tick(attempt: Attempt, nowMs: number): void {
     const { phase } = attempt;
     if (phase.is === 'running' || phase.is === 'stopping') this.#window.onRunning(attempt.upload, nowMs - phase.sinceMs);
+    if (phase.is !== 'running' || attempt.news.untaken === 0) return;
+    const sentMs = this.#outputSentMs.get(attempt);
+    if (sentMs === undefined || nowMs >= sentMs + outputEveryMs) void this.sendOutput(attempt);
   }
 
   /** Sends the report. Unless the attempt ends first, `onAccepted` or `onFailed` follows. */
   report(attempt: Attempt, report: AttemptReport): void {
     const { upload, news } = attempt;
     const textBytes = (isOutcome(report) ? bytesOfOutcome(report) : 0) + news.untaken;
-    const sending = { attempt, report, bytes: commandBytes + textBytes };
+    const catchUpEndsMs = news.isBehind ? this.#nowMs + (isOutcome(report) ? catchUpMs : minOutputMs) : undefined;
+    const sending = { attempt, report, bytes: commandBytes + textBytes, catchUpEndsMs };
     if (isOutcome(report)) {
       this.#usualBytes = (7 * (this.#usualBytes ?? textBytes) + textBytes) / 8;
       this.#window.backlog.set(upload.inBacklog, sending.bytes);
@@ -116,23 +128,20 @@ export class Reporter {
    * After a failure, the next call tries again.
    */
   async sendOutput(attempt: Attempt): Promise<void> {
-    const { task, news } = attempt;
+    const { news } = attempt;
     // Once the handler has ended, its report brings the rest.
     const pendingBytes = (): number => (attempt.phase.is === 'reporting' || attempt.phase.is === 'done' ? 0 : news.untaken);
     if (pendingBytes() === 0 || this.#outputs.has(attempt)) return;
     const upload = newUpload();
     this.#outputs.set(attempt, upload);
     await this.#window.enter(upload, () => commandBytes + pendingBytes());
-    if (pendingBytes() > 0 && !this.#isCellSilent(attempt)) {
-      const { progress, note, output, onTaken } = news.tell();
-      const [sent] = await Promise.allSettled([this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output })]);
-      if (sent.status === 'fulfilled') {
-        onTaken();
-        this.#window.confirm([upload]);
-      }
-    }
+    const { isBehind } = news;
+    const isTaken = pendingBytes() > 0 && !this.#isCellSilent(attempt) && (await this.#sendPiece(attempt));
+    if (isTaken) this.#window.confirm([upload]);
     this.#window.leave(upload);
     this.#outputs.delete(attempt);
+    this.#outputSentMs.set(attempt, this.#nowMs);
+    if (isTaken && isBehind) void this.sendOutput(attempt);
   }
 
   /** Resolves when no report waits to be handed to the client. */
@@ -174,12 +183,24 @@ export class Reporter {
     this.#sendInTurn(sending);
   }
 
-  /** The report ends the fence under which output has to be sent. So the rest goes first, with one try. */
-  async #sendAfterOutput(sending: Sending, timeoutMs: number): Promise<void> {
-    const { task, news } = sending.attempt;
+  /** Sends the next piece of the output. Resolves to true if the cluster has taken it. */
+  async #sendPiece({ task, news }: Attempt, timeoutMs?: number): Promise<boolean> {
     const { progress, note, output, onTaken } = news.tell();
-    onTaken();
-    await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, { note, output, timeoutMs }).catch(() => {});
+    const { tasks } = this.#parts.client;
+    const [sent] = await Promise.allSettled([tasks.heartbeat(task.taskId, task.fence, progress, { note, output, timeoutMs })]);
+    if (sent.status === 'fulfilled') onTaken();
+    return sent.status === 'fulfilled';
+  }
+
+  /** The report ends the fence under which output has to be sent. So the rest goes first, and its end gets one try. */
+  async #sendAfterOutput(sending: Sending, timeoutMs: number): Promise<void> {
+    const { attempt, catchUpEndsMs = 0 } = sending;
+    while (attempt.news.isBehind && this.#nowMs < catchUpEndsMs) {
+      const sentMs = this.#nowMs;
+      if (!(await this.#sendPiece(attempt, timeoutMs)) || this.#nowMs > sentMs + slowPieceMs) break;
+    }
+    attempt.news.skipAhead();
+    await this.#sendPiece(attempt, timeoutMs);
     if (!this.#isOver(sending.attempt)) this.#send(sending);
   }
 
@@ -241,6 +262,10 @@ export class Reporter {
   #onRefused(attempt: Attempt): void {
     this.#refused.add(attempt);
     this.#window.leave(attempt.upload);
+  }
+
+  get #nowMs(): number {
+    return this.#parts.client.surroundings.now();
   }
 
   #markSent(attempt: Attempt): void {

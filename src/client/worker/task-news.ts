@@ -1,5 +1,6 @@
-import { maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
-import { joined, noOutput, offsetAfter, pieceOf, restOf, textOfPiece } from '../../wire/output.ts';
+import { maxOutputBytes, maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
+import { AttemptOutput } from '../../wire/attempt-output.ts';
+import { offsetAfter, pieceOf, textOfPiece } from '../../wire/output.ts';
 import { checkUsage } from '../arguments.ts';
 import type { TaskBeatOptions, Usage } from '../types.ts';
 
@@ -15,8 +16,8 @@ export class TaskNews {
   #progress: number | undefined;
   #note: string | undefined;
   #usage: Usage | undefined;
-  /** The end of the output that the cluster doesn't have yet. */
-  #output = noOutput;
+  /** The output that the cluster doesn't have yet. Made on first use. */
+  #output: AttemptOutput | undefined;
   /** Counts the changes, and those that the cluster has. */
   #changes = 0;
   #taken = 0;
@@ -26,9 +27,19 @@ export class TaskNews {
     return this.#taken < this.#changes || this.untaken > 0;
   }
 
-  /** Bytes of output that the cluster doesn't have. */
+  /** Bytes of output that the cluster doesn't have, as far as one heartbeat carries them. */
   get untaken(): number {
-    return this.#output.bytes.length;
+    return Math.min(this.#output?.size ?? 0, maxOutputBytes);
+  }
+
+  /** True if the output needs more than one heartbeat. */
+  get isBehind(): boolean {
+    return this.#output !== undefined && offsetAfter(this.#output.pieceFrom(0)) < this.#output.end;
+  }
+
+  /** Drops the output that one heartbeat can't carry, and keeps its end. */
+  skipAhead(): void {
+    this.#output?.dropHead();
   }
 
   get usage(): Usage | undefined {
@@ -54,19 +65,21 @@ export class TaskNews {
 
   write(text: string): void {
     if (text === '') return;
-    this.#output = joined(this.#output, pieceOf(offsetAfter(this.#output), text));
+    this.#output ??= new AttemptOutput();
+    this.#output.add(pieceOf(this.#output.end, text));
     this.#changes++;
   }
 
   /** Each renewal repeats the progress, because a new leader doesn't know it. */
   tell({ hasOutput = true } = {}): Told {
-    const [piece, changes] = [this.#output, this.#changes];
+    const piece = hasOutput && this.untaken > 0 ? this.#output?.pieceFrom(0) : undefined;
+    const changes = this.#changes;
     return {
       progress: this.#progress,
       note: this.#note,
-      output: hasOutput && this.untaken > 0 ? { offset: piece.offset, text: textOfPiece(piece) } : undefined,
+      output: piece && { offset: piece.offset, text: textOfPiece(piece) },
       onTaken: () => {
-        if (hasOutput) this.#output = restOf(this.#output, offsetAfter(piece));
+        if (piece !== undefined) this.#output?.dropBefore(offsetAfter(piece));
         this.#taken = Math.max(this.#taken, changes);
       },
     };

@@ -15,6 +15,7 @@ export const scheduleAnswer = named(
     task: scheduledTask,
     nextAt: date.nullable(),
     lastTask: text.optional(),
+    paused: z.literal(true).optional().describe('its dates make no task'),
   }),
 );
 

@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { taskStates } from '../../tasks/task.ts';
+import { gapsAnswer } from '../history.ts';
 import { answerParts } from './parts.ts';
 
-const { text, named } = answerParts;
+const { text, int, date, named } = answerParts;
 
 /** Characters of a title in an answer. */
 export const treeTitleLength = 80;
@@ -25,4 +26,27 @@ export const treeAnswer = z.object({
   blocks: z.array(treeTask).describe('the tasks that still wait for it, directly or through others, the nearest first'),
   edges: z.array(z.object({ from: text, to: text })).describe('all among these tasks: `to` runs after `from`'),
   isCut: z.boolean().describe('there may be more'),
+});
+
+const flowAttempt = z.object({
+  attempt: int,
+  fence: int,
+  agent: text,
+  startedAt: date,
+  endedAt: date.optional(),
+  reason: text.optional().describe('how it ended'),
+});
+
+export const flowAnswer = z.object({
+  tasks: z
+    .array(
+      treeTask
+        .omit({ via: true })
+        .extend({ createdAt: date, endedAt: date.optional(), attempts: z.array(flowAttempt).describe('the last 20') }),
+    )
+    .describe('in the order of their creation, so each comes after its predecessors'),
+  edges: treeAnswer.shape.edges,
+  missing: z.array(text).describe('predecessors that neither the state nor the history has'),
+  isCut: treeAnswer.shape.isCut,
+  gaps: gapsAnswer,
 });

@@ -142,6 +142,7 @@ const finishInput = z.strictObject({
   work: id,
   outcome: z.enum(['done', 'failed', 'hand_over']),
   result: z.unknown().optional(),
+  files: z.record(z.string(), z.string()).optional().describe('texts to attach, by name'),
   reason: z.string().max(4096).optional(),
   to: id.optional().describe('hand_over: an agent or capability; absent: anyone'),
   usage,
@@ -160,6 +161,10 @@ export const finishTool = mcpTool({
     // The fence of an attempt that has ended, so that a repeat gets the first answer.
     const { fence } = agent.held?.taskId === work ? agent.held : await holdingsOf(ask, agent.name, { task: work });
     if (fence === undefined) throw await notYours(work, ask);
+    // A repeat finds them attached.
+    if (agent.held?.taskId === work)
+      for (const [name, text] of Object.entries(input.files ?? {}))
+        await ask.send(z.unknown(), 'PUT', `${workPath(work)}/files/${segment(name)}`, new TextEncoder().encode(text), { fence });
     const { blocks = [] } = (outcome === 'done' ? await recordOfWork(ask, work).catch(unless('forbidden')) : undefined) ?? {};
     const { state } = await endAttempt(input, fence, agent, ask).catch(async (error: unknown) => {
       throw hasCode(error, 'stale_fence') ? await notYours(work, ask) : error;

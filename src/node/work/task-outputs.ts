@@ -1,14 +1,15 @@
-import { AgingMap } from '../../core/aging-map.ts';
 import type { Clock, Timers } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import { Room } from '../../intake/room.ts';
 import { maxOutputBytes } from '../../state/bounds.ts';
-import { decodeOutput, encodeOutput, offsetAfter, joined, noOutput, type OutputPiece, pieceOf, restOf } from '../../wire/output.ts';
+import { decodeOutput, encodeOutput, type OutputPiece } from '../../wire/output.ts';
+import type { OutputKeeper } from './output-keeper.ts';
 
 interface OutputPorts {
   readonly clusterTag: number;
+  readonly own: Pick<OutputKeeper, 'pieceFrom'>;
   /** The other members that this node hears. */
   readonly heard: () => readonly NodeId[];
   readonly send: (to: NodeId, frame: Uint8Array) => void;
@@ -16,15 +17,9 @@ interface OutputPorts {
   readonly timers: Pick<Timers, 'after'>;
 }
 
-/** Output that an agent sends. Without `offset`, it follows what this node has. */
-export interface WrittenOutput {
-  readonly offset?: number | undefined;
-  readonly text: string;
-}
-
 interface Open {
   readonly unanswered: Set<NodeId>;
-  piece: OutputPiece;
+  readonly pieces: OutputPiece[];
   /** Size of the largest answer. */
   answeredBytes: number;
   readonly end: () => void;
@@ -34,11 +29,9 @@ interface Read {
   readonly fence: number;
   readonly from: number;
   readonly by: string | undefined;
-  readonly done: (answer: Answer<OutputPiece>) => void;
+  readonly done: (answer: Answer<readonly OutputPiece[]>) => void;
 }
 
-/** Limit of the output that a node keeps. Each attempt also counts as `attemptBytes`. */
-const [maxTotalBytes, attemptBytes] = [32 * 1024 * 1024, 512];
 /** Limit of reads that wait for the answers of nodes. One token may have half. */
 const maxOpen = 512;
 /** Time for nodes to answer. */
@@ -50,13 +43,11 @@ const priceOf = (bytes: number): number => 1024 + bytes;
 const maxPrice = priceOf(maxOutputBytes);
 
 /**
- * The last output of attempts, by their fences. It stays in the memory of the node that got it, until newer output
- * needs the room. A read asks all other nodes in one hop, and joins what they have.
+ * Reads the output that nodes have in memory, which the history may not have yet. A read asks all other nodes in one
+ * hop, because an agent may have sent its output to any.
  */
 export class TaskOutputs {
   readonly #ports: OutputPorts;
-  readonly #kept = new AgingMap<number, OutputPiece>();
-  #totalBytes = 0;
   readonly #answers: Budgets<NodeId>;
   readonly #open = new Map<number, Open>();
   readonly #room = new Room<string | undefined>(maxOpen, Infinity);
@@ -75,18 +66,9 @@ export class TaskOutputs {
     this.#last = ports.clock.unixMs() * 1000;
   }
 
-  write(fence: number, { offset, text }: WrittenOutput): void {
-    const before = this.#kept.get(fence) ?? noOutput;
-    const piece = joined(before, pieceOf(offset ?? offsetAfter(before), text));
-    this.#drop(fence);
-    this.#kept.set(fence, piece);
-    this.#totalBytes += attemptBytes + piece.bytes.length;
-    while (this.#totalBytes > maxTotalBytes) this.#drop(this.#kept.oldest ?? fence);
-  }
-
-  /** Calls back with the output from an offset on, when all nodes have answered or the time is up. `by`: a token. */
-  read(fence: number, from: number, done: (answer: Answer<OutputPiece>) => void, by?: string): void {
-    if (this.#ports.heard().length === 0) return done({ ok: true, value: this.#restOf(fence, from) });
+  /** Calls back with each node's next piece, when all have answered or the time is up. `by`: a token. */
+  read(fence: number, from: number, done: Read['done'], by?: string): void {
+    if (this.#ports.heard().length === 0) return done({ ok: true, value: [this.#ports.own.pieceFrom(fence, from)] });
     if (!this.#room.take(by, 0))
       return done({ ok: false, failure: failure('overloaded', 'too many reads of output are waiting at this node; try again later') });
     this.#unasked.add({ fence, from, by, done });
@@ -102,17 +84,17 @@ export class TaskOutputs {
   }
 
   #ask({ fence, from, by, done }: Read): void {
-    const { clusterTag, heard, send, timers } = this.#ports;
+    const { clusterTag, own, heard, send, timers } = this.#ports;
     const [id, nodes] = [++this.#last, heard()];
     const end = (): void => {
       if (!this.#open.delete(id)) return;
       cancel();
       this.#room.free(by, 0);
-      done({ ok: true, value: open.piece });
+      done({ ok: true, value: open.pieces });
       this.#pay(by, priceOf(open.answeredBytes));
     };
     const cancel = timers.after(patienceMs, end);
-    const open: Open = { unanswered: new Set(nodes), piece: this.#restOf(fence, from), answeredBytes: 0, end };
+    const open: Open = { unanswered: new Set(nodes), pieces: [own.pieceFrom(fence, from)], answeredBytes: 0, end };
     this.#open.set(id, open);
     const frame = encodeOutput(clusterTag, { kind: 'ask', id, fence, from });
     for (const node of nodes) send(node, frame);
@@ -129,27 +111,18 @@ export class TaskOutputs {
   }
 
   onFrame(from: NodeId, bytes: Uint8Array): void {
-    const { clusterTag, send } = this.#ports;
+    const { clusterTag, own, send } = this.#ports;
     const frame = decodeOutput(clusterTag, bytes);
     if (frame?.kind === 'ask') {
-      const piece = this.#restOf(frame.fence, frame.from);
+      const piece = own.pieceFrom(frame.fence, frame.from);
       const answer = (): void => send(from, encodeOutput(clusterTag, { kind: 'piece', id: frame.id, ...piece }));
       this.#answers.serve(from, priceOf(piece.bytes.length), answer);
     } else if (frame !== undefined) {
       const open = this.#open.get(frame.id);
       if (open?.unanswered.delete(from) !== true) return;
-      open.piece = joined(open.piece, frame);
+      open.pieces.push(frame);
       open.answeredBytes = Math.max(open.answeredBytes, frame.bytes.length);
       if (open.unanswered.size === 0) open.end();
     }
-  }
-
-  #restOf(fence: number, from: number): OutputPiece {
-    return restOf(this.#kept.get(fence) ?? noOutput, from);
-  }
-
-  #drop(fence: number): void {
-    const piece = this.#kept.get(fence);
-    if (piece !== undefined && this.#kept.delete(fence)) this.#totalBytes -= attemptBytes + piece.bytes.length;
   }
 }

@@ -36,7 +36,8 @@ export const fireSchedule = command({
 });
 
 /** Submits the task of a date, or returns why it is left out. */
-function submit(machine: Machine, { name: id, overlap, lastTask, tasks }: Schedule, task: TaskId): string | undefined {
+function submit(machine: Machine, { name: id, overlap, lastTask, paused, tasks }: Schedule, task: TaskId): string | undefined {
+  if (paused) return 'the schedule is paused';
   const last = lastTask === undefined ? undefined : machine.tasks.get(lastTask);
   if (overlap === 'skip' && last !== undefined && !isTerminal(last.state)) return `task ${last.id} is unfinished`;
   const copies = tasks.map(({ options, ...fields }) => ({

@@ -35,7 +35,7 @@ export const putSchedule = command({
     if (conflict !== undefined) return conflict;
     // A script that sets the same dates again and again must not skip one that is due.
     const nextTs = before?.cron === schedule.cron && before.tz === schedule.tz ? before.nextTs : schedule.nextTs;
-    schedules.set(schedule.name, { ...schedule, nextTs, lastTask: before?.lastTask });
+    schedules.set(schedule.name, { ...schedule, nextTs, lastTask: before?.lastTask, paused: before?.paused ?? false });
     return done;
   },
 });

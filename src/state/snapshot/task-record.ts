@@ -181,6 +181,7 @@ const readOptions = (fields: RecordFields): TaskOptions => fields.field(optionsF
 
 export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
   const { waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex, trials, stack, spent } = extras;
+  const files = extras.files?.map(({ name, size, sha256, received }) => [name, size, sha256, received]);
   return [
     optionsText(extras),
     place,
@@ -189,7 +190,7 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
     usage === undefined ? null : [[...usage.amounts], usage.isLast],
     losses,
     passedTo === undefined ? null : Object.entries(passedTo).flat(),
-    ...trimmed([retriedIndex ?? null, trials ?? null, stack ?? null, spent === undefined ? null : [...spent]]),
+    ...trimmed([retriedIndex ?? null, trials ?? null, stack ?? null, spent === undefined ? null : [...spent], files ?? null]),
   ];
 }
 
@@ -211,6 +212,9 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   trials: fields.maybe(asNumber),
   stack: fields.maybe(asText),
   spent: fields.maybe(asAmounts),
+  files: fields.maybe((all) =>
+    all.each((file) => ({ name: file.text(), size: file.number(), sha256: file.text(), received: file.number() })),
+  ),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -110,7 +110,7 @@ const readSeat = (fields: RecordFields): Seat => ({
 function writeSchedule(given: Schedule): SnapshotRecord {
   const values: unknown[] = [];
   schedule.write(given, values);
-  return ['schedule', given.lastTask ?? null, JSON.stringify(values)];
+  return ['schedule', given.lastTask ?? null, JSON.stringify(values), ...(given.paused ? [true] : [])];
 }
 
 function readSchedule(fields: RecordFields): Schedule {
@@ -118,5 +118,5 @@ function readSchedule(fields: RecordFields): Schedule {
   const values: unknown = JSON.parse(fields.text());
   const read = schedule.read(Array.isArray(values) ? values : [], 0);
   if (read instanceof Flaw) throw new RangeError(`snapshot record "schedule": ${read.detail}`);
-  return { ...read, lastTask };
+  return { ...read, lastTask, paused: fields.maybe((each) => each.boolean()) ?? false };
 }

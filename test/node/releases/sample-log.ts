@@ -124,8 +124,8 @@ function addTasks(log: Writer): void {
     work('blocked', { after: ['pending'] }),
     work('approved', { approval: 'person' }),
     ...['cancelled', 'revived', 'taken', 'with-lost'].map((task) => work(task)),
-    ...held.map((task) => work(task, { payload: `{"of":"${task}"}`, requires: ['node'], deadlineMs: dayMs })),
   );
+  const firstHeld = log.add(...held.map((task) => work(task, { payload: `{"of":"${task}"}`, requires: ['node'], deadlineMs: dayMs })));
   const of = assign(log, 'worker', generation, held);
   assign(log, 'lost', generation + 1, ['with-lost']);
   log.add(
@@ -133,6 +133,15 @@ function addTasks(log: Writer): void {
     { op: 'StartTask', ...of('running') },
     { op: 'CheckpointTask', ...of('running'), seq: 3, digest: 'cd'.repeat(32), ref: 's3://bucket/3' },
     { op: 'ReportUsage', ...of('running'), usage: { usd: 0.12 } },
+    {
+      op: 'KeepOutput',
+      ...of('running'),
+      createdIndex: firstHeld + held.indexOf('running'),
+      queue: 'default',
+      offset: 0,
+      text: 'compiling',
+    },
+    { op: 'AttachFile', ...of('running'), name: 'a.txt', size: 1, sha256: 'ab'.repeat(32), offset: 0, bytes: Buffer.from('a') },
     { op: 'FailTask', ...of('retry_wait'), error: 'the compiler crashed', retryable: true },
     { op: 'CancelTask', task: taskId('cancelling') },
     { op: 'CompleteTask', ...of('succeeded'), result: '{"ok":true}', usage: { tokens: 500 } },
@@ -181,6 +190,7 @@ function addQueues(log: Writer): void {
     { op: 'SubmitTasks', tasks: ['first', 'second'].map((id) => ({ ...task, task: taskId(id) })) },
     { ...schedule, name: 'nightly' },
     { ...schedule, name: 'gone' },
+    { op: 'PauseSchedule', schedule: 'gone', paused: true },
     { op: 'DeleteSchedule', schedule: 'gone' },
     { op: 'FireSchedule', schedule: 'nightly', atTs: log.ts, dateTs: log.ts, nextTs: log.ts + 60_000 },
   );

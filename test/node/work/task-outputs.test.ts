@@ -1,18 +1,26 @@
 import { expect } from 'chai';
 import { TaskNews } from '../../../src/client/worker/task-news.ts';
-import { type NodeId, nodeId } from '../../../src/core/ids.ts';
+import { type NodeId, nodeId, taskId } from '../../../src/core/ids.ts';
+import { OutputKeeper, type WrittenOutput } from '../../../src/node/work/output-keeper.ts';
 import { TaskOutputs } from '../../../src/node/work/task-outputs.ts';
+import { ClusterState } from '../../../src/state/state.ts';
+import { AttemptOutput } from '../../../src/wire/attempt-output.ts';
 import { textOfPiece } from '../../../src/wire/output.ts';
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId);
 const kibibyte = 1024;
 
-/** Three nodes whose frames arrive at once, except at those that are deaf. */
+type Node = TaskOutputs & { write(fence: number, output: WrittenOutput): void };
+
+/** Three nodes without a history whose frames arrive at once, except at those that are deaf. */
 function network(deaf: readonly NodeId[] = []) {
   const timers: (() => void)[] = [];
   const clock = { nowMs: 0, monotonicMs: (): number => clock.nowMs, unixMs: () => 0 };
-  const nodeAt = (self: NodeId): TaskOutputs =>
-    new TaskOutputs({
+  const nodeAt = (self: NodeId): Node => {
+    const state = new ClusterState({}, 5);
+    const own = new OutputKeeper({ state: () => state, propose: () => expect.fail('the log does not know the command'), clock });
+    const outputs = new TaskOutputs({
+      own,
       clusterTag: 7,
       heard: () => ids.filter((id) => id !== self),
       send: (to, frame) => (deaf.includes(to) ? undefined : [a, b, c][ids.indexOf(to)]?.onFrame(self, frame)),
@@ -25,6 +33,8 @@ function network(deaf: readonly NodeId[] = []) {
         },
       },
     });
+    return Object.assign(outputs, { write: own.write.bind(own, taskId('t')) });
+  };
   const [a, b, c] = [nodeAt(nodeId('n1')), nodeAt(nodeId('n2')), nodeAt(nodeId('n3'))];
   return { a, b, c, timers, clock };
 }
@@ -34,7 +44,12 @@ function read(node: TaskOutputs, fence: number, from = 0, by?: string): readonly
   node.read(
     fence,
     from,
-    (answer) => found.push(...(answer.ok ? [answer.value.offset, textOfPiece(answer.value)] : [answer.failure.code])),
+    (answer) => {
+      const output = new AttemptOutput();
+      for (const piece of answer.ok ? answer.value : []) output.add(piece);
+      const joined = output.pieceFrom(from);
+      found.push(...(answer.ok ? [joined.offset, textOfPiece(joined)] : [answer.failure.code]));
+    },
     by,
   );
   return found;
@@ -54,7 +69,7 @@ describe('node: output of tasks', () => {
     expect(read(a, 1, 5)).to.deep.equal([5, 'zwölf drei']);
   });
 
-  it('is its last 64 KiB in whole characters, or what follows a gap', () => {
+  it('is its last 64 KiB in whole characters, and comes in pieces if it has a gap', () => {
     const { a, b } = network();
 
     a.write(1, { text: 'ö'.repeat(32 * kibibyte) });
@@ -63,7 +78,10 @@ describe('node: output of tasks', () => {
     a.write(2, { offset: 100, text: 'late' });
 
     expect(read(b, 1)).to.deep.equal([2, `${'ö'.repeat(32 * kibibyte - 1)}!`]);
-    expect(read(b, 2)).to.deep.equal([100, 'late']);
+    expect([read(b, 2), read(b, 2, 5)]).to.deep.equal([
+      [0, 'early'],
+      [100, 'late'],
+    ]);
   });
 
   it('makes room by dropping what was written longest ago @slow', () => {

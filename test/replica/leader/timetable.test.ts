@@ -40,6 +40,19 @@ describe('replica: schedules', () => {
     expect(log.gatesOf('s@2026-12-18T02:00Z'), 'it runs after the first').to.deep.equal(['key']);
   });
 
+  it('make no task during a pause, which outlasts a new setting and a snapshot, and make up for none', () => {
+    const { log, pass, put } = scheduled({ missed: 'all' });
+
+    log.must({ op: 'PauseSchedule', schedule: 's', paused: true });
+    put();
+    log.restore();
+    expect(pass(2 * hourMs)).to.deep.equal([]);
+    log.must({ op: 'PauseSchedule', schedule: 's', paused: false });
+
+    expect(pass(hourMs)).to.deep.equal(['s@2026-12-18T03:00Z']);
+    expect(log.refusal({ op: 'PauseSchedule', schedule: 'other', paused: true })).to.equal('not_found');
+  });
+
   for (const queue of ['default', undefined])
     it(`say why they skip a date, and are rejected, if their ${queue === undefined ? 'routed' : 'named'} queue is for another swarm`, () => {
       const { log, pass } = scheduled();

@@ -241,6 +241,10 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
         .do({ ...fire, atTs: 2, dateTs: 2, nextTs: 3 }),
     (s) => s.forge(fire, s.event(t2, 'pending')),
   ],
+  'paused-dates-pass': [
+    (s) => s.do(nightly).do({ op: 'PauseSchedule', schedule: 'nightly', paused: true }).do(fire),
+    (s) => s.forge(fire, s.event(t2, 'pending')),
+  ],
   'deadlines-hold': [
     (s) => s.do(submission({ task: t1, deadlineMs: 5000 })),
     (s) => s.forge(tick, Object.assign(s.event(t1, 'expired'), { reason: 'deadline' })),

@@ -1,0 +1,167 @@
+import { AgingMap } from '../../core/aging-map.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { TaskId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import { TokenBucket } from '../../core/token-bucket.ts';
+import { maxOutputBytes, maxOutputHeadBytes } from '../../state/bounds.ts';
+import type { CommandOf } from '../../state/commands.ts';
+import type { ClusterState } from '../../state/state.ts';
+import { historyModeOf } from '../../tasks/keeping.ts';
+import { indexOfFence, isHeld, type Task } from '../../tasks/task.ts';
+import { AttemptOutput } from '../../wire/attempt-output.ts';
+import { noOutput, offsetAfter, type OutputPiece, pieceOf, textOfPiece } from '../../wire/output.ts';
+
+interface KeeperPorts {
+  readonly state: () => Pick<ClusterState, 'version' | 'index' | 'tasks' | 'queues'>;
+  /** Gives the log a command, and calls back with false if it may not have arrived there. */
+  readonly propose: (command: CommandOf<'KeepOutput'>, done: (isApplied: boolean) => void) => void;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+}
+
+/** Output that an agent sends. Without `offset`, it follows what this node has. */
+export interface WrittenOutput {
+  readonly offset?: number | undefined;
+  readonly text: string;
+}
+
+/** The way of an attempt's output into the log. One piece is in flight at a time. */
+type Phase =
+  /** A short piece waits for more, unless the attempt has ended. */
+  | { readonly is: 'gathering'; readonly untilMs: number }
+  | { readonly is: 'proposing' }
+  | { readonly is: 'failed'; readonly untilMs: number };
+
+type Origin = Pick<Task, 'createdIndex' | 'queue'>;
+
+interface Written {
+  readonly task: TaskId;
+  readonly fence: number;
+  readonly output: AttemptOutput;
+  /** Noted while the state has the task, which may leave it before its last words are in the log. */
+  origin?: Origin | undefined;
+  /** The log needs nothing more before this offset. */
+  loggedEnd: number;
+  phase: Phase;
+}
+
+/** Limit of the output in a node's memory. Each attempt also counts as `attemptBytes`. */
+const [maxTotalBytes, attemptBytes] = [32 * 1024 * 1024, 512];
+const [gatherMs, retryMs] = [5000, 1000];
+/** Limit of the output that a node proposes, so that the log has room for work. A command counts as 128 bytes more. */
+const [bytesPerSecond, commandBytes] = [2 * 1024 * 1024, 128];
+
+/**
+ * The output that agents have sent to this node. It goes into the log, and so into the history of every node: the first
+ * piece at once, then every 5 s, at 64 KiB, and when the attempt ends, however it ends. It also stays in memory for
+ * readers, until newer output needs the room.
+ */
+export class OutputKeeper {
+  readonly #ports: KeeperPorts;
+  /** By fence, the one that was written longest ago first. */
+  readonly #written = new AgingMap<number, Written>();
+  /** Those of which the log may need more. */
+  readonly #unlogged = new Map<number, Written>();
+  readonly #rate: TokenBucket;
+  #totalBytes = 0;
+
+  constructor(ports: KeeperPorts) {
+    this.#ports = ports;
+    this.#rate = new TokenBucket({ perSecond: bytesPerSecond, burst: bytesPerSecond }, ports.clock.monotonicMs());
+  }
+
+  get isIdle(): boolean {
+    return this.#unlogged.size === 0;
+  }
+
+  write(task: TaskId, fence: number, { offset, text }: WrittenOutput): void {
+    const phase = { is: 'gathering', untilMs: this.#ports.clock.monotonicMs() } as const;
+    const written = this.#take(fence) ?? { task, fence, output: new AttemptOutput(), loggedEnd: 0, phase };
+    written.output.add(pieceOf(offset ?? written.output.end, text));
+    // Nodes of earlier releases ask once, and expect the end.
+    if (this.#ports.state().version < versionWith.history) written.output.dropHead();
+    else this.#unlogged.set(fence, written);
+    this.#put(written);
+    while (this.#totalBytes > maxTotalBytes) this.#evict(this.#written.oldest ?? fence);
+    this.advance(fence);
+  }
+
+  /** Up to 64 KiB of what this node has from an offset on. */
+  pieceFrom(fence: number, from: number): OutputPiece {
+    return this.#written.get(fence)?.output.pieceFrom(from) ?? noOutput;
+  }
+
+  tick(): void {
+    if (!this.isIdle) for (const fence of this.#unlogged.keys()) this.advance(fence);
+  }
+
+  /** Proposes the next piece of this attempt's output, if it is due. */
+  advance(fence: number): void {
+    const written = this.#unlogged.get(fence);
+    const state = this.#ports.state();
+    // The leader has confirmed the fence, but this node may be behind.
+    if (written === undefined || state.index < indexOfFence(fence)) return;
+    const task = state.tasks.get(written.task);
+    const origin = (written.origin ??= task && { createdIndex: task.createdIndex, queue: task.queue });
+    const nowMs = this.#ports.clock.monotonicMs();
+    const step = origin && this.#stepOf(written, origin, nowMs);
+    if (origin === undefined || step === 'done') this.#unlogged.delete(fence);
+    else if (step === 'propose' && this.#rate.waitMs(nowMs) === 0) this.#propose(written, origin);
+  }
+
+  #stepOf({ task, fence, output, loggedEnd, phase }: Written, origin: Origin, nowMs: number): 'propose' | 'wait' | 'done' {
+    if (phase.is === 'proposing' || (phase.is === 'failed' && nowMs < phase.untilMs)) return 'wait';
+    if (loggedEnd >= output.end) return 'done';
+    const [mode, outcome] = [historyModeOf(this.#ports.state(), origin), this.#outcomeOf(task, fence)];
+    const isKept = mode === 'all' || (mode === 'failures' && outcome === 'no success');
+    if (outcome !== 'open') return isKept ? 'propose' : 'done';
+    // Beyond the first 4 MiB, only the attempt's end tells which bytes are the last.
+    if (!isKept || loggedEnd >= maxOutputHeadBytes) return 'wait';
+    return nowMs >= phase.untilMs || output.end - loggedEnd >= maxOutputBytes ? 'propose' : 'wait';
+  }
+
+  #outcomeOf(id: TaskId, fence: number): 'open' | 'success' | 'no success' {
+    const { tasks } = this.#ports.state();
+    const task = tasks.get(id);
+    const state = task === undefined ? tasks.purged(id)?.state : task.fence === fence ? task.state : undefined;
+    return state === 'succeeded' ? 'success' : state !== undefined && isHeld(state) ? 'open' : 'no success';
+  }
+
+  #propose(written: Written, origin: Origin): void {
+    const { task, fence } = written;
+    const piece = written.output.pieceFrom(written.loggedEnd);
+    // A rest may be as old as the piece, so it must not wait again.
+    const waitMs = offsetAfter(piece) < written.output.end ? 0 : gatherMs;
+    written.phase = { is: 'proposing' };
+    this.#rate.spend(commandBytes + piece.bytes.length);
+    this.#ports.propose({ op: 'KeepOutput', task, fence, ...origin, offset: piece.offset, text: textOfPiece(piece) }, (isApplied) => {
+      const nowMs = this.#ports.clock.monotonicMs();
+      if (isApplied) written.loggedEnd = offsetAfter(piece);
+      written.phase = isApplied ? { is: 'gathering', untilMs: nowMs + waitMs } : { is: 'failed', untilMs: nowMs + retryMs };
+      // It goes to the end of the line, so that one long output doesn't use up the rate.
+      if (this.#unlogged.delete(fence)) this.#unlogged.set(fence, written);
+      this.advance(fence);
+    });
+  }
+
+  /** Output that the log still needs loses its head first, and then its text. Its length tells readers of the loss. */
+  #evict(fence: number): void {
+    const written = this.#take(fence);
+    if (written === undefined || !this.#unlogged.has(fence)) return;
+    const { output } = written;
+    if (output.size === 0) return void this.#unlogged.delete(fence);
+    if (output.size > maxOutputBytes) output.dropHead();
+    else output.dropBefore(output.end);
+    this.#put(written);
+  }
+
+  #take(fence: number): Written | undefined {
+    const written = this.#written.get(fence);
+    if (written !== undefined && this.#written.delete(fence)) this.#totalBytes -= attemptBytes + written.output.memoryBytes;
+    return written;
+  }
+
+  #put(written: Written): void {
+    this.#written.set(written.fence, written);
+    this.#totalBytes += attemptBytes + written.output.memoryBytes;
+  }
+}
