@@ -29,7 +29,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
       new Command('help').argument('[command]').description('display help for a command').helpOption(false).helpGroup('Other:'),
     )
     .version(ownVersion(), '--version', 'print the version')
-    .addOption(new Option('-o, --output <format>', 'table, json or ndjson (env QUORATE_OUTPUT)'))
+    .addOption(new Option('-o, --output <format>', 'table, json or ndjson; csv for `task results` (env QUORATE_OUTPUT)'))
     .option(
       '--endpoints <urls>',
       'comma-separated node URLs (env QUORATE_ENDPOINTS; default: the cluster of `dev up` in this directory, else http://127.0.0.1:7401)',
@@ -94,7 +94,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

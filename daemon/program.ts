@@ -9,6 +9,7 @@ const groups: Groups = {
     task: async () => (await import('./commands/task/task.ts')).addTaskCommands,
     agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
     status: async () => (await import('./commands/status.ts')).addStatusCommands,
+    history: async () => (await import('./commands/history/history.ts')).addHistoryCommands,
     ui: async () => (await import('./commands/ui.ts')).addUiCommand,
     waiting: async () => (await import('./commands/people/waiting.ts')).addWaitingCommand,
     approve: async () => (await import('./commands/people/approve.ts')).addApproveCommand,
@@ -16,6 +17,7 @@ const groups: Groups = {
     explain: async () => (await import('./commands/explain/explain.ts')).addExplainCommands,
   },
   'Organize work:': {
+    batch: async () => (await import('./commands/batch/batch.ts')).addBatchCommands,
     flow: async () => (await import('./commands/task/flow.ts')).addFlowCommands,
     queue: async () => (await import('./commands/queue/queue.ts')).addQueueCommands,
     route: async () => (await import('./commands/route.ts')).addRouteCommands,

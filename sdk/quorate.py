@@ -41,9 +41,11 @@ import time
 import traceback
 import uuid
 from collections import deque
-from collections.abc import Awaitable, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
+from datetime import datetime
 from functools import partial
+from itertools import accumulate
 from typing import Any, Callable
 from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
@@ -71,7 +73,12 @@ _TEMPORARY = {
     **dict.fromkeys(("no_quorum", "no_leader", "unavailable", "raft_divergence"), 503),
     **dict.fromkeys(("outcome_unknown", "timeout", "aborted", "session_expired", "internal"), 504),
 }
+_RERUN_FIELDS = (
+    *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
+    *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage"),
+)
 _MAX_BODY_BYTES = 1024 * 1024
+_MAX_PAYLOAD_BYTES = 256 * 1024
 _MAX_OUTPUT_BYTES = 64 * 1024
 _MAX_OUTPUT_HEAD_BYTES = 4 * 1024 * 1024
 _MAX_ATTACHED_BYTES = 8 * 1024 * 1024
@@ -96,6 +103,8 @@ _LEAVE = 4.0
 _ECHO = 0.3
 # Time between two looks at a flag that a signal handler or the clock changes.
 _LOOK = 0.05
+# The same for a batch.
+_BATCH_LOOK = 0.25
 
 
 class QuorateError(Exception):
@@ -191,7 +200,13 @@ def _text(value: object, most: int) -> str:
 
 
 def _parameter(value: object) -> object:
-    """A value as a query has it."""
+    """A value as a query has it. A dict becomes a list of pairs, each of which repeats the parameter."""
+    if isinstance(value, dict):
+        return [f"{name}={each}" for name, each in value.items()]
+    if isinstance(value, datetime):
+        return round(1000 * value.timestamp())
+    if isinstance(value, bool):
+        return json.dumps(value)
     return ",".join(map(str, value)) if isinstance(value, (list, tuple, set)) else value
 
 
@@ -375,7 +390,7 @@ class Client:
         """Any request of /openapi.json that answers with JSON. `wait` is the parameter of that name."""
         query = {name: _parameter(value) for name, value in query.items()}
         query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
-        target = f"{path}?{urlencode(query, quote_via=quote)}" if query else path
+        target = f"{path}?{urlencode(query, doseq=True, quote_via=quote)}" if query else path
         key = uuid.uuid4().hex if method in ("POST", "PUT") else None
         return self._repeat(partial(self._nodes.ask, method, target, body), key, method != "GET", wait)
 
@@ -466,6 +481,105 @@ class Client:
     def cancel(self, id: str) -> Record:
         return self.request("DELETE", _path("tasks", id))
 
+    def rerun(self, id: str, **fields: Any) -> Record:
+        """Submits a copy of a task, also of an archived one, with a new id. `fields` replace its own."""
+        task = self.task(id)
+        copy = {name: task[name] for name in _RERUN_FIELDS if name in task}
+        if "deadlineAt" in task and "retriedIndex" not in task:
+            created, deadline = (datetime.fromisoformat(text[:-1]) for text in (task.created_at, task.deadline_at))
+            copy["deadlineMs"] = round(1000 * (deadline - created).total_seconds())
+        return self.request("POST", "/v1/tasks", {**copy, **_fields(**fields)})
+
+    def submit_batch(self, id: str, type: str, payloads: Iterable[Any], **fields: Any) -> Record:
+        """Submits a task for each payload, and returns the batch. It waits while the queue is full.
+
+        A repeat submits only what is missing, or raises `id_conflict` if earlier rows differ.
+        """
+        rows = list(payloads)
+        sizes = [len(json.dumps(row, ensure_ascii=False, allow_nan=False).encode()) for row in rows]
+        if not rows or max(sizes) > _MAX_PAYLOAD_BYTES:
+            raise ValueError(f"a batch needs payloads, each of at most {_MAX_PAYLOAD_BYTES // 1024} KiB")
+        is_table = all(isinstance(row, dict) for row in rows)
+        columns = list(dict.fromkeys(str(name) for row in rows for name in row)) if is_table else []
+        body = {"task": _fields(type=type, **fields), "columns": columns, "total": len(rows)}
+        sent = 0
+        while True:
+            fitting = sum(size <= _MAX_BODY_BYTES // 2 for size in accumulate(sizes[sent : sent + 1000]))
+            body["payloads"] = rows[sent : sent + fitting]
+            try:
+                answer = self.request("POST", _path("batches", id, "/rows"), body, wait=1)
+            except QuorateError as error:
+                if error.status != 429:
+                    raise
+                time.sleep(_BATCH_LOOK)
+                continue
+            sent, body["cursor"] = sent + answer.created + answer.existed, answer.cursor
+            if sent == len(rows):
+                return Record(answer.batch)
+
+    def batch(self, id: str) -> Record:
+        """Returns its `state`, `counts` and `usage`."""
+        return self.request("GET", _path("batches", id))
+
+    def wait_batch(self, id: str, timeout: float = math.inf) -> Record:
+        """Returns the batch when all its rows have ended. Raises TimeoutError after `timeout` seconds."""
+        end = _now() + timeout
+        while not _has_ended(batch := self.batch(id), end, "batch"):
+            time.sleep(_BATCH_LOOK)
+        return batch
+
+    def results(self, batch: str, *, state: str | None = None) -> Iterator[Record]:
+        """Yields the rows of a batch in their order. One that the history lacks has the state `missing`."""
+        return self._items(_path("batches", batch, "/rows"), state=state)
+
+    def retry_batch(self, id: str, *, states: Sequence[str] | None = None) -> Record:
+        """Requeues the dead and expired rows, or those in `states`. Returns `changed` and `refused`."""
+        return self._change_rows(_path("batches", id, "/retry"), states=states)
+
+    def cancel_batch(self, id: str) -> Record:
+        return self._change_rows(_path("batches", id, "/cancel"))
+
+    def _change_rows(self, path: str, **body: Any) -> Record:
+        changed, refused, cursor = 0, [], None
+        while True:
+            page = self.request("POST", path, _fields(**body, cursor=cursor))
+            changed, cursor = changed + page.changed, page.get("cursor")
+            refused += page.refused
+            if cursor is None:
+                return Record(changed=changed, refused=refused)
+
+    def history(self, **query: Any) -> Iterator[Record]:
+        """Yields ended tasks, the newest first. Takes the parameters of GET /v1/history, such as state and full.
+
+        `since` and `until` may be datetimes, and `label` a dict. If the history has gaps, it raises `unavailable` after
+        the last task, with `data["gaps"]`.
+        """
+        return self._items("/v1/history", **query)
+
+    def task_history(self, id: str) -> Record:
+        """Returns all `ends`, `attempts` and `files` of this id."""
+        return self.request("GET", _path("history/tasks", id))
+
+    def erase(self, *ids: str) -> Record:
+        """Erases up to 1000 ended tasks for good: all, or none."""
+        return self.request("POST", "/v1/history/erase", {"ids": ids})
+
+    def _pages(self, path: str, **query: Any) -> Iterator[Record]:
+        while True:
+            yield (page := self.request("GET", path, **query))
+            if "cursor" not in page:
+                return
+            query["cursor"] = page.cursor
+
+    def _items(self, path: str, **query: Any) -> Iterator[Record]:
+        lacking: dict[str, list[Any]] = {"gaps": [], "missingCells": []}
+        for page in self._pages(path, **{"limit": 1000, **query}):
+            yield from map(Record, page["items"])
+            for name, known in lacking.items():
+                known.extend(each for each in page.get(name, ()) if each not in known)
+        if any(lacking.values()):
+            raise QuorateError("unavailable", f"the list may lack items: {json.dumps(lacking)}", 503, lacking)
+
     def get(self, key: str) -> Record | None:
         """Returns `value` and `version`, or None if there is no such key."""
         try:
@@ -497,16 +611,27 @@ def _status_of(item: Record) -> int:
     return _TEMPORARY.get(item.get("code", ""), 0)
 
 
-def _has_ended(task: Record, end: float) -> bool:
-    if task.state not in _FINAL and _now() >= end:
-        raise TimeoutError(f"task {task.id} is still {task.state}")
-    return task.state in _FINAL
+def _has_ended(task: Record, end: float, kind: str = "task") -> bool:
+    has_ended = task.state in (*_FINAL, "ended")
+    if not has_ended and _now() >= end:
+        raise TimeoutError(f"{kind} {task.id} is still {task.state}")
+    return has_ended
 
 
 def _twin(method: Callable[..., Any]) -> Callable[..., Awaitable[Any]]:
     async def call(self: AsyncClient, *args: Any, **fields: Any) -> Any:
         job = partial(method, self._client, *args, **fields)
         return await asyncio.get_running_loop().run_in_executor(self._threads, job)
+
+    call.__name__, call.__doc__ = method.__name__, method.__doc__
+    return call
+
+
+def _iterating_twin(method: Callable[..., Iterator[Record]]) -> Callable[..., AsyncIterator[Record]]:
+    async def call(self: AsyncClient, *args: Any, **fields: Any) -> AsyncIterator[Record]:
+        items = method(self._client, *args, **fields)
+        while item := await asyncio.get_running_loop().run_in_executor(self._threads, next, items, None):
+            yield item
 
     call.__name__, call.__doc__ = method.__name__, method.__doc__
     return call
@@ -522,6 +647,10 @@ class AsyncClient:
     request, submit, submit_all = _twin(Client.request), _twin(Client.submit), _twin(Client.submit_all)
     task, cancel = _twin(Client.task), _twin(Client.cancel)
     output, file = _twin(Client.output), _twin(Client.file)
+    submit_batch, batch = _twin(Client.submit_batch), _twin(Client.batch)
+    retry_batch, cancel_batch = _twin(Client.retry_batch), _twin(Client.cancel_batch)
+    rerun, task_history, erase = _twin(Client.rerun), _twin(Client.task_history), _twin(Client.erase)
+    results, history = _iterating_twin(Client.results), _iterating_twin(Client.history)
     get, put, delete = _twin(Client.get), _twin(Client.put), _twin(Client.delete)
 
     async def wait(self, id: str, timeout: float = math.inf) -> Record:
@@ -530,6 +659,12 @@ class AsyncClient:
         while not _has_ended(task := await self.task(id, wait=min(_POLL, end - _now())), end):
             pass
         return task
+
+    async def wait_batch(self, id: str, timeout: float = math.inf) -> Record:
+        end = _now() + timeout
+        while not _has_ended(batch := await self.batch(id), end, "batch"):
+            await asyncio.sleep(_BATCH_LOOK)
+        return batch
 
     async def close(self) -> None:
         self._threads.shutdown(wait=False)

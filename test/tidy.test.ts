@@ -33,7 +33,9 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Files that a narrow folder may import all the same, because they load no node. */
-const lightFiles: Readonly<Record<string, readonly string[]>> = { daemon: ['src/storage/files.ts'] };
+const lightFiles: Readonly<Record<string, readonly string[]>> = {
+  daemon: ['src/storage/files.ts', 'src/tasks/gates/gate.ts', 'src/tasks/history-table.ts', 'src/tasks/limits.ts', 'src/tasks/task.ts'],
+};
 
 /** Packages that only some folders may import. */
 const doors: Readonly<Record<string, readonly string[]>> = {
@@ -56,6 +58,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   pino: ['daemon'],
   'smol-toml': ['daemon'],
   yaml: ['daemon'],
+  'csv-': ['daemon/commands/batch'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
   'node:crypto': ['src/legacy.ts', 'src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing', 'tools'],
   'node:zlib': ['src/storage', 'src/wire', 'daemon'],

@@ -88,6 +88,12 @@ export function pairs(text: string): Record<string, string> {
   return Object.fromEntries(entries);
 }
 
+/** The same for a filter. An empty variable in a script must not select everything. */
+export function somePairs(text: string): Record<string, string> {
+  if (list(text).length === 0) throw new InvalidArgumentError('Expected at least one name=value pair.');
+  return pairs(text);
+}
+
 /** Adds hidden aliases for former names of flags. */
 export function formerly(command: Command, names: Readonly<Record<string, string>>): Command {
   for (const [former, name] of Object.entries(names)) {

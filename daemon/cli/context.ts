@@ -20,10 +20,14 @@ export interface Context {
   /** Writes to stdout as given. */
   readonly out: (text: string) => void;
   readonly outBytes: (bytes: Uint8Array) => void;
+  /** Resolves when the reader of stdout has caught up, so that long output doesn't pile up in memory. */
+  readonly drained: () => Promise<void>;
   /** Writes to stderr as given. */
   readonly err: (text: string) => void;
   /** Reads stdin to its end. @throws CliError as soon as it passes the limit. */
   readonly readStdin: (maxBytes: number) => Promise<Buffer | string>;
+  /** The bytes of stdin, however many. */
+  readonly stdinPieces: () => AsyncIterable<Buffer>;
   /** Reads one line of stdin; empty at its end. */
   readonly readLine: () => Promise<string>;
   /** Calls back with each piece of stdin. */
@@ -45,6 +49,10 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   stdoutIsTerminal: false,
   stderrIsTerminal: false,
   readStdin: () => Promise.resolve(''),
+  async *stdinPieces() {
+    yield Buffer.from((await parts.readStdin?.(Infinity)) ?? '');
+  },
+  drained: () => Promise.resolve(),
   readLine: () => Promise.resolve(''),
   onStdinText: () => {},
   onKey: () => () => {},

@@ -59,7 +59,10 @@ const isJson = ({ text }: ListFile): boolean => /^\s*((\[\s*)?\{\s*["“]|\{.*\}
 
 function noList(file: ListFile): CliError {
   const form = /[,;\t]/.test(firstLineOf(file)) ? 'a table (CSV)' : 'plain text';
-  return usageError(`${file.name} has no list of ${file.field}: line 1 is ${form}, not JSON or YAML`, `write lines like ${file.example}`);
+  return usageError(
+    `${file.name} has no list of ${file.field}: line 1 is ${form}, not JSON or YAML`,
+    `write lines like ${file.example}${file.field === 'tasks' ? ', or submit its rows with `quorate task submit TYPE --from`' : ''}`,
+  );
 }
 
 function* itemsOfJson(file: ListFile): Generator<Item> {

@@ -31,3 +31,8 @@ export const gateLines = (gates: readonly ClosedGate[] = []): string[] =>
     ...(next === undefined ? [] : [`  next: ${visible(next)}`]),
     ...(or === undefined ? [] : [`  or:   ${visible(or)}`]),
   ]);
+
+/** Characters of an error in a table. */
+const maxErrorShown = 60;
+
+export const shortError = (error: string): string => (error.length > maxErrorShown ? `${error.slice(0, maxErrorShown - 1)}…` : error);

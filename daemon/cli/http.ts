@@ -10,6 +10,7 @@ import { answerParts } from '../../src/contract/answers/parts.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { anySignal } from '../../src/core/any-signal.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
+import { isTemporaryCode } from '../../src/core/retry.ts';
 import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, supersededAdvice, tooFewVotersAdvice, usageError } from './errors.ts';
@@ -72,6 +73,7 @@ const cellsSchema = pickFields(cellsAnswer, 'number', 'endpoints').partial({ num
 export class Http {
   readonly #settings: HttpSettings;
   readonly #http: ClientHttp;
+  #wasAnswered = false;
 
   constructor(settings: HttpSettings) {
     this.#settings = settings;
@@ -87,6 +89,7 @@ export class Http {
     const answer = await this.#http
       .request(method, path, { ...init, query: { cell, ...init.query, maxAge } })
       .catch((error: unknown) => fail(error, atInterrupt));
+    this.#wasAnswered = true;
     if (onMissing !== undefined && typeof answer === 'object' && answer !== null && 'missingCells' in answer)
       for (const each of missingSchema.parse(answer).missingCells) onMissing(each.cell, each.detail);
     return answer;
@@ -103,6 +106,21 @@ export class Http {
       } catch (error) {
         untilMs ??= Math.min(endMs, performance.now() + outageMs);
         if (!(error instanceof CliError) || error.exitCode !== exitCodes.unavailable || performance.now() >= untilMs) throw error;
+      }
+    }
+  }
+
+  /**
+   * A repeatable request amid a long job. It is repeated while nodes fail or are busy, for `outageMs`. The first
+   * request of a command fails at once.
+   */
+  async persistent(method: Method, path: string, init: RequestOptions, upTo: 'outage' | 'overload' = 'overload'): Promise<unknown> {
+    for (const untilMs = performance.now() + outageMs; ; await pause(retryMs, this.#settings.signal)) {
+      try {
+        return await this.request(method, path, { ...init, isRepeatable: true });
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.isSuperseded || !this.#wasAnswered) throw error;
+        if (!(isTemporaryCode(error.code, upTo) || error.code === 'aborted') || performance.now() >= untilMs) throw error;
       }
     }
   }
@@ -193,7 +211,7 @@ export async function* everyItem<T>(
   http: () => Pick<Http, 'request'>,
   path: string,
   page: z.ZodType<{ items: T[]; cursor?: string | null | undefined }>,
-  query: Readonly<Record<string, string | undefined>>,
+  query: RequestOptions['query'],
 ): AsyncGenerator<T> {
   let cursor: string | undefined;
   do {

@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { existsSync, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { addAbortSignal } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { codeOf } from '../../src/core/errors.ts';
@@ -149,6 +151,10 @@ const context: Context = {
   outBytes: writeOut,
   err: (text) => void process.stderr.write(text),
   readStdin: (maxBytes) => Promise.race([stopped, readAll(maxBytes)]),
+  stdinPieces: () => addAbortSignal(interrupt.signal, process.stdin),
+  drained: async () => {
+    if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal: interrupt.signal }).catch(() => stopped);
+  },
   readLine: () => Promise.race([stopped, readLine()]),
   onStdinText: (callback) => void process.stdin.setEncoding('utf8').on('data', callback),
   onKey: (callback) => {

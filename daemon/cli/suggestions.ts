@@ -13,6 +13,7 @@ const gateSteps = [
   'agent run --help',
   'answer NAME TEXT',
   'approve NAME',
+  'batch resume NAME',
   'queue resume NAME',
   'queue set NAME --budget NAME=\\d+',
   'queue set NAME --max-running \\d+',

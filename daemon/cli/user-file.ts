@@ -72,14 +72,17 @@ export async function userFile(path: string, maxBytes: number, reader: Reader, n
 export const pathIn = (argument: string): string => (existsSync(argument) ? argument : argument.replace(/^@/, ''));
 
 /** The refusal of a file for its encoding, which it names if it can. */
-function notUtf8({ name, bytes }: UserFile): CliError {
+export function notUtf8({ name, bytes }: UserFile): CliError {
   const encoding = encodingOf(bytes);
   if (encoding !== 'Windows-1252' || isWestern(decoded(bytes, encoding) ?? ''))
     return usageError(`${name} is not text in UTF-8, but seems to be ${encoding}`, 'save it as UTF-8');
   const isBinary = bytes.subarray(0, 4096).some((byte) => byte < 0x09);
   if (isBinary) return usageError(`${name} is not text in UTF-8`, 'encode it first if it is binary data, or export it as text');
-  return usageError(`${name} has an encoding other than UTF-8, UTF-16 and Windows-1252, or a mix of them`, 'save it as UTF-8');
+  return unknownEncoding(name);
 }
+
+export const unknownEncoding = (name: string): CliError =>
+  usageError(`${name} has an encoding other than UTF-8, UTF-16 and Windows-1252, or a mix of them`, 'save it as UTF-8');
 
 /** Decodes a file, and notes on stderr if its encoding is a guess. @throws CliError if that is unknown. */
 export function textIn(file: UserFile, reader: Pick<Reader, 'err'>): string {
@@ -88,10 +91,12 @@ export function textIn(file: UserFile, reader: Pick<Reader, 'err'>): string {
   if (text === undefined) throw notUtf8(file);
   if (encoding !== 'Windows-1252') return text;
   if (!isWestern(text)) throw notUtf8(file);
-  const [example] = /\w{0,20}\P{ASCII}+\w{0,20}/u.exec(text) ?? [];
-  noteTo(reader, `${file.name} is read as Windows-1252; if "${example}" is wrong, save it as UTF-8`);
+  noteTo(reader, guessRemark(file.name, text));
   return text;
 }
+
+export const guessRemark = (name: string, text: string): string =>
+  `${name} is read as Windows-1252; if "${/\w{0,20}\P{ASCII}+\w{0,20}/u.exec(text)?.[0]}" is wrong, save it as UTF-8`;
 
 /** The text with exactly these bytes, for what is signed or secret. @throws CliError unless they are UTF-8. */
 export function exactTextIn(file: UserFile): string {
@@ -144,17 +149,23 @@ export function readSettingsSync(path: string): string {
 
 /** The lines of a file of any size, in UTF-8 or UTF-16. */
 export async function* linesOf(file: FileHandle, name: string): AsyncGenerator<string> {
-  const pieces: AsyncIterable<Buffer> = file.createReadStream({ autoClose: false });
+  yield* linesIn(textsOf(file.createReadStream({ autoClose: false })), name, maxListBytes);
+}
+
+async function* textsOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
+  for await (const piece of pieces) yield (decoder ??= new TextDecoder(wideEncodingOf(piece))).decode(piece, { stream: true });
+}
+
+/** The lines of a text that comes in pieces. @throws CliError if one is too long. */
+export async function* linesIn(texts: AsyncIterable<string>, name: string, maxLength: number): AsyncGenerator<string> {
   let [begun, last] = ['', ''];
-  for await (const piece of pieces) {
-    decoder ??= new TextDecoder(wideEncodingOf(piece));
-    const text = decoder.decode(piece, { stream: true });
+  for await (const text of texts) {
     // The CR and the LF of one line end may come in two pieces.
     const [first = '', ...others] = (last.endsWith('\r') ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
     const lines = [begun + first, ...others];
     [begun, last] = [lines.pop() ?? '', text];
-    if (begun.length > maxListBytes) throw tooLarge(`a line of ${name}`, maxListBytes);
+    if (begun.length > maxLength) throw tooLarge(`a line of ${name}`, maxLength);
     yield* lines;
   }
   yield begun;

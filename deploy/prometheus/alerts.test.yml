@@ -138,6 +138,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'quorate_history_cut{cluster="sick", instance="a", queue="pings"}'
+        values: 1x20
+      - series: 'quorate_history_cut{cluster="well", instance="a", queue="pings"}'
+        values: 0x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: HistoryCut
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, instance: a, queue: pings }
+            exp_annotations:
+              summary: 'a deletes its history early; queue pings writes most.'
+              runbook: docs/operations.md#historycut
+
+  - interval: 1m
+    input_series:
       - series: 'quorate_queue_oldest_ready_seconds{cluster="sick", instance="a", queue="q"}'
         values: 0+60x20
       - series: 'quorate_queue_paused{cluster="sick", instance="a", queue="q"}'

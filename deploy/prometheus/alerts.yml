@@ -59,6 +59,14 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is nearly full, or will be within 4 hours.'
           runbook: docs/operations.md#diskfills
 
+      - alert: HistoryCut
+        expr: quorate_history_cut > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} deletes its history early; queue {{ $labels.queue }} writes most.'
+          runbook: docs/operations.md#historycut
+
   # Only the leader knows how the members are.
   - name: quorate-members
     rules:

@@ -11,6 +11,7 @@ import { Bench } from './bench.ts';
 import { drillIntake } from './intake.ts';
 import { drillOutput } from './output.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
+import { drillRows } from './rows.ts';
 import { drillRuns } from './runs.ts';
 import { drillTurns } from './turns.ts';
 import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
@@ -25,6 +26,7 @@ export function drill(random: Random, steps: number): void {
   drillIntake(new Bench(random));
   drillRuns(random, 4);
   drillOutput(new Bench(random));
+  drillRows(random, 90);
 }
 
 function drillWork(bench: Bench, steps: number): void {

@@ -24,7 +24,9 @@ export interface TreatmentPorts {
   /** True if a node has ever sent lies. */
   readonly hadLiars: () => boolean;
   /** State of the leader, if there is one that serves. */
-  readonly leaderState: () => Pick<ClusterState, 'version' | 'registry' | 'tasks' | 'queues' | 'seats' | 'tokens' | 'ts'> | undefined;
+  readonly leaderState: () =>
+    | Pick<ClusterState, 'version' | 'registry' | 'tasks' | 'batches' | 'queues' | 'seats' | 'tokens' | 'ts'>
+    | undefined;
 }
 
 const lookUs = 250_000;
@@ -145,9 +147,9 @@ export class StartsInTime implements Invariant {
     this.#idleSinceUs = new Map();
     const state = this.#ports.leaderState();
     if (state === undefined) return;
-    const { registry, tasks, queues, seats, tokens, ts } = state;
+    const { registry, tasks, batches, queues, seats, tokens, ts } = state;
     // The rule of version 1 leaves out the agents that the task avoids.
-    const rule = { version: 1, registry, tasks, queues, seats, tokens, ts };
+    const rule = { version: 1, registry, tasks, batches, queues, seats, tokens, ts };
     const servedUs = ({ id }: Agent): number => this.#servedUs.get(id) ?? 0;
     const pending = [...tasks].filter((task) => task.state === 'pending');
     // An agent gets nothing ahead while a task waits for one of its slots.

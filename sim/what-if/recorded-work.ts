@@ -2,7 +2,7 @@ import type { AgentId, LogIndex, TaskId } from '../../src/core/ids.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
 import { maxAhead, maxConcurrency } from '../../src/state/bounds.ts';
-import { type Command, type CommandOf, commandsIn, type SessionCommand } from '../../src/state/commands.ts';
+import { type Command, type CommandOf, commandsIn, type SessionCommand, submissionsIn } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
@@ -70,6 +70,9 @@ export interface Habits {
 const inputs: ReadonlySet<Command['op']> = new Set([
   'SubmitTask',
   'SubmitTasks',
+  'SubmitRows',
+  'ReviveRows',
+  'SteerBatch',
   'CancelTask',
   'RetryTask',
   'PurgeTask',
@@ -272,8 +275,7 @@ function guessEarlier(log: readonly Logged[], concurrencyOf: (agent: AgentId) =>
   const known = new Set([defaultQueue]);
   for (const command of log.flatMap((logged) => commandsIn(logged.command))) {
     if (command.op === 'PutQueue') known.add(command.queue);
-    for (const one of command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' ? command.tasks : [])
-      submitted.set(one.task, one);
+    for (const one of command.op === 'PutSchedule' ? [] : submissionsIn(command)) submitted.set(one.task, one);
     for (const { task, agent, generation } of command.op === 'AssignTasks'
       ? command.assignments
       : command.op === 'TakeTask'

@@ -1,5 +1,6 @@
 import type { Gap } from '../history/queries.ts';
 import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
+import { rowOf } from '../tasks/rows.ts';
 import { durationMsOf, type Task, waitedMsOf } from '../tasks/task.ts';
 import { spentBy } from '../tasks/usage.ts';
 import { amountsView, dateOf, taskView, type Viewer } from './views.ts';
@@ -26,6 +27,8 @@ function summaryView(task: Task): Record<string, unknown> {
     type: task.type,
     state: task.state,
     queue: task.queue,
+    batch: task.extras?.batch,
+    row: rowOf(task),
     attempt: task.attempt,
     agent: task.agent,
     error: shortError(task.error),

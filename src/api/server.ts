@@ -10,6 +10,7 @@ import type { NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
+import { batchRoutes } from './routes/batches.ts';
 import { byVoter, upgradeKeysByVoter, voterFetch } from './votes/by-voter.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { serveDashboard } from './dashboard.ts';
@@ -140,6 +141,7 @@ async function routesOf(
     ...queueStatsRoutes(node),
     ...groupRoutes(node),
     ...scheduleRoutes(node),
+    ...batchRoutes(node),
     ...voteRoutes(node),
     ...decisionRoutes(node),
     ...secretRoutes(node),

@@ -1,7 +1,8 @@
 import { hash, randomUUID } from 'node:crypto';
+import { requestParts } from '../contract/requests/parts.ts';
 import type { TaskRequest } from '../contract/requests/tasks.ts';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import { drawnId } from '../core/cell.ts';
+import { drawnId, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
@@ -13,7 +14,7 @@ import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
 import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
-import { indexHeader, resultOf, type RouteAnswer, type Submit } from './route.ts';
+import { indexHeader, parsePart, resultOf, type RouteAnswer, type Submit } from './route.ts';
 import { taskView } from './views.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;
@@ -53,7 +54,8 @@ export async function submitOne(submitter: Submitter, body: TaskRequest, turn: (
 export async function submitMany(submitter: Submitter, bodies: readonly TaskRequest[]): Promise<RouteAnswer> {
   const { node, key } = submitter;
   const keyOf = (i: number): string | undefined => (key === undefined ? undefined : `${key}/${i}`);
-  const commands = bodies.map((body, i) => withContext(submitter, submissionFor(node, body, keyOf(i), `${i}.payload`)));
+  const inBatch = batchNamer(submitter);
+  const commands = bodies.map((body, i) => inBatch(withContext(submitter, submissionFor(node, body, keyOf(i), `${i}.payload`))));
   const ties = tiesOf(commands);
   const groups = new Map<number, SubmitTask[]>(ties.map((first) => [first, []]));
   for (const [i, command] of commands.entries()) groups.get(ties[i] ?? i)?.push(command);
@@ -106,6 +108,20 @@ export function withContext({ node, header }: Pick<Submitter, 'node' | 'header'>
     options?.traceparent ?? (version >= versionWith.traceparent && traceparentPattern.test(parent ?? '') ? parent : undefined);
   const baggage = options?.baggage ?? (version >= versionWith.baggage && baggagePattern.test(fitting) ? fitting : undefined);
   return traceparent === undefined && baggage === undefined ? command : { ...command, options: { ...options, traceparent, baggage } };
+}
+
+/**
+ * Makes tasks rows of the batch in the header `Quorate-Batch`, if the state version and their cell allow it. It is no
+ * field and no part of the digest, so that the same list is valid, and the same, for every release.
+ */
+function batchNamer({ node, header }: Submitter): (command: SubmitTask) => SubmitTask {
+  const batch = header('quorate-batch');
+  if (batch === undefined || node.state().version < versionWith.rows) return (command) => command;
+  const named = { batch: parsePart(requestParts.taskName, batch, 'header Quorate-Batch') };
+  return (command) =>
+    node.cells !== undefined && hashedPart(command.task) !== hashedPart(batch)
+      ? command
+      : { ...command, options: command.options === undefined ? named : { ...command.options, ...named } };
 }
 
 const fittingBaggage = (members: string): string =>
@@ -212,4 +228,4 @@ function datedSubmission(node: Pick<NodeService, 'state' | 'logTs'>, id: TaskId,
   return { ...submissionOf(id, { ...body, delayMs: startTs }, sha256), delayMs: Math.max(0, delayMs) };
 }
 
-const sha256 = (text: string): string => hash('sha256', text);
+export const sha256 = (text: string): string => hash('sha256', text);

@@ -8,6 +8,7 @@ import { trialTsOf } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { reasonsOf } from '../tasks/gates/explain.ts';
 import { isOmitted } from '../tasks/handed-texts.ts';
+import { rowOf } from '../tasks/rows.ts';
 import { type Amounts, durationMsOf, isHeld, isWaiting, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
 import { spentBy } from '../tasks/usage.ts';
 import { shownJson } from './text.ts';
@@ -21,24 +22,8 @@ export const amountsView = (amounts: Amounts): Record<string, number> =>
 
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
 export function taskView(node: Viewer, task: Task): Record<string, unknown> {
-  const {
-    id,
-    type,
-    state,
-    attempt,
-    fence,
-    agent,
-    error,
-    requires,
-    swarm,
-    priority,
-    maxAttempts,
-    leaseMs,
-    backoff,
-    createdIndex,
-    checkpoint,
-    history,
-  } = task;
+  const { id, type, state, attempt, fence, agent, error, requires, swarm } = task;
+  const { priority, maxAttempts, leaseMs, backoff, createdIndex, checkpoint, history } = task;
   const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, usage, asked } = task.extras ?? {};
   const waits = isWaiting(state);
   const spent = spentBy(task);
@@ -56,6 +41,8 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     requires,
     swarm,
     queue: task.queue,
+    batch: task.extras?.batch,
+    row: rowOf(task),
     title,
     labels,
     after,

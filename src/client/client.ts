@@ -2,7 +2,9 @@ import { setMaxListeners } from 'node:events';
 import type { Cell } from '../core/cell.ts';
 import { headerToken } from './arguments.ts';
 import { agentCalls } from './calls/agents.ts';
+import { batchCalls } from './calls/batches.ts';
 import { groupCalls } from './calls/groups.ts';
+import { historyCalls } from './calls/history.ts';
 import { keyCalls } from './calls/keys.ts';
 import { messageCalls } from './calls/messages.ts';
 import { queueCalls } from './calls/queues.ts';
@@ -33,6 +35,9 @@ export const createClient = (options: ClientOptions): QuorateClient => new Quora
  */
 export class QuorateClient {
   readonly tasks: ReturnType<typeof taskCalls>;
+  /** Lists of tasks, and ended tasks (docs/guide/results.md). */
+  readonly batches: ReturnType<typeof batchCalls>;
+  readonly history: ReturnType<typeof historyCalls>;
   readonly agents: ReturnType<typeof agentCalls>;
   readonly kv: ReturnType<typeof keyCalls>;
   /** Keys with a time to live, for the sessions of an application (docs/guide/workers.md#sessions). */
@@ -81,6 +86,8 @@ export class QuorateClient {
     this.routes = routeCalls(via);
     this.groups = groupCalls(via);
     this.swarms = swarmCalls(via);
+    this.batches = batchCalls(via);
+    this.history = historyCalls(via);
     this.schedules = scheduleCalls(via);
     this.messages = messageCalls(via);
     this.reservations = reservationCalls(via);

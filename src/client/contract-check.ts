@@ -1,4 +1,5 @@
 import type { agentAnswer, heartbeatAnswer } from '../contract/answers/agents.ts';
+import type { batchAnswer, changedRowsAnswer, rowAnswer } from '../contract/answers/batches.ts';
 import type { claimedAnswer } from '../contract/answers/claims.ts';
 import type { groupAnswer } from '../contract/answers/groups.ts';
 import type { keyAnswer } from '../contract/answers/keys.ts';
@@ -12,6 +13,7 @@ import type { lifeAnswer, sessionAnswer } from '../contract/answers/sessions.ts'
 import type { statusAnswer } from '../contract/answers/status.ts';
 import type { outputAnswer } from '../contract/answers/task-output.ts';
 import type { taskAnswer, taskChangeAnswer, taskHeartbeatAnswer } from '../contract/answers/tasks.ts';
+import type { taskHistoryAnswer } from '../contract/history.ts';
 import type { agentBody, heartbeatBody } from '../contract/requests/agents.ts';
 import type { checkpointBody } from '../contract/requests/groups.ts';
 import type { transactionBody } from '../contract/requests/keys.ts';
@@ -20,7 +22,9 @@ import type { reserveBody } from '../contract/requests/reservations.ts';
 import type { routesBody } from '../contract/requests/routes.ts';
 import type { scheduleBody } from '../contract/requests/schedules.ts';
 import type { taskBody, tasksQuery } from '../contract/requests/tasks.ts';
+import type { BatchRecord, ChangedRows, RowRecord } from './calls/batches.ts';
 import type { GroupRecord } from './calls/groups.ts';
+import type { TaskPast } from './calls/history.ts';
 import type { Lifetime } from './calls/keys.ts';
 import type { MailboxRecord, NewMessage } from './calls/messages.ts';
 import type { QueueStatsRecord } from './calls/queue-stats.ts';
@@ -103,6 +107,10 @@ export type CheckedAnswers = [
   Agree<Drift<Answer<typeof heartbeatAnswer>, HeartbeatAnswer>>,
   // The client documents only what a status says about the cluster.
   Agree<Drift<Pick<Answer<typeof statusAnswer>, keyof ClusterStatus>, ClusterStatus>, '.members.labels' | '.members.spare'>,
+  Agree<Drift<Answer<typeof batchAnswer>, BatchRecord>>,
+  Agree<Drift<Answer<typeof rowAnswer>, RowRecord>>,
+  Agree<Drift<Answer<typeof changedRowsAnswer>, ChangedRows>, '.cursor'>,
+  Agree<Drift<Answer<typeof taskHistoryAnswer>, TaskPast>, `.ends${Drift<Answer<typeof taskAnswer>, TaskRecord>}`>,
   Agree<Drift<Answer<typeof keyAnswer>, KeyRecord>>,
   Agree<Drift<Answer<typeof sessionAnswer>, SessionRecord>>,
   Agree<Drift<Answer<typeof lifeAnswer>, Lifetime>, '.id'>,
@@ -122,7 +130,7 @@ export type CheckedAnswers = [
 /** The known differences are fields that travel in the path, or that the client doesn't offer in this argument. */
 export type CheckedRequests = [
   Agree<Drift<TaskSubmission, Request<typeof taskBody>>, '.startAt'>,
-  Agree<Drift<TaskQuery, Request<typeof tasksQuery>>, '.consistency' | '.cursor' | '.limit' | '.order' | '.prefix'>,
+  Agree<Drift<TaskQuery, Request<typeof tasksQuery>>, '.consistency' | '.cursor' | '.label' | '.limit' | '.order' | '.prefix'>,
   Agree<Drift<AgentRegistration, Request<typeof agentBody>>, '.id'>,
   Agree<Drift<AgentReport, Request<typeof heartbeatBody>>, '.generation'>,
   Agree<Drift<GroupCheckpoint, Request<typeof checkpointBody>>, '.fence'>,

@@ -179,6 +179,9 @@ export interface SubmittedTask extends TaskAnswer {
 
 export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[number]> {
   readonly queue: string;
+  /** Its batch, and its number in that, from 1. */
+  readonly batch?: string;
+  readonly row?: number;
   /** The closed gates of a task that waits. */
   readonly waitsFor?: readonly WaitReason[];
   /** Usage of its newest attempt. */
@@ -234,6 +237,7 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
 }
 
 export interface TaskQuery {
+  readonly batch?: string | undefined;
   readonly state?: TaskState | undefined;
   readonly type?: string | undefined;
   readonly agent?: string | undefined;

@@ -45,6 +45,7 @@ export const historyFilterFields = {
     .optional()
     .describe('NAME=VALUE; may be repeated'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
+  batch: taskName.optional(),
   prefix: taskName.optional().describe('the beginning of their ids'),
   search: z.string().min(1).max(taskLabels.value).optional().describe('a part of their ids or titles, in any case'),
   since: time.optional().describe('ended at this time or later: ISO 8601 or Unix milliseconds'),

@@ -136,6 +136,8 @@ export const versionWith = {
 
   /** A `Batch` carries many commands of one kind. */
   batches: 6,
+  /** A task may be a row of a batch. */
+  rows: 6,
   /** Ended tasks stay as long as their queue says, and while a failed successor is kept. */
   retentionByQueue: 6,
   /** A removed predecessor is told from an unknown one. A retry needs none that was passed over. */

@@ -38,7 +38,8 @@ export function headOfBlock({ from, to, firstTs, lastTs, records }: Block, numbe
   const firsts = runs.map(([first]) => first);
   const queues = new Map<string, number>();
   for (const run of runs) addToCount(queues, run[0].queue, run.length * weightOfRecord(run[0]));
-  const names = namesText(queues.keys());
+  const batches = firsts.flatMap((record) => (record.kind === 'end' ? (record.task.extras?.batch ?? []) : []));
+  const names = namesText([...queues.keys(), ...batches]);
   const retriedTs = Math.min(...firsts.flatMap((record) => (record.kind === 'retried' ? record.endedTs : [])));
   return {
     from,
@@ -69,8 +70,8 @@ export const joinedHeads = (a: BlockHead, b: BlockHead): BlockHead => ({
 });
 
 /** False if the block has no record with the names that the filter asks for. */
-export const mayHaveNames = ({ names }: BlockHead, { queue }: EndFilter): boolean =>
-  [queue].every((name) => name === undefined || names === undefined || ` ${names} `.includes(` ${name} `));
+export const mayHaveNames = ({ names }: BlockHead, { queue, batch }: EndFilter): boolean =>
+  [queue, batch].every((name) => name === undefined || names === undefined || ` ${names} `.includes(` ${name} `));
 
 export const encodeBlockHead = ({ from, to, firstTs, lastTs, number, bytes, sorts, names, mainQueue, retriedTs }: BlockHead): Uint8Array =>
   pack([from, to, firstTs, lastTs, number, bytes, sorts, names ?? null, mainQueue, retriedTs]);

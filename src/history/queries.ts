@@ -24,6 +24,7 @@ export interface EndFilter {
   readonly agent?: string | undefined;
   readonly label?: readonly (readonly [name: string, value: string])[] | undefined;
   readonly correlation?: string | undefined;
+  readonly batch?: string | undefined;
   readonly prefix?: string | undefined;
   readonly search?: string | undefined;
   readonly retried?: boolean | undefined;
@@ -54,7 +55,17 @@ export interface ReadOutcome {
 }
 
 /** The test of a task for all fields of a filter but `retried`. */
-export function testOf({ state, queue, type, agent, label = [], correlation, prefix = '', search }: EndFilter): (task: Task) => boolean {
+export function testOf({
+  state,
+  queue,
+  type,
+  agent,
+  label = [],
+  correlation,
+  batch,
+  prefix = '',
+  search,
+}: EndFilter): (task: Task) => boolean {
   const part = search?.toLowerCase();
   return (task) =>
     (state === undefined || state.includes(task.state)) &&
@@ -62,6 +73,7 @@ export function testOf({ state, queue, type, agent, label = [], correlation, pre
     (type === undefined || type === task.type) &&
     (agent === undefined || agent === task.agent) &&
     (correlation === undefined || correlation === task.extras?.correlation) &&
+    (batch === undefined || batch === task.extras?.batch) &&
     task.id.startsWith(prefix) &&
     label.every(([name, value]) => task.extras?.labels?.[name] === value) &&
     (part === undefined || task.id.toLowerCase().includes(part) || task.extras?.title?.toLowerCase().includes(part) === true);

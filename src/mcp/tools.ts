@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../core/errors.ts';
-import type { McpTool } from './tool.ts';
+import { type McpTool, toolFields } from './tool.ts';
 import { colleaguesTool, joinTool } from './tools/agents.ts';
 import { finishTool, reportTool, takeWorkTool } from './tools/holding.ts';
 import { notesTool, writeNoteTool } from './tools/notes.ts';
@@ -61,6 +61,7 @@ export function toolView(each: McpTool, usesHandles: boolean): Readonly<Record<s
 /** Drops what tells a model nothing, because every session pays for the list. */
 function shorten(schema: z.core.JSONSchema.BaseSchema): void {
   delete schema.minLength;
+  if (schema.maxLength === toolFields.id.maxLength) delete schema.maxLength;
   delete schema.propertyNames;
   if (schema.additionalProperties === false) delete schema.additionalProperties;
 }

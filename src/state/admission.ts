@@ -12,8 +12,12 @@ import type { StoredTask } from '../tasks/stored-task.ts';
 import { defaultQueue, historyItem, type Task } from '../tasks/task.ts';
 import { enqueue } from '../tasks/transitions.ts';
 import { accepted, type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
+import { RowNumbers } from './row-rules.ts';
 import { TaskMaker } from './task-maker.ts';
 import type { Submission } from './work-fields.ts';
+
+/** A task of a batch gets the next row, unless it names one. */
+type Numbered = Submission & { readonly row?: number };
 
 type Routing = Pick<Machine, 'queues' | 'rules' | 'tasks'>;
 
@@ -32,9 +36,29 @@ export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { read
  * Adds the submitted tasks that don't exist yet: all of them, or none. Returns the rejection, or the new tasks. An id
  * can't be reused for another body while the task, or its purged id, is remembered.
  */
-export function admit(machine: Machine, submissions: readonly Submission[]): CommandOutcome | readonly StoredTask[] {
+export function admit(machine: Machine, submissions: readonly Numbered[]): CommandOutcome | readonly StoredTask[] {
   const runs = plan(machine, submissions);
   return 'ok' in runs ? runs : add(machine, runs);
+}
+
+/** Adds removed tasks again under their ids: all of them, or none. As for any retry, a full queue is no obstacle. */
+export function readmit(machine: Machine, submissions: readonly Numbered[]): CommandOutcome | readonly StoredTask[] {
+  const { tasks } = machine;
+  const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
+  const added = new Map<TaskId, StoredTask>();
+  const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
+  for (const submission of submissions) {
+    if (find(submission.task) !== undefined) return refused('id_conflict', `the task id ${submission.task} stands for another task`);
+    const task = planned(machine, submission, submission.row, maker, find);
+    if ('ok' in task) return task;
+    added.set(task.id, task);
+  }
+  const runs = streaksOf(added.values(), areSiblings);
+  const lack = lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs);
+  if (lack !== undefined) return lack;
+  for (const id of added.keys()) tasks.forgetPurged(id);
+  for (const run of runs) enqueue(machine, run);
+  return [...added.values()];
 }
 
 /** Gives each submission its own outcome. Usually all are welcome, and enter as runs. */
@@ -55,15 +79,18 @@ export function admitEach(machine: Machine, submissions: readonly Submission[]):
 }
 
 /** The new tasks among the submitted ones, or why not all can be added. Changes nothing. */
-function plan(machine: Machine, submissions: readonly Submission[]): CommandOutcome | readonly Run[] {
+function plan(machine: Machine, submissions: readonly Numbered[]): CommandOutcome | readonly Run[] {
   const { tasks } = machine;
   const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
   const added = new Map<TaskId, StoredTask>();
   const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
+  let rows: RowNumbers | undefined;
   for (const submission of submissions) {
     const known = find(submission.task) ?? tasks.purged(submission.task);
     if (known === undefined) {
-      const task = planned(machine, submission, maker, find);
+      const batch = submission.options?.batch;
+      const row = batch === undefined ? undefined : (submission.row ?? (rows ??= new RowNumbers(machine)).next(batch));
+      const task = typeof row === 'object' ? row : planned(machine, submission, row, maker, find);
       if ('ok' in task) return task;
       added.set(task.id, task);
     } else if (known.digest !== submission.digest) {
@@ -72,7 +99,7 @@ function plan(machine: Machine, submissions: readonly Submission[]): CommandOutc
     }
   }
   const runs = streaksOf(added.values(), areSiblings);
-  return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
+  return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
 }
 
 function add(machine: Machine, runs: readonly Run[]): readonly StoredTask[] {
@@ -105,6 +132,7 @@ export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infin
 function planned(
   machine: Machine,
   submission: Submission,
+  row: number | undefined,
   maker: TaskMaker,
   find: (id: TaskId) => Task | undefined,
 ): StoredTask | CommandOutcome {
@@ -113,7 +141,7 @@ function planned(
   if (queue === undefined) return unknownQueue(name);
   const conflict = swarmConflict(queue, submission) ?? timeConflict(machine, submission);
   if (conflict !== undefined) return conflict;
-  const task = maker.make(submission, queue);
+  const task = maker.make(submission, queue, row);
   const after = task.extras?.after;
   if (after === undefined) return task;
   const waitsFor: TaskId[] = [];
@@ -135,20 +163,22 @@ function absenceOf({ version, tasks }: Machine, id: TaskId): string {
     : `that ended as ${purged.state} and was removed; leave it out, or submit it under a new id`;
 }
 
-/** Why a queue can't take its part of the tasks now, or why they name too many others. */
+function lackOfEdges({ tasks, limits }: Machine, runs: readonly Run[]): CommandOutcome | undefined {
+  const edges = runs.reduce((sum, [{ extras }]) => sum + (extras?.after?.length ?? 0), 0);
+  if (edges > 0 && tasks.graph.size + edges > limits.maxEdges)
+    return refused('overloaded', `unfinished tasks name ${limits.maxEdges} others in after, which is the limit`);
+  return undefined;
+}
+
+/** Why a queue can't take its part of the tasks now. */
 function lackInQueues(machine: Machine, runs: readonly Run[]): CommandOutcome | undefined {
-  const { version, tasks, limits } = machine;
-  if (version < versionWith.queues) return undefined;
+  if (machine.version < versionWith.queues) return undefined;
   const counts = new Map<Queue, number>();
-  let edges = 0;
   for (const run of runs) {
     const [task] = run;
     const queue = machine.queues.of(task);
     counts.set(queue, (counts.get(queue) ?? 0) + run.length);
-    edges += task.extras?.after?.length ?? 0;
   }
-  if (edges > 0 && tasks.graph.size + edges > limits.maxEdges)
-    return refused('overloaded', `unfinished tasks name ${limits.maxEdges} others in after, which is the limit`);
   for (const [queue, count] of counts) {
     const lack = lackInQueue(machine, queue, count);
     if (lack !== undefined) return lack;

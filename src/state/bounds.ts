@@ -11,8 +11,10 @@ export const keyTtlMs = { min: 100, max: 365 * 86_400_000 };
 export const maxExpiredKeys = 256;
 /** Changes in one transaction; the limit of etcd. */
 export const maxKeyChanges = 128;
-/** Limits of a batch: its commands, and the text of them all. */
+/** Limits of a `Batch`: its commands, and the text of them all. */
 export const batchBounds = { commands: 1000, textLength: 1024 * 1024 };
+/** Limits of a list of payloads. The id of its batch leaves room for the number of a row. */
+export const inputBounds = { rows: 100_000_000, idLength: 118, columns: 1000, columnText: 32 * 1024 };
 /** JSON text of a payload. */
 export const maxPayloadLength = 256 * 1024;
 /** JSON text of a result. */

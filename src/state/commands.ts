@@ -1,6 +1,9 @@
 import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
+import { reviveRows } from './commands/revive-rows.ts';
+import { steerBatch } from './commands/steer-batch.ts';
+import { submitRows } from './commands/submit-rows.ts';
 import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import { batchCodec, type BatchOf } from './batch.ts';
@@ -135,6 +138,9 @@ const types = [
   askChange,
   askDecision,
   submitTasks,
+  submitRows,
+  reviveRows,
+  steerBatch,
   putQueue,
   deleteQueue,
   putRoutes,

@@ -11,7 +11,10 @@ import { scheduleOfTask } from './schedules.ts';
 import { type Subject, swarmsOf, writesUpgrade } from './subject.ts';
 import { mayRead, type Token } from './tokens.ts';
 
-type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'>;
+type Tables = Pick<
+  Machine,
+  'tasks' | 'batches' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'
+>;
 
 /** The agent that holds the task under this fence, or has held it to its end. */
 function holderOf(held: Holding, tasks: Tables['tasks']): AgentId | undefined {
@@ -41,7 +44,7 @@ export function shownTo(token: Token, command: SingleCommand, why: Failure, { ta
 export function refusalBeyond(
   { id, scopes, agents, swarm, keys }: Pick<Token, 'id' | 'scopes'> & Partial<Token>,
   subject: () => Subject,
-  { tasks, registry, tokens, queues, seats, schedules, reservations, index, version }: Tables,
+  { tasks, batches, registry, tokens, queues, seats, schedules, reservations, index, version }: Tables,
 ): Failure | undefined {
   if (scopes.includes('admin')) return undefined;
   const about = subject();
@@ -83,7 +86,7 @@ export function refusalBeyond(
     }
   }
   if (swarm !== undefined) {
-    const named = (about.tasks ?? []).flatMap((task) => tasks.get(task) ?? []);
+    const named = [...(about.tasks ?? []).map((task) => tasks.get(task)), batches.get(about.batch)].flatMap((each) => each ?? []);
     if ([...(about.swarms ?? []), ...named.map((task) => task.swarm)].some((name) => name !== swarm))
       return refused('others, or none', `swarm ${swarm}`);
     const recipient = about.recipient !== undefined && isName(about.recipient) ? registry.get(agentId(about.recipient)) : undefined;

@@ -7,6 +7,7 @@ import { merged } from '../core/merged.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { Registry } from '../registry/registry.ts';
 import { Seats } from '../registry/seats.ts';
+import { Batches } from '../tasks/batches.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
 import { HistoryTable } from '../tasks/history-table.ts';
@@ -31,6 +32,7 @@ import {
   subjectOf,
 } from './commands.ts';
 import type { CommandResult } from './results.ts';
+import { batchDueTs } from './row-rules.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
 import type { Copies } from './copies.ts';
 import { Decisions } from './decisions.ts';
@@ -87,6 +89,7 @@ export class ClusterState {
   readonly tasks: TaskTable;
   readonly history = new HistoryTable();
   readonly queues = new Queues();
+  readonly batches = new Batches();
   readonly rules = new RuleTable();
   readonly seats = new Seats();
   readonly schedules = new Map<string, Schedule>();
@@ -192,6 +195,7 @@ export class ClusterState {
       oldestErasure && oldestErasure.ts + keepMs,
       oldest && oldest.ts + this.limits.messageMs,
       nextRemovalTs(this),
+      batchDueTs(this),
       nextForgotten(this)?.ts,
       this.tasks.nextForgottenTs(this.limits.purgedIdsMs),
       this.sessions.nextDueTs(),
@@ -381,6 +385,7 @@ export class ClusterState {
       registry,
       tasks,
       queues: this.queues,
+      batches: this.batches,
       rules: this.rules,
       seats: this.seats,
       schedules: this.schedules,

@@ -16,3 +16,6 @@ export function stepsOfLoss(id: AgentId, { registry, tasks }: StepTables): numbe
   const agent = registry.get(id);
   return agent === undefined ? 0 : taskSteps * movesOfLoss({ tasks }, agent);
 }
+
+/** The requirements of a task are hashed, and its queue may add 8,000 characters to them. */
+export const needsSteps = 6000;

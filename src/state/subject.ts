@@ -21,6 +21,8 @@ export interface Subject {
   readonly held?: readonly Holding[];
   /** Tasks that their submitter changes, or whose results it uses. */
   readonly tasks?: readonly TaskId[];
+  /** A batch that is changed as a whole. */
+  readonly batch?: string;
   /** Ids of submitted tasks. */
   readonly submitted?: readonly TaskId[];
   /** Queues that submissions name. */

@@ -8,7 +8,7 @@ import { hasDefault, queuedFields, type Submission } from './work-fields.ts';
 type Optional = (typeof queuedFields)[number] | 'requires' | 'swarm' | 'deadlineMs' | 'delayMs' | 'queue';
 
 /** A task as an interface accepts it. `payload` is plain JSON. */
-export type TaskBody = TaskOptions & { readonly type: string; readonly payload: unknown } & {
+export type TaskBody = Omit<TaskOptions, 'batch'> & { readonly type: string; readonly payload: unknown } & {
   readonly [Name in Optional]?: Submission[Name] | undefined;
 };
 
@@ -72,7 +72,7 @@ export function submissionOf(
 }
 
 /** Undefined if the task has none. */
-function optionsOf(body: TaskOptions): TaskOptions | undefined {
+export function optionsOf(body: TaskOptions): TaskOptions | undefined {
   const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = body;
   const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder;
   if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined) return undefined;

@@ -26,11 +26,13 @@ export class TaskMaker {
     this.#place = firstPlace;
   }
 
-  /** The task as it is added to the queue, but for its predecessors. */
-  make(submission: Submission, queue: Queue): StoredTask {
+  /** The task as it is added to the queue, but for its predecessors. `row`: its number in its batch. */
+  make(submission: Submission, queue: Queue, row?: number): StoredTask {
     const { task: id, payload, digest, options } = submission;
     const last = this.#last?.queue === queue ? this.#last : undefined;
-    const extras = last !== undefined && last.submission.options === options ? last.task.extras : extrasOf(this.#origin, submission, queue);
+    const rowOffset = row === undefined ? undefined : row - this.#place;
+    const isAsLast = last !== undefined && last.submission.options === options && last.task.extras?.rowOffset === rowOffset;
+    const extras = isAsLast ? last.task.extras : extrasOf(this.#origin, submission, queue, rowOffset);
     const isAlike = last !== undefined && haveSameTerms(last.submission, submission) && mayShare(last.task.extras, extras);
     const shared = isAlike ? last.task.shared : firstFields(this.#origin, submission, queue, extras);
     const task = new StoredTask({ id, place: this.#place++, payload, digest, extras, fence: 0, result: undefined }, shared);
@@ -56,9 +58,15 @@ const haveSameTerms = (a: Submission, b: Submission): boolean =>
 const areEqual = (a: readonly string[] = none, b: readonly string[] = none): boolean =>
   a === b || (a.length === b.length && a.every((text, at) => text === b[at]));
 
-function extrasOf({ index, ts }: Origin, submission: Submission, { settings }: Queue): TaskExtras | undefined {
+function extrasOf(
+  { index, ts }: Origin,
+  submission: Submission,
+  { settings }: Queue,
+  rowOffset: number | undefined,
+): TaskExtras | undefined {
   const attemptTimeoutMs = submission.options?.attemptTimeoutMs ?? settings.task.attemptTimeoutMs;
-  const options = attemptTimeoutMs === undefined ? submission.options : { ...submission.options, attemptTimeoutMs };
+  const options =
+    (attemptTimeoutMs ?? rowOffset) === undefined ? submission.options : { ...submission.options, attemptTimeoutMs, rowOffset };
   return options?.approval === undefined ? options : { ...options, asked: { index, ts } };
 }
 

@@ -30,6 +30,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * - 6: `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of tasks, and
  *   `keepMs`, `agingMs` and `history` of queues. `Batch`, `PutHistory` and `EraseTasks`.
  *   `KeepOutput`, `AttachFile` and `PauseSchedule`.
+ *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks.
  */
 export const newestVersion = 6;
 

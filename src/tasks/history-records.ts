@@ -1,4 +1,5 @@
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
+import { rowGroupOf } from './rows.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { Amounts } from './task.ts';
 
@@ -46,8 +47,8 @@ export type RecordContent =
   | ({ readonly kind: 'output' } & Piece)
   /** The last piece of a file has its hash. */
   | ({ readonly kind: 'file'; readonly name: string; readonly sha256: string | undefined } & Piece)
-  /** The task was revived after its end at this time. */
-  | { readonly kind: 'retried'; readonly endedTs: number }
+  /** The task was revived after its end at this time. `group`: its `rowGroupOf`. */
+  | { readonly kind: 'retried'; readonly endedTs: number; readonly group: string | undefined }
   /** The dead task was deleted. */
   | { readonly kind: 'dropped' };
 
@@ -87,8 +88,11 @@ export const successorsGroup = (id: string): string => `after/${id}`;
 
 /** The keys besides its id under which the history finds a record. None is an id, or has a tab or a line break. */
 export function groupsOfRecord(record: HistoryRecord): readonly string[] {
+  if (record.kind === 'retried' && record.group !== undefined) return [record.group];
   if (record.kind !== 'end' || record.task.extras === undefined) return noGroups;
-  return record.task.extras.after?.map(successorsGroup) ?? noGroups;
+  const groups = record.task.extras.after?.map(successorsGroup) ?? noGroups;
+  const ofRow = rowGroupOf(record.task);
+  return ofRow === undefined ? groups : [...groups, ofRow];
 }
 
 const noGroups: readonly string[] = [];

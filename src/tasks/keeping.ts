@@ -1,6 +1,7 @@
 import { versionWith } from '../core/state-rules.ts';
 import type { RecordContent } from './history-records.ts';
 import type { HistoryMode } from './queues.ts';
+import { rowGroupOf } from './rows.ts';
 import type { Run } from './runs.ts';
 import { StoredTask } from './stored-task.ts';
 import type { TaskMachine } from './task-machine.ts';
@@ -26,6 +27,10 @@ export function keepRecord(
 ): void {
   if (version >= versionWith.history) kept.push({ position: history.count(ts), ts, id, createdIndex, queue, ...content });
 }
+
+/** Writes that the end of this task is no longer its outcome. */
+export const keepRetried = (machine: TaskMachine, task: Task): void =>
+  keepRecord(machine, task, { kind: 'retried', endedTs: task.endedTs ?? machine.ts, group: rowGroupOf(task) });
 
 /** Writes the records of a run that has just ended. */
 export function keepEnds(machine: TaskMachine, run: Run): void {

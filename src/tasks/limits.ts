@@ -74,6 +74,10 @@ export interface StateLimits {
   readonly maxQueues: number;
   readonly maxSchedules: number;
   readonly maxEdges: number;
+  /** Batches. Beyond this, the one that ended first is removed; if none has ended, more are rejected. */
+  readonly maxBatches: number;
+  /** How long an ended batch is kept, unless the history keeps its rows longer. */
+  readonly batchMs: number;
   /** Unread messages of one agent. Beyond this, its oldest is dropped. */
   readonly maxUnread: number;
   /** The room of all unread messages (`roomOf`), and of one sender's. More are rejected as `overloaded`. */
@@ -123,6 +127,8 @@ export const defaultLimits: StateLimits = {
   maxQueues: 10_000,
   maxSchedules: 1_000,
   maxEdges: 1_000_000,
+  maxBatches: 10_000,
+  batchMs: 30 * 86_400_000,
   maxUnread: 100,
   maxMessageText: 2 ** 26,
   maxSenderText: 2 ** 22,

@@ -32,6 +32,7 @@ export interface PendingGroup {
   readonly type: string;
   readonly requires: readonly string[];
   readonly swarm: string | undefined;
+  readonly batch: string | undefined;
   /** By priority, each in the order of `byTurn`. A lane is created with its first task. */
   readonly lanes: ReadonlyMap<number, SortedList<StoredTask>>;
 }
@@ -198,7 +199,7 @@ export class PendingTasks {
     let group = this.#groups.get(task.signature);
     if (group === undefined) {
       const { signature, queue, type, requires, swarm } = task;
-      group = { signature, queue, type, requires, swarm, lanes: new Map(), size: 0 };
+      group = { signature, queue, type, requires, swarm, batch: task.extras?.batch, lanes: new Map(), size: 0 };
       this.#groups.set(task.signature, group);
     }
     let lane = group.lanes.get(task.priority);

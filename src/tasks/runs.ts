@@ -19,7 +19,11 @@ export const areSiblings = (before: StoredTask, task: StoredTask): boolean => be
  * labels, correlation and trace.
  */
 export const mayShare = (a: TaskExtras | undefined, b: TaskExtras | undefined): boolean =>
-  a?.attemptTimeoutMs === b?.attemptTimeoutMs && !standsAlone(a) && (a === b || !standsAlone(b));
+  a?.attemptTimeoutMs === b?.attemptTimeoutMs &&
+  a?.batch === b?.batch &&
+  a?.rowOffset === b?.rowOffset &&
+  !standsAlone(a) &&
+  (a === b || !standsAlone(b));
 
 function standsAlone(extras: TaskExtras | undefined): boolean {
   if (extras === undefined) return false;

@@ -129,7 +129,7 @@ class Round {
     const hasManyLanes = groups.reduce((sum, { lanes }) => sum + lanes.size, 0) > lanesPerAgent * facts.demand.size;
     for (const pending of groups) {
       const line = this.#lineOf(pending.queue);
-      if (line.room < 1) continue;
+      if (line.room < 1 || facts.work.batches.get(pending.batch)?.isPaused === true) continue;
       line.groups.push(pending);
       // A backlog of other types would slow down every round. One head is enough for the queue to count in `closeGaps`.
       if (hasManyLanes && line.heads.first !== undefined && !this.#workers.accept(pending.type)) continue;

@@ -22,7 +22,9 @@ export const signatureWith = (task: StoredTask, extras: Task['extras']): string 
 
 function prefixOf(task: Pick<Task, 'queue' | 'extras'>): string {
   const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task) && namedAgentOf(task) === undefined;
-  return isPlain ? '' : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]);
+  const prefix = isPlain ? '' : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]);
+  // A batch has lanes of its own, so that its pause holds up no other task.
+  return (task.extras?.batch ?? '') + prefix;
 }
 
 /** The type, and the digest of the rest on a line of its own. */

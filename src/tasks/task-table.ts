@@ -7,12 +7,14 @@ import { streaksOf } from '../core/streaks.ts';
 import { byText } from '../core/text-order.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
+import { isRowOf, type StoredBatch } from './batches.ts';
 import { EndedTasks } from './ended-tasks.ts';
 import { type Edge, TaskGraph } from './graph.ts';
 import type { KeyLines } from './key-lines.ts';
 import type { StateLimits } from './limits.ts';
 import { PendingTasks, type PendingView } from './pending-tasks.ts';
 import { QueueTally } from './queue-tally.ts';
+import { byRow, comparedToRow } from './rows.ts';
 import { areSiblings, type Run, sumOver, runText } from './runs.ts';
 import { runMemory } from './task-memory.ts';
 import { StoredTask, type TaskChanges } from './stored-task.ts';
@@ -44,6 +46,9 @@ interface TaskFilter {
   readonly agent: AgentId | undefined;
   readonly queue?: string | undefined;
   readonly correlation?: string | undefined;
+  readonly batch?: string | undefined;
+  /** Labels that a task must have, among others. */
+  readonly label?: readonly (readonly [name: string, value: string])[] | undefined;
   /** The beginning of the id. */
   readonly prefix?: string | undefined;
   /** Lists the newest task first. A cursor of 0 still means the first page. */
@@ -100,6 +105,8 @@ export class TaskTable {
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */
   readonly #correlated = new SortedList<StoredTask>((a, b) => byText(correlationOf(a), correlationOf(b)) || byCreation(a, b));
+  /** The tasks of all batches. */
+  readonly #rows = new SortedList<StoredTask>(byRow);
   /** Queues without tasks are absent. */
   readonly #byQueue = new Map<string, QueueTally>();
   readonly graph = new TaskGraph();
@@ -215,7 +222,8 @@ export class TaskTable {
   }
 
   /** A page of tasks in order of creation, after the one with this ordinal (0: from the start). */
-  list({ state, type, agent, queue, correlation, prefix = '', isReversed }: TaskFilter, after: number, limit: number): TaskPage {
+  list(filter: TaskFilter, after: number, limit: number): TaskPage {
+    const { state, type, agent, queue, correlation, batch, label = [], prefix = '', isReversed } = filter;
     const isEarlier = (task: Task): boolean => (isReversed ? after === 0 || ordinalOf(task) < after : ordinalOf(task) <= after);
     const way = isReversed ? 'backwards' : 'from';
     const source =
@@ -229,10 +237,20 @@ export class TaskTable {
       if (items.length >= limit || scanned >= maxScanned) return { items, next: last };
       scanned += 1;
       last = ordinalOf(task);
+      if (batch !== undefined && task.extras?.batch !== batch) continue;
+      if (label.some(([name, value]) => task.extras?.labels?.[name] !== value)) continue;
       const isOfKind = (type ?? task.type) === task.type && (queue ?? task.queue) === task.queue && task.id.startsWith(prefix);
       if (isOfKind && (state ?? task.state) === task.state && (agent ?? task.agent) === task.agent) items.push(task);
     }
     return { items, next: undefined };
+  }
+
+  /** The rows of a batch that are here, in their order, from this one on. */
+  *rowsFrom(batch: StoredBatch, first: number): Generator<StoredTask, void, undefined> {
+    for (const task of this.#rows.from((each) => comparedToRow(each, batch.id, first) < 0)) {
+      if (task.extras?.batch !== batch.id) return;
+      if (isRowOf(batch, task)) yield task;
+    }
   }
 
   /** Tasks that the agent holds: assigned, running and cancelling ones. */
@@ -336,6 +354,7 @@ export class TaskTable {
     }
     assert(this.#tasks.size === size, 'a task is added once');
     this.#all.addAll(run);
+    if (first.extras?.batch !== undefined) this.#rows.addAll(run);
     if (!this.#byQueue.has(first.queue)) this.#byQueue.set(first.queue, new QueueTally());
     this.#link(run);
     if (!isTerminal(first.state)) this.#setLive(run, true);
@@ -394,6 +413,7 @@ export class TaskTable {
     assert(isTerminal(state), 'only ended tasks are purged');
     this.#unlink(run);
     this.#all.deleteAll(run);
+    if (run[0].extras?.batch !== undefined) this.#rows.deleteAll(run);
     for (const task of run) {
       this.#tasks.delete(task.id);
       this.graph.forget(task);
@@ -407,10 +427,9 @@ export class TaskTable {
     this.#purged.set(id, purged);
   }
 
-  /** Forgets the oldest purged id. */
-  forgetPurged(): void {
-    const { oldest } = this.#purged;
-    if (oldest !== undefined) this.#purged.delete(oldest);
+  /** Forgets a purged id, by default the oldest. */
+  forgetPurged(id = this.#purged.oldest): void {
+    if (id !== undefined) this.#purged.delete(id);
   }
 
   addOrphan(orphan: Orphan, limits: Pick<StateLimits, 'maxOrphans' | 'maxOrphanText'>): void {

@@ -23,6 +23,9 @@ export type TaskState = (typeof taskStates)[number];
 export const isTerminal = (state: TaskState): boolean =>
   state === 'succeeded' || state === 'dead' || state === 'cancelled' || state === 'expired';
 
+export const failedStates = ['dead', 'cancelled', 'expired'] as const;
+export type FailedState = (typeof failedStates)[number];
+
 /** True for a task that has ended without success, so that a person may retry it. */
 export const isFailure = (state: TaskState): boolean => isTerminal(state) && state !== 'succeeded';
 
@@ -50,10 +53,14 @@ export interface TaskOptions {
   readonly traceparent?: string | undefined;
   readonly baggage?: string | undefined;
   readonly attemptTimeoutMs?: number | undefined;
+  /** The batch of which it is a row. */
+  readonly batch?: string | undefined;
 }
 
 /** All that few tasks have, in one object, so that the others stay small. It is replaced, and never changes. */
 export interface TaskExtras extends TaskOptions {
+  /** `row = rowOffset + place`, so that the rows of a run share their extras. */
+  readonly rowOffset?: number | undefined;
   /** The predecessors for which it still waits. */
   readonly waitsFor?: readonly TaskId[] | undefined;
   /** Since when it waits for its approval; undefined once it has one. */

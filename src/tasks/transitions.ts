@@ -72,6 +72,7 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
   const via = state === 'cancelling' ? task.via : undefined;
   const assignedTs = isHeld(state) || (isTerminal(state) && machine.version >= versionWith.history) ? task.assignedTs : undefined;
   const history = extended(task.history, historyItem(machine, state, agent, reason, note));
+  machine.batches.onMoving(run, state, machine.ts);
   machine.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
   if (task.extras?.files !== undefined && !isHeld(state)) machine.tasks.move(task, { extras: { ...task.extras, files: undefined } });
   if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -run.length);
@@ -83,6 +84,7 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
 /** Adds new tasks to their queue. */
 export function enqueue(machine: TaskMachine, run: Run): void {
   machine.tasks.add(run);
+  machine.batches.onAdded(run);
   emitRun(machine, run, 1, undefined, undefined);
 }
 

@@ -33,6 +33,7 @@ export function recordUsage(machine: TaskMachine, task: StoredTask, report: Usag
     if (all.has(unit) || all.size < maxUnits) all.set(unit, Math.max(all.get(unit) ?? 0, millionthsOf(amount)));
   const amounts = new Map([...all].toSorted(([a], [b]) => byText(a, b)));
   machine.tasks.move(task, { extras: { ...task.extras, usage: { amounts, isLast } } });
+  machine.batches.onUsed(task, before, amounts);
   charge(machine, task, ({ unit }) => amountOf(machine, amounts, unit) - amountOf(machine, before, unit));
 }
 

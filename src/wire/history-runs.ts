@@ -37,7 +37,7 @@ export function packRun(run: Streak<HistoryRecord>): PackedRun {
     case 'file':
       return packed([record.fence, record.offset, record.length, record.name, record.sha256 ?? null], record.bytes);
     case 'retried':
-      return packed([record.endedTs]);
+      return packed([record.endedTs, record.group ?? null]);
     case 'dropped':
       return packed([]);
   }
@@ -122,7 +122,7 @@ function contentIn(kind: SingleKind, fields: RecordFields, large: Uint8Array | u
     case 'file':
       return { kind, ...piece(), name: fields.text(), sha256: fields.maybe(asText) };
     case 'retried':
-      return { kind, endedTs: fields.number() };
+      return { kind, endedTs: fields.number(), group: fields.maybe(asText) };
     case 'dropped':
       return { kind };
   }

@@ -254,6 +254,18 @@ describe('api: MCP', () => {
     });
   });
 
+  it('shows the rows of a batch page by page, and finds ended work', async () => {
+    const send = (path: string, body = {}) =>
+      fetch(`${local.base}/v1/batches/spring/${path}`, { method: 'POST', body: JSON.stringify(body) });
+    await send('rows', { task: { type: 'row' }, total: 2, payloads: ['a', 'b'] });
+    await send('cancel');
+
+    const { cursor } = await anyone('work', { batch: 'spring', limit: 1 });
+
+    expect(await anyone('work', { batch: 'spring', cursor })).to.nested.include({ 'batch.state': 'ended', 'items[0].payload': 'b' });
+    expect(await anyone('work', { history: { search: 'RING-2' } })).to.nested.include({ 'items[0].id': 'spring-2', 'items.length': 1 });
+  });
+
   describe('messages, notes and reservations', () => {
     it('gives the default rules to a swarm that has none of its own', async () => {
       await anyone('write_note', { key: 'rules/default', text: 'never push' });

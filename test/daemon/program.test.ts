@@ -197,12 +197,16 @@ describe('daemon: arguments', () => {
   });
 
   it('refuses flags that tasks of a file would not heed', async () => {
-    for (const more of [['--wait'], ['--requires', 'gpu'], ['resize']]) {
+    for (const more of [
+      ['--queue', 'q'],
+      ['--requires', 'gpu'],
+      ['--format', 'csv'],
+    ]) {
       const { code, err } = await run('task', 'submit', '--from', '-', ...more);
 
       expect([code, err], more[0]).to.deep.equal([
         2,
-        "quorate: task submit: --from goes with no type and no other flag of a task — write each task's fields in its line of the file\n",
+        "quorate: task submit: without a type, --from goes with no flag of a task — write each task's fields in its line of the file, or name the type of all\n",
       ]);
     }
   });

@@ -115,6 +115,19 @@ describe('end to end: two cells that ask for tokens', function () {
     expect([again, named, task].map(({ status }) => status)).to.deep.equal([421, 421, 421]);
   });
 
+  it('keep a batch in the cell of its part in braces, and refuse one without', async () => {
+    const id = `{${inCell('spring', 1)}}`;
+    const rows = { task: { type: 'row' }, total: 2, payloads: ['a', 'b'] };
+
+    const refused = await ask(0, 'POST /v1/batches/spring/rows', rows);
+    await ask(0, `POST /v1/batches/${id}/rows`, rows);
+    await command('task', 'cancel', '--batch', id);
+
+    expect(refused.body['detail']).to.contain('{spring}');
+    expect((await command('task', 'results', '--batch', id)).stdout).to.match(/\na +cancelled.*\nb +cancelled/);
+    expect((await command('batch', 'list')).stdout).to.contain(id);
+  });
+
   it('split a list of tasks, keep tied ones together, and list tasks and keys of both page by page', async () => {
     const ids = [1, 0, 0, 1, 0].map((cell, at) => inCell(`t${at}`, cell));
     const tasks = [...ids.map((id) => ({ id })), { id: '{g}a' }, { id: '{g}b', after: ['{g}a'] }].map((task) => ({

@@ -81,6 +81,30 @@ def waiting_worker(name, **options):
     return worker, begun
 
 
+def test_a_batch_goes_in_once_and_comes_back_from_the_history():
+    rows = [{"zip": "00037"}, {"zip": "00074"}]
+    fields = {"requires": ["no one"], "labels": {"a": "1", "b": "2"}, "deadline_ms": 600_000}
+    client.submit_batch("zips", "zip", rows[:1], **fields)
+    equal(client.submit_batch("zips", "zip", rows, **fields).submitted, 2)
+    equal(refusal(client.submit_batch, "zips", "zip", rows[::-1], **fields), "id_conflict")
+    equal(client.cancel_batch("zips").changed, 2)
+    equal(client.wait_batch("zips").counts["cancelled"], 2)
+
+    async def payloads():
+        async with AsyncClient() as other:
+            await other.wait_batch("zips")
+            return [row.payload async for row in other.results("zips")]
+
+    equal(asyncio.run(payloads()), rows)
+    equal(sorted(end.payload["zip"] for end in client.history(label=fields["labels"], full=True)), ["00037", "00074"])
+    equal(len(client.task_history("zips-1").ends), 1)
+    copy = client.task(client.rerun("zips-1").id)
+    equal([copy.payload, "deadlineAt" in copy], [rows[0], True])
+    client.erase("zips-1")
+    equal(client.retry_batch("zips", states=["cancelled"]).changed, 1)
+    equal([row.state for row in client.results("zips")], ["missing", "pending"])
+
+
 def test_has_the_syntax_of_Python_3_9():
     with open(quorate.__file__, encoding="utf-8") as file:
         ast.parse(file.read(), feature_version=(3, 9))

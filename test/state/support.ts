@@ -39,6 +39,12 @@ export const submission = (fields: Partial<SubmitTask> = {}): SubmitTask => ({
   ...fields,
 });
 
+/** Brings a row back that has left the state. */
+export function revival(batch: string, row: number, was: 'dead' | 'cancelled', revivals = 0): CommandOf<'ReviveRows'> {
+  const task = submission({ task: taskId(`${batch}-${row}`), options: { batch } });
+  return { op: 'ReviveRows', batch: taskId(batch), revivals, rows: [{ ...task, row, was, createdIndex: 1, endedTs: startTs }] };
+}
+
 export const registration = (fields: Partial<RegisterAgent> = {}): RegisterAgent => ({ ...registrationOf(a1), concurrency: 4, ...fields });
 
 export const tokenCreation = (fields: Partial<CommandOf<'CreateToken'>> = {}): CommandOf<'CreateToken'> => ({

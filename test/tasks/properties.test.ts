@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
+import { rowsLike } from '../../sim/drill/rows.ts';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
 import { restoreForeign } from '../../src/replica/liars/contradictions.ts';
 import type { Command, SessionCommand, SingleCommand } from '../../src/state/commands.ts';
@@ -11,7 +12,7 @@ import { schedule } from '../../src/tasks/scheduler.ts';
 import { capacityOf } from '../../src/registry/agent.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { isTerminal, type Task, type TaskState } from '../../src/tasks/task.ts';
-import { registration, startTs, submission, tokenCreation } from '../state/support.ts';
+import { registration, startTs, submission, tokenCreation, revival } from '../state/support.ts';
 
 // Small limits, so that random logs reach all of them.
 const limits: Partial<StateLimits> = {
@@ -88,6 +89,9 @@ const ops: readonly Step['op'][] = [
   'PurgeTask',
   'PutHistory',
   'EraseTasks',
+  'SubmitRows',
+  'ReviveRows',
+  'SteerBatch',
   'PutMember',
   'PutJoinToken',
   'RevokeJoinTokens',
@@ -228,6 +232,12 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, type: 'remove', node: nodeId('n1') };
     case 'AskDecision':
       return { op: step.op, subject: 'secret:db' };
+    case 'SubmitRows':
+      return rowsLike(submission({ task: taskId('b') }), step.bit ? (state.batches.get('b')?.submitted ?? 0) : 0, 2);
+    case 'ReviveRows':
+      return revival('b', 1 + step.task, 'dead', step.fenceOff);
+    case 'SteerBatch':
+      return { op: step.op, batch: taskId('b'), change: step.bit ? 'pause' : 'resume' };
     case 'SubmitTasks':
       return { op: step.op, tasks: [0, 1].map((at) => workSubmission({ ...step, task: step.task + at })) };
     case 'PutQueue':

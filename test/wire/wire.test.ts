@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
+import { rowsLike } from '../../sim/drill/rows.ts';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
 import { maxKeyLength, maxValueLength } from '../../src/state/bounds.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
@@ -85,6 +86,9 @@ const commands: readonly Command[] = [
   { op: 'AskChange', type: 'remove', node: nodeId('n1') },
   { op: 'AskDecision', subject: 'secret:db' },
   { op: 'SubmitTasks', tasks: [submitted] },
+  rowsLike(submitted, 5, 2),
+  { op: 'ReviveRows', batch: taskId('b'), revivals: 1, rows: [{ ...submitted, row: 2, was: 'dead', createdIndex: 3, endedTs: 4 }] },
+  { op: 'SteerBatch', batch: taskId('b'), change: 'pause' },
   { op: 'PutQueue', queue: 'q', patch: '{"weight":2}', paused: true, who: 'kim', reason: undefined },
   { op: 'DeleteQueue', queue: 'q' },
   { op: 'PutAutopilot', mode: 'act', replaceAfterMs: 60_000, stableForMs: undefined },

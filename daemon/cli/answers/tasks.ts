@@ -3,6 +3,8 @@ import { closedGateAnswer, taskAnswer } from '../../../src/contract/answers/task
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { argumentSchema, gateStepSchema } from '../suggestions.ts';
 
+export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
+
 export const closedGateSchema = pickFields(closedGateAnswer, 'gate', 'detail', 'next', 'or').extend({
   next: gateStepSchema.optional(),
   or: gateStepSchema.optional(),
@@ -41,6 +43,12 @@ export const taskSchema = pickFields(
   'traceparent',
   'baggage',
   'usage',
+  'spent',
+  'batch',
+  'row',
+  'endedAt',
+  'durationMs',
+  'archived',
   'waitsFor',
   'blocks',
   'behind',

@@ -11,6 +11,7 @@ import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
 import { ballotChecks } from './ballot-checks.ts';
 import { cellChecks } from './cell-checks.ts';
 import { chaosChecks, type Check, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
+import { historyChecks } from './history-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
 import { runtimeCheck } from './runtime-check.ts';
@@ -84,6 +85,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...(await tokenChecks(http)),
     await clocks(views, session),
     ...(await secrets(http)),
+    ...(await historyChecks(views, session)),
     ...(await cellChecks(asked, session)),
   ];
 }

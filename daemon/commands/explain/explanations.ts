@@ -162,6 +162,11 @@ export const historyOf = ({ history = [] }: TaskAnswer): string[] =>
 
 function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
   const { state, agent, fence, error, notBeforeAt } = task;
+  if (task.archived === true)
+    return [
+      `it ended at ${task.endedAt}, and only the history has it; \`quorate task rerun ${taskArgument(task.id)}\` submits a copy`,
+      ...lastError(error),
+    ];
   const waitMs = notBeforeAt === undefined ? 0 : Date.parse(notBeforeAt) - nowMs;
   const holder = `${agent ?? 'no agent'} holds it with fence ${fence ?? '-'}`;
   switch (state) {

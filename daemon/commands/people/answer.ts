@@ -5,7 +5,7 @@ import { claimedAnswer } from '../../../src/contract/answers/claims.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { registeredSchema } from '../../cli/answers/agents.ts';
-import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
+import { type TaskAnswer, taskSchema, taskPath } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -13,7 +13,6 @@ import { wordsOf } from '../../cli/payload.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { withTask } from '../../cli/short-ids.ts';
-import { taskPath } from '../task/task.ts';
 
 const claimSchema = z.object({ items: z.array(pickFields(claimedAnswer, 'fence')) });
 

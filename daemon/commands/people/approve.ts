@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { submittedSchema, taskSchema } from '../../cli/answers/tasks.ts';
+import { submittedSchema, taskSchema, taskPath } from '../../cli/answers/tasks.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
@@ -9,7 +9,7 @@ import { byFlag, personOf } from '../../cli/person.ts';
 import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { quoted } from '../../cli/suggestions.ts';
-import { stateText, taskPath } from '../task/task.ts';
+import { stateText } from '../task/task.ts';
 import { castCommand, voteSchema } from '../vote/vote-text.ts';
 import { decided, judge } from '../vote/vote.ts';
 

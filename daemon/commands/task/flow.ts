@@ -12,8 +12,9 @@ import { example } from '../../cli/example.ts';
 import { tallyText } from '../../cli/facts.ts';
 import type { Item } from '../../cli/json-items.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { submittedText } from '../batch/progress.ts';
 import { count } from '../explain/explanations.ts';
-import { againWith, refusalText, submittedText } from './submit-many.ts';
+import { againWith, refusalText } from './submit-many.ts';
 import { type FileTask, taskList, taskOf } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 

@@ -6,13 +6,13 @@ import { ApiError } from '../../cli/http.ts';
 import type { Item } from '../../cli/json-items.ts';
 import type { Printer } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
-import { count } from '../explain/explanations.ts';
+import { bar, submittedText } from '../batch/progress.ts';
 import { type FileTask, taskList, taskOf } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 
 /** Limits of one request. The API accepts 1 MiB. */
-const maxBatch = 500;
-const maxBatchBytes = 900_000;
+const maxPart = 500;
+const maxPartBytes = 900_000;
 /** Remarks on a file that are printed. */
 const maxRemarks = 5;
 
@@ -24,10 +24,6 @@ const answerSchema = z.object({
       .partial(),
   ),
 });
-
-/** Returns for example `submitted 3 tasks, 197 existed`. */
-export const submittedText = (created: number, existed: number): string =>
-  `submitted ${count(created, 'task')}${existed === 0 ? '' : `, ${existed} existed`}`;
 
 /** Says why the task of a line was not accepted. */
 export const refusalText = (line: number | undefined, code: string, detail = ''): string =>
@@ -46,11 +42,12 @@ interface Line {
 }
 
 /**
- * Submits the tasks of a file in batches. Tasks without an id get one that is made of `id` and their place. So after
- * a failure, the same file can be submitted again with the same `id`, and no task is submitted twice.
+ * Submits the tasks of a file in parts. Tasks without an id get one that is made of `id` and their place. So after
+ * a failure, the same file can be submitted again with the same `id`, and no task is submitted twice. `isBatch`:
+ * they become the rows of the batch `id`.
  */
-export async function submitMany(items: Iterable<Item>, id: string, { http, printer, context }: Session): Promise<void> {
-  const [total, headers] = [checkedCount(items, id, printer), traceHeaders(context)];
+export async function submitMany(items: Iterable<Item>, id: string, { http, printer, context }: Session, isBatch: boolean): Promise<void> {
+  const [total, headers] = [checkedCount(items, id, printer), { ...traceHeaders(context), ...(isBatch && { 'quorate-batch': id }) }];
   let [submitted, existed] = [0, 0];
   const refusals: string[] = [];
   let firstRefusal: string | undefined;
@@ -60,23 +57,23 @@ export async function submitMany(items: Iterable<Item>, id: string, { http, prin
     for (const item of answers) printer.line(JSON.stringify(item));
     for (const refusal of refusals) printer.note(refusal);
   };
-  for (const batch of batchesOf(items, id)) {
-    const body = batch.map(({ task }) => task);
+  for (const part of partsOf(items, id)) {
+    const body = part.map(({ task }) => task);
     const answer = await http.request('POST', '/v1/tasks', { body, headers, isRepeatable: true }).catch((error: unknown) => {
       if (context.stderrIsTerminal) context.err('\n');
       printAnswers();
       if (!(error instanceof CliError)) throw error;
-      // The node names a field by the task's place in the batch.
-      const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, place) => `line ${batch[Number(place)]?.at}: `);
+      // The node names a field by the task's place in the part.
+      const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, place) => `line ${part[Number(place)]?.at}: `);
       const isRefused = error instanceof ApiError && error.status >= 400 && error.status < 500;
-      const unsure = isRefused ? '' : `, and perhaps those of lines ${batch[0]?.at} to ${batch.at(-1)?.at}`;
+      const unsure = isRefused ? '' : `, and perhaps those of lines ${part[0]?.at} to ${part.at(-1)?.at}`;
       throw withStep(error, againByLine(id), `${why}; ${submitted} of ${total} tasks were submitted before${unsure}`);
     });
     for (const [place, item] of answerSchema.parse(answer).items.entries()) {
       if (item.code === undefined) submitted++;
       else {
         firstRefusal ??= `${item.code}: ${item.detail ?? ''}`;
-        refusals.push(refusalText(batch[place]?.at, item.code, item.detail));
+        refusals.push(refusalText(part[place]?.at, item.code, item.detail));
       }
       if (item.created === false) existed++;
       if (printer.format === 'ndjson') answers.push(item);
@@ -110,24 +107,19 @@ function checkedCount(items: Iterable<Item>, id: string, printer: Printer): numb
   return total;
 }
 
-function* batchesOf(items: Iterable<Item>, id: string): Generator<Line[]> {
-  let batch: Line[] = [];
+function* partsOf(items: Iterable<Item>, id: string): Generator<Line[]> {
+  let part: Line[] = [];
   let bytes = 0;
   for (const item of items) {
     const line = { at: item.line, task: taskOf(item, id) };
     const size = Buffer.byteLength(JSON.stringify(line.task));
-    if (batch.length === maxBatch || (batch.length > 0 && bytes + size > maxBatchBytes)) {
-      yield batch;
-      batch = [];
+    if (part.length === maxPart || (part.length > 0 && bytes + size > maxPartBytes)) {
+      yield part;
+      part = [];
       bytes = 0;
     }
-    batch.push(line);
+    part.push(line);
     bytes += size;
   }
-  if (batch.length > 0) yield batch;
-}
-
-function bar(done: number, all: number): string {
-  const filled = Math.floor((30 * done) / all);
-  return `[${'#'.repeat(filled)}${' '.repeat(30 - filled)}] ${done}/${all}`;
+  if (part.length > 0) yield part;
 }

@@ -1,15 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { rerunOf } from '../../../src/contract/rerun.ts';
 import { drawnId } from '../../../src/core/cell.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
-import { durationFrom, formerly, keyword, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { type FailedState, failedStates } from '../../../src/tasks/task.ts';
+import { submittedSchema, type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
+import { durationFrom, formerly, keyword, list, type PageFlags, someOf, wholeNumber, withPages } from '../../cli/arguments.ts';
 import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
+import { ApiError } from '../../cli/http.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { onTask, wholeTaskId } from '../../cli/short-ids.ts';
@@ -17,24 +20,14 @@ import { startTime } from '../../cli/start-time.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
 import { addFile } from './attached-files.ts';
+import { cancelMany, checkSelection, retryMany, type Selection, withSelection } from './change-many.ts';
+import { addResults, type SubmitFlags, submitPayloads, submitWholeTasks, withInputFlags } from './lists.ts';
 import { addOutput } from './output.ts';
-import { againWith, submitMany } from './submit-many.ts';
-import { taskList } from './task-file.ts';
-import { taskFieldsOf, type TaskFlags, traceHeaders, withTaskFlags } from './task-flags.ts';
+import { againWith } from './submit-many.ts';
+import { taskFieldsOf, traceHeaders, withTaskFlags } from './task-flags.ts';
 import { treeSchema, treeText } from './tree.ts';
 
-export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
-
-interface SubmitFlags extends TaskFlags {
-  readonly from?: string;
-  readonly id?: string;
-  readonly after?: readonly string[];
-  readonly at?: string;
-  readonly wait?: boolean;
-  readonly waitForRoom?: number;
-}
-
-/** `task submit`, `get`, `list`, `wait`, `watch`, `tree`, `open`, `cancel`, `retry`. */
+/** `task submit`, `get`, `list`, `wait`, `watch`, `tree`, `open`, `results`, `cancel`, `retry`, `rerun`. */
 export function addTaskCommands(program: Command, context: Context): void {
   const task = program.command('task').description('submit and follow tasks');
   addSubmit(task, context);
@@ -42,32 +35,70 @@ export function addTaskCommands(program: Command, context: Context): void {
   addGraphCommands(task, context);
   addOutput(task, context, terminal);
   addFile(task, context);
-  task
-    .command('cancel')
-    .description('cancel a task')
-    .argument('<id>')
+  addResults(task, context);
+  addChanges(task, context);
+}
+
+function addChanges(task: Command, context: Context): void {
+  withSelection(task.command('cancel').description('cancel a task, or the unfinished ones of a batch, queue or label'))
     .addHelpText('after', example('quorate task cancel 7f3c'))
-    .action(
-      onTask(context, 'changes', async (id, { http, printer }) => {
-        const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
-        const { state } = submittedSchema.parse(answer);
-        printer.value(answer, () =>
-          state === 'cancelled'
-            ? `task ${id} is cancelled`
-            : `task ${id} is ${state}: its agent was told to stop, but may still complete it`,
-        );
-      }),
-    );
+    .action(async (id: string | undefined, flags: Selection, command: Command) => {
+      checkSelection(id, flags);
+      await (id === undefined
+        ? cancelMany(flags, openSession(command, context))
+        : onTask(context, 'changes', cancelTask)(id, flags, command));
+    });
+  withSelection(task.command('retry').description('requeue a dead task, or the failed ones of a batch, queue or label'))
+    .option('--state <list>', 'of many, those in these states: dead, expired, cancelled (default: dead,expired)', someOf(failedStates))
+    .addHelpText('after', example('quorate task retry --batch spring'))
+    .action(async (id: string | undefined, flags: Selection & { readonly state?: readonly FailedState[] }, command: Command) => {
+      checkSelection(id, flags);
+      if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
+      else await onTask(context, 'changes', retryTask)(id, flags, command);
+    });
   task
-    .command('retry')
-    .description('requeue a dead task')
+    .command('rerun')
+    .description('submit a copy of an ended task with a new id, also from the history')
     .argument('<id>')
-    .addHelpText('after', example('quorate task retry 7f3c'))
-    .action(onTask(context, 'changes', retryTask));
+    .option('--id <id>', 'id of the copy (default: a drawn one)')
+    .option('--no-after', 'leave out its predecessors, and so their results')
+    .option('--wait', 'wait for the result; exit 1 if the task fails')
+    .addHelpText('after', example('quorate task rerun fix-7'))
+    .action(onTask(context, 'changes', rerunTask));
+}
+
+async function cancelTask(id: string, { http, printer }: Session): Promise<void> {
+  const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
+  const { state } = submittedSchema.parse(answer);
+  printer.value(answer, () =>
+    state === 'cancelled' ? `task ${id} is cancelled` : `task ${id} is ${state}: its agent was told to stop, but may still complete it`,
+  );
+}
+
+async function rerunTask(
+  old: string,
+  session: Session,
+  flags: Pick<SubmitFlags, 'id' | 'wait'> & { readonly after: boolean },
+): Promise<void> {
+  const task = taskSchema.loose().parse(await session.http.request('GET', taskPath(old)));
+  if (!terminal.has(task.state))
+    throw new CliError(exitCodes.conflict, `task ${old} is still ${task.state}`, 'wait for its end, or cancel it');
+  if (flags.id === old) throw usageError('the copy needs another id', 'leave out --id');
+  const after = flags.after ? task.after : undefined;
+  await submitOne({ ...rerunOf(task), after, id: flags.id ?? (await idAfter(after, session)) }, flags, session).catch((error: unknown) => {
+    const lacksPredecessor = after !== undefined && error instanceof ApiError && error.code === 'unknown_task';
+    throw lacksPredecessor ? new CliError(error.exitCode, error.message, 'run it without its predecessors: --no-after') : error;
+  });
 }
 
 export async function retryTask(id: string, { http, printer }: Session): Promise<void> {
-  const answer = await http.request('POST', `${taskPath(id)}/retry`);
+  const answer = await http.request('POST', `${taskPath(id)}/retry`).catch(async (error: unknown) => {
+    if (!(error instanceof ApiError) || error.code !== 'unknown_task') throw error;
+    const found = taskSchema.safeParse(await http.request('GET', taskPath(id)).catch(() => undefined)).data;
+    throw found?.archived === true
+      ? new CliError(error.exitCode, `only the history has task ${id}`, `\`quorate task rerun ${taskArgument(id)}\` submits a copy`)
+      : error;
+  });
   const task = submittedSchema.parse(answer);
   printer.value(answer, () => `task ${id} is in the queue again${task.state === 'pending' ? '' : `, ${stateText(task)}`}`);
 }
@@ -115,9 +146,12 @@ function addSubmit(task: Command, context: Context): void {
     .description('submit a task, or many with --from')
     .addHelpText('after', example(`quorate task submit resize --requires gpu --payload '{"width":800}' --wait`))
     .argument('[type]')
-    .option('--from <file>', 'tasks as lines of JSON, or as a list in JSON or YAML; - for stdin')
-    .option('--id <id>', 'id of the task, or with --from how their ids begin; submitting the same again changes nothing');
-  withTaskFlags(submit)
+    .option(
+      '--from <file>',
+      'with a type, payloads as rows of CSV, lines of text, or JSON; without, whole tasks in JSON or YAML; - for stdin',
+    )
+    .option('--id <id>', 'id of the task, or with --from of the batch; submitting the same again changes nothing');
+  withTaskFlags(withInputFlags(submit))
     .addOption(
       new Option('--at <time>', 'start at this time, such as 22:00 or 2027-03-04T22:00+01:00')
         .argParser((text) => startTime(text))
@@ -133,38 +167,40 @@ function addSubmit(task: Command, context: Context): void {
     async (type: string | undefined, flags: SubmitFlags, command: Command) => {
       const session = openSession(command, context);
       const after = flags.after && (await Promise.all(flags.after.map((short) => wholeTaskId(short, session))));
-      const id = flags.id ?? (await idAfter(after, session));
-      if (flags.from !== undefined) {
-        const isTable = /\.(csv|tsv|txt)$/i.test(flags.from);
-        if (type !== undefined || Object.keys(flags).some((flag) => flag !== 'from' && flag !== 'id'))
-          throw usageError(
-            '--from goes with no type and no other flag of a task',
-            `write each task's fields in its line of the file${isTable ? ', as JSON: CSV and plain text are not read' : ''}`,
-          );
-        // Imported here, so that other commands start without the parser of YAML.
-        const { readLongList } = await import('../../cli/document.ts');
-        await submitMany(await readLongList(flags.from, taskList, context), id, session);
-        return;
-      }
+      if (flags.from !== undefined)
+        return await (type === undefined
+          ? submitWholeTasks(flags.from, flags, session)
+          : submitPayloads(type, flags.from, { ...flags, after }, session));
       if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
-      const { from: _from, wait = false, waitForRoom, at: startAt, ...fields } = flags;
+      if ((flags.format ?? flags.delimiter ?? flags.headerLine) !== undefined)
+        throw usageError('--format, --delimiter and --header-line need --from');
+      const { id = await idAfter(after, session), wait: _wait, waitForRoom: _room, at: startAt, ...fields } = flags;
       const body = { type, ...(await taskFieldsOf(fields, context)), id, after, startAt };
-      const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
-      const request = { body, headers: traceHeaders(context), isRepeatable: true, ...patience };
-      const answer = await session.http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
-        throw isCutOff(error) ? withStep(error, againWith(id)) : error;
-      });
-      const { state, type: known } = submittedSchema.parse(answer);
-      // The cluster remembers the id for longer than the task.
-      const isDeleted = known === undefined && terminal.has(state);
-      const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
-      if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
-      if (known === undefined && startAt !== undefined) session.printer.note(`It starts at ${startAt}`);
-      if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${taskArgument(id)}\``);
-      if (wait) await waitFor(id, session);
-      else session.printer.value(answer, () => (isDeleted ? `${outcome}: ${next}` : `task ${id} ${state}`));
+      return await submitOne(body, flags, session);
     },
   );
+}
+
+async function submitOne(
+  body: Pick<SubmitFlags, 'after'> & { readonly id: string },
+  { wait = false, waitForRoom, at: startAt }: Pick<SubmitFlags, 'wait' | 'waitForRoom' | 'at'>,
+  session: Session,
+): Promise<void> {
+  const { id } = body;
+  const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
+  const request = { body, headers: traceHeaders(session.context), isRepeatable: true, ...patience };
+  const answer = await session.http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
+    throw isCutOff(error) ? withStep(error, againWith(id)) : error;
+  });
+  const { state, type: known } = submittedSchema.parse(answer);
+  // The cluster remembers the id for longer than the task.
+  const isDeleted = known === undefined && terminal.has(state);
+  const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
+  if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
+  if (known === undefined && startAt !== undefined) session.printer.note(`It starts at ${startAt}`);
+  if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${taskArgument(id)}\``);
+  if (wait) await waitFor(id, session);
+  else session.printer.value(answer, () => (isDeleted ? `${outcome}: ${next}` : `task ${id} ${state}`));
 }
 
 /** Draws the id of a task. With cells, it needs the part of its predecessors. */
@@ -205,6 +241,7 @@ function placeOf(task: TaskAnswer): string[] {
   return factLines([
     ['title', task.title],
     ['queue', queue === 'default' ? undefined : queue],
+    ['batch', task.batch && `${task.batch}, row ${task.row}`],
     ['labels', pairsText(task.labels)],
     ['after', after && `${few(after)}; after a failure: ${afterFailure}`],
     ['blocks', blocks && few(blocks)],
@@ -214,6 +251,8 @@ function placeOf(task: TaskAnswer): string[] {
     ['traceparent', task.traceparent],
     ['baggage', task.baggage],
     ['usage', pairsText(task.usage)],
+    ['all attempts', pairsText(task.spent) === pairsText(task.usage) ? undefined : pairsText(task.spent)],
+    ['archived', task.archived && `it ended at ${task.endedAt}`],
   ]);
 }
 
@@ -228,6 +267,7 @@ function addList(task: Command, context: Context): void {
     .option('--type <type>', 'only tasks of this type')
     .option('--agent <id>', 'only tasks that this agent holds or has ended')
     .option('--queue <name>', 'only tasks of this queue')
+    .option('--batch <id>', 'only tasks of this batch')
     .option('--correlation <id>', 'only tasks with this correlation')
     .action(async (flags: PageFlags, self: Command) => {
       const { http, printer, settings } = openSession(self, context);

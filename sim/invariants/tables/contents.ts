@@ -19,6 +19,7 @@ export function contentsOf(state: ClusterState): unknown {
     tasks: tasksOf(state),
     history: state.history,
     queues: state.queues,
+    batches: [...state.batches.all()].map((batch) => ({ ...batch, rows: idsOf(state.tasks.rowsFrom(batch, 1)) })),
     rules: { version: rules.version, all: rules.rules },
     seats: state.seats.all(),
     schedules: state.schedules,

@@ -33,7 +33,7 @@ const a2aName = z
 const homes: readonly (readonly [RegExp, Home])[] = [
   [/ \/v1\/kv\/\*$/, ({ name, own }) => (name.startsWith(upgradeKeys) ? undefined : cellOf(name, own.of))],
   [/ \/v1\/sessions\/[:*]/, ({ name, own }) => cellOfKey(`sessions/${name}`, own)],
-  [/ \/v1\/(tasks|groups|schedules)\/:/, byName],
+  [/ \/v1\/(tasks|batches|groups|schedules)\/:/, byName],
   [/ \/v1\/history\/tasks\/:/, byName],
   [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
   [/^PUT \/v1\/agents\/:id$/, byBody(z.object({ group: z.string() }).transform(({ group }) => group))],
@@ -116,6 +116,7 @@ const ways = new Map<string, Way>([
   ['POST /v1/swarms/:name/broadcast', toAllCells('delivered', 'reachable')],
   ['POST /v1/swarms/:name/drain', toAllCells('agents')],
   ['POST /v1/swarms/:name/messages', toAllCells('recipients')],
+  ['GET /v1/batches', mergedBy('position')],
   ['GET /v1/groups', mergedBy('name')],
   ['GET /v1/schedules', mergedBy('name')],
   ['GET /v1/queues', mergedBy('name', summing(...queueCounts))],

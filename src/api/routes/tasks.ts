@@ -67,9 +67,12 @@ export const taskRoutes = (node: NodeService): Route[] => [
     summary: 'Tasks in the order of their creation',
     query: tasksQuery,
     answers: { 200: tasksAnswer },
-    handle: async ({ query: { consistency, order, state, type, agent, queue, correlation, prefix, limit, cursor }, read }) => {
+    handle: async ({
+      query: { consistency, order, state, type, agent, queue, correlation, prefix, batch, label, limit, cursor },
+      read,
+    }) => {
       await read(consistency);
-      const filter = { state, type, agent: agent === undefined ? undefined : agentId(agent), queue, correlation, prefix };
+      const filter = { state, type, agent: agent === undefined ? undefined : agentId(agent), queue, correlation, prefix, batch, label };
       const page = node.state().tasks.list({ ...filter, isReversed: order === 'newest' }, cursor ?? 0, limit);
       const items = fitting(page.items, weightOfTask);
       const last = items.length < page.items.length ? items.at(-1) : undefined;

@@ -1,3 +1,4 @@
+import { rerunOf } from '../../contract/rerun.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
@@ -71,6 +72,9 @@ export function taskCalls(via: Requester) {
     cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'CancelTask', task }), options),
     /** Requeues a dead, expired or cancelled task. */
     retry: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'RetryTask', task }), options),
+    /** Submits a copy of a task, also of an archived one. It gets a new id, or that of the options. */
+    rerun: async (id: string, { id: newId, ...options }: WriteOptions & { readonly id?: string } = {}): Promise<TaskAnswer> =>
+      await via.send('POST', '/v1/tasks', { ...rerunOf(await awaitTask(via, id, options)), id: newId }, options),
     /** Deletes the dead tasks, or those of one queue or type, except those that other tasks wait for. */
     purgeDead: async (options: WriteOptions & Pick<TaskQuery, 'queue' | 'type'> = {}): Promise<{ purged: number }> => {
       checkPurge(options);

@@ -148,7 +148,8 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 function urlOf(endpoint: string, path: string, query: HttpQuery = {}): string {
   const url = new URL(path, endpoint);
   for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined) url.searchParams.set(name, String(value));
+    if (typeof value === 'object') for (const each of value) url.searchParams.append(name, each);
+    else if (value !== undefined) url.searchParams.set(name, String(value));
   }
   return url.href;
 }

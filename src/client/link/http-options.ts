@@ -2,7 +2,8 @@ import type { Surroundings } from '../surroundings.ts';
 import type { HttpAnswer } from './secure-fetch.ts';
 
 export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
-export type HttpQuery = Readonly<Record<string, string | number | undefined>>;
+/** A list repeats its parameter. */
+export type HttpQuery = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
 export interface HttpOptions {
   readonly endpoints: readonly string[];

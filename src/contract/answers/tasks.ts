@@ -31,6 +31,8 @@ export const taskAnswerFields = {
   requires: z.array(text),
   swarm: text.optional(),
   queue: text,
+  batch: text.optional(),
+  row: z.int().optional().describe('its number in its batch, from 1'),
   title: text.optional(),
   labels: z.record(text, text).optional(),
   after: z.array(text).optional(),

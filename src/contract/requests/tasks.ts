@@ -26,6 +26,7 @@ import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
 import { maxUnits } from '../../tasks/limits.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { maxOutputOffset } from '../../wire/output.ts';
+import { historyFilterFields } from '../history.ts';
 import { recordOf, requestParts } from './parts.ts';
 
 const { name, taskName, tag, tags, index, duration, consistency, limit } = requestParts;
@@ -102,6 +103,8 @@ export const tasksQuery = z.strictObject({
   type: tag.optional(),
   agent: name.optional(),
   queue: name.optional(),
+  batch: taskName.optional(),
+  label: historyFilterFields.label,
   correlation: z.string().min(1).max(maxNameLength).optional(),
   limit,
   cursor: z

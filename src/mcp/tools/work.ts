@@ -4,6 +4,7 @@ import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
+import { batchWork, endedWork } from './past-work.ts';
 
 const { id, ids, limit, part } = toolFields;
 
@@ -102,10 +103,13 @@ export const workTool = mcpTool({
       .enum(['blocked', 'pending', 'assigned', 'running', 'retry_wait', 'cancelling', 'succeeded', 'dead', 'cancelled', 'expired'])
       .optional(),
     mine: z.boolean().optional(),
+    batch: id.optional(),
+    history: z.record(z.string(), z.string()).optional().describe('list ended work by search, queue, type, label, since, until'),
+    cursor: z.string().optional(),
     limit,
     part,
   }),
-  async run({ work, state, mine, limit: most = 20 }, call) {
+  async run({ work, state, mine, batch, history, cursor: after, limit: most = 20 }, call) {
     if (work !== undefined) {
       const task = await recordOfWork(call.ask, work);
       return {
@@ -115,8 +119,11 @@ export const workTool = mcpTool({
       };
     }
     const agent = mine === true ? call.joined().name : undefined;
-    const { items, cursor } = await call.ask.get(listSchema, '/v1/tasks', { state, agent, limit: most });
+    const page = { state, limit: most, cursor: after };
+    if (history !== undefined) return await endedWork(call.ask, { ...page, agent, batch, ...history });
+    if (batch !== undefined) return await batchWork(call.ask, batch, page);
+    const { items, cursor } = await call.ask.get(listSchema, '/v1/tasks', { ...page, agent });
     const more = cursor === undefined ? '' : ' There may be more: narrow the query.';
-    return { text: `${counted(items.length, 'piece')} of work, the oldest first.${more}`, data: { items }, rest: 'parts' };
+    return { text: `${counted(items.length, 'piece')} of work, the oldest first.${more}`, data: { items, cursor }, rest: 'parts' };
   },
 });

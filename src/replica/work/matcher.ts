@@ -146,7 +146,7 @@ export class Matcher {
     for (const { index, ts, commands } of proposed) {
       latestTs = ts;
       for (const [i, command] of commands.entries()) {
-        if (command.op === 'SubmitTasks') this.#gatedAt = index;
+        if (command.op === 'SubmitTasks' || command.op === 'SubmitRows') this.#gatedAt = index;
         if (firstIn(command).op !== 'SubmitTask') continue;
         const maker = new TaskMaker({ index: index - commands.length + 1 + i, ts });
         for (const one of commandsIn(command)) {

@@ -1,6 +1,6 @@
 import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { keepRecord } from '../../tasks/keeping.ts';
+import { keepRetried } from '../../tasks/keeping.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { signatureWith } from '../../tasks/signature.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
@@ -61,7 +61,7 @@ export const retryTask = command({
       notBeforeTs: ts,
       deadlineTs: task.deadlineMs === undefined ? undefined : ts + task.deadlineMs,
     };
-    keepRecord(machine, task, { kind: 'retried', endedTs: task.endedTs ?? ts });
+    keepRetried(machine, task);
     become(machine, task, isBlocked(machine, task.with({ extras })) ? 'blocked' : 'pending', changes, 'retried');
     return taskAccepted(task);
   },

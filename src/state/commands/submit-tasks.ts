@@ -6,10 +6,8 @@ import { command } from '../command.ts';
 import { list } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { done, refused } from '../machine.ts';
+import { needsSteps } from '../steps.ts';
 import { taskFields } from '../work-fields.ts';
-
-/** The requirements of a task are hashed, and its queue may add 8,000 characters to them. */
-const needsSteps = 6000;
 
 /** Adds tasks that are tied by `after`: all of them, or none. Later ones may name earlier ones. */
 export const submitTasks = command({

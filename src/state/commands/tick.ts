@@ -9,6 +9,7 @@ import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { timeOut } from '../failing.ts';
 import { expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
+import { expireBatches } from '../row-rules.ts';
 
 /**
  * Lets time pass: deadlines, timeouts, retries, and the removal of expired data. It makes no decision of its own. It
@@ -56,6 +57,7 @@ export const tick = command({
     expireReservations(machine);
     expireMessages(machine);
     machine.history.forgetErasures(ts - machine.history.keepMs);
+    expireBatches(machine);
     sessions.expire(ts, limits.maxMovesPerTick);
     idempotency.expire(ts, limits.maxMovesPerTick);
     return done;

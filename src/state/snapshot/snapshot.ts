@@ -3,6 +3,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/former.ts';
+import type { Batches, StoredBatch } from '../../tasks/batches.ts';
 import type { Copies } from '../copies.ts';
 import type { Decision, Decisions } from '../decisions.ts';
 import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
@@ -13,6 +14,7 @@ import type { Placement } from '../placement.ts';
 import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
+import { readBatch, writeBatch } from './batch-record.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
 import { copyRecords, readCopy } from './copy-records.ts';
@@ -24,7 +26,7 @@ import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } fro
 import { placementKinds, placementRecords, readPlacement } from './placement-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readSibling, readTask, writeRuns, writeTask } from './task-record.ts';
-import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
+import { asLabels, asNumber, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
 import type { HistoryTable } from '../../tasks/history-table.ts';
 import type { Run } from '../../tasks/runs.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
@@ -57,6 +59,7 @@ export const recordKinds = [
   'agent',
   'purged',
   'orphan',
+  'batch',
   'task',
   'sibling',
   'session',
@@ -76,6 +79,7 @@ interface Parts extends WorkTables, TeamworkTables {
   readonly keys: KeyValue;
   readonly registry: Registry;
   readonly tasks: TaskTable;
+  readonly batches: Batches;
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members: MemberTable;
@@ -112,6 +116,7 @@ interface View {
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
+  readonly batches: Iterable<StoredBatch>;
   readonly tasks: Iterable<StoredTask>;
   readonly sessions: Iterable<Session>;
   readonly idempotency: Iterable<readonly [string, FirstAnswer]>;
@@ -148,6 +153,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: P
   history: historyTableRecords(tables.history),
   epochs: [...epochs.all()],
   lost: epochs.lost,
+  batches: [...tables.batches.all()],
   decisions: [...decisions.all()],
   forgotten: [...decisions.forgotten()],
   secrets: [...secrets.all()],
@@ -221,6 +227,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
+  for (const batch of view.batches) yield writeBatch(batch);
   if (at.version >= versionWith.runsInSnapshots) yield* writeRuns(view.tasks);
   else for (const task of view.tasks) yield writeTask(task);
   for (const session of view.sessions) yield* writeSession(session);
@@ -345,12 +352,7 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
   const { limits, keys, registry, tasks, idempotency, members, epochs, decisions, secrets, tokens } = parts;
   switch (kind) {
     case 'key':
-      keys.put(
-        fields.text(),
-        fields.text(),
-        fields.number(),
-        fields.maybe(() => fields.number()),
-      );
+      keys.put(fields.text(), fields.text(), fields.number(), fields.maybe(asNumber));
       break;
     case 'member':
       members.put(readMember(fields));
@@ -399,6 +401,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       break;
     case 'orphan':
       tasks.addOrphan(readOrphan(fields), limits);
+      break;
+    case 'batch':
+      parts.batches.put(readBatch(fields));
       break;
     case 'task':
       restoreRun(parts, [readTask(fields)]);

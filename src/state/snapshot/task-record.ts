@@ -59,7 +59,7 @@ export function readSibling(fields: RecordFields, before: StoredTask | undefined
     digest: fields.text(),
     fence: fields.number(),
     result: fields.maybe(asText),
-    extras: fields.maybe(readOptions) ?? before.extras,
+    extras: fields.maybe(() => merged(readOptions(fields), { rowOffset: before.extras?.rowOffset })) ?? before.extras,
   };
   if (!mayShare(before.extras, own.extras)) throw new RangeError('a sibling has rules of its own');
   return new StoredTask(own, before.shared);
@@ -174,6 +174,7 @@ function optionsText(options: TaskOptions = {}): string {
     traceparent,
     baggage,
     attemptTimeoutMs,
+    batch: options.batch,
   });
 }
 
@@ -190,7 +191,14 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
     usage === undefined ? null : [[...usage.amounts], usage.isLast],
     losses,
     passedTo === undefined ? null : Object.entries(passedTo).flat(),
-    ...trimmed([retriedIndex ?? null, trials ?? null, stack ?? null, spent === undefined ? null : [...spent], files ?? null]),
+    ...trimmed([
+      retriedIndex ?? null,
+      trials ?? null,
+      stack ?? null,
+      spent === undefined ? null : [...spent],
+      files ?? null,
+      extras.rowOffset ?? null,
+    ]),
   ];
 }
 
@@ -215,6 +223,7 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   files: fields.maybe((all) =>
     all.each((file) => ({ name: file.text(), size: file.number(), sha256: file.text(), received: file.number() })),
   ),
+  rowOffset: fields.maybe(asNumber),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

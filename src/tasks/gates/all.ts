@@ -4,6 +4,7 @@ import type { Task } from '../task.ts';
 import { afterGate } from './after.ts';
 import { isAgentClosed } from './agent.ts';
 import { approvalGate } from './approval.ts';
+import { batchGate } from './batch.ts';
 import { budgetGate } from './budget.ts';
 import type { GateTables, QueueGate, TaskGate } from './gate.ts';
 import { keyGate } from './key.ts';
@@ -14,7 +15,7 @@ import { runningGate } from './running.ts';
 import { timeGate } from './time.ts';
 
 // A new gate is a file and a name in one of these lists.
-export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, timeGate, keyGate];
+export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, timeGate, keyGate, batchGate];
 export const queueGates: readonly QueueGate[] = [pausedGate, runningGate, rateGate, budgetGate, outageGate];
 
 export type GateName = TaskGate['name'] | QueueGate['name'] | 'agent';

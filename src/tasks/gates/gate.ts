@@ -1,5 +1,6 @@
 import type { Registry } from '../../registry/registry.ts';
 import type { Seats } from '../../registry/seats.ts';
+import type { Batches } from '../batches.ts';
 import type { Queue, Queues } from '../queues.ts';
 import type { TaskTable } from '../task-table.ts';
 import type { Task } from '../task.ts';
@@ -9,6 +10,7 @@ export interface GateTables {
   readonly version: number;
   readonly tasks: TaskTable;
   readonly queues: Queues;
+  readonly batches: Batches;
   readonly registry: Registry;
   readonly seats: Seats;
   /** The tokens that registered the agents. */
@@ -27,7 +29,7 @@ export interface GateReason {
 
 /** A condition of a task's own. */
 export interface TaskGate {
-  readonly name: 'after' | 'approval' | 'time' | 'key';
+  readonly name: 'after' | 'approval' | 'time' | 'key' | 'batch';
   isClosed(tables: GateTables, task: Task, ts: number): boolean;
   why(tables: GateTables, task: Task, ts: number): GateReason;
 }

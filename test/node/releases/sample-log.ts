@@ -1,3 +1,4 @@
+import { rowsLike } from '../../../sim/drill/rows.ts';
 import { nextConfiguration, successionAction } from '../../../src/byzantine/certificates/epoch-chain.ts';
 import type { GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
@@ -16,7 +17,7 @@ import { fenceOf } from '../../../src/tasks/task.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
 import { Electorate } from '../../byzantine/electorate.ts';
-import { registration, startTs, tokenCreation } from '../../state/support.ts';
+import { registration, startTs, tokenCreation, revival } from '../../state/support.ts';
 import { settings, work } from '../../state/work-log.ts';
 import { applyLog, fiveMembers, founding, rules, seeds } from './reading.ts';
 
@@ -188,6 +189,11 @@ function addQueues(log: Writer): void {
       ifVersion: 0,
     },
     { op: 'SubmitTasks', tasks: ['first', 'second'].map((id) => ({ ...task, task: taskId(id) })) },
+    rowsLike(work('spring'), 0, 3),
+    { op: 'CancelTask', task: taskId('spring-1') },
+    { op: 'EraseTasks', ids: [{ task: taskId('spring-1') }] },
+    revival('spring', 1, 'cancelled'),
+    { op: 'SteerBatch', batch: taskId('spring'), change: 'pause' },
     { ...schedule, name: 'nightly' },
     { ...schedule, name: 'gone' },
     { op: 'PauseSchedule', schedule: 'gone', paused: true },

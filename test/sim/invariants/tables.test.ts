@@ -26,6 +26,9 @@ describe('invariants of tables', () => {
     const names = [
       'snapshots-are-whole',
       'runs-equal-their-tasks',
+      'batches-equal-their-rows',
+      'rows-run-once',
+      'paused-rows-wait',
       'indexes-match',
       'choices-are-right',
       'no-pair-is-left',

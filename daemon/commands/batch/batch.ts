@@ -1,0 +1,62 @@
+import type { Command } from 'commander';
+import { pageWith } from '../../../src/contract/lenient.ts';
+import { type BatchAnswer, batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
+import { type PageFlags, withPages } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
+import { factLines, pairsText } from '../../cli/facts.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { awaitBatch, endedIn, failedIn, summaryOf } from './progress.ts';
+
+/** `batch list`, `get`, `wait`, `pause`, `resume`. */
+export function addBatchCommands(program: Command, context: Context): void {
+  const batch = program.command('batch').description('follow the lists of `task submit --from`');
+  withPages(batch.command('list').description('list batches, the newest first'))
+    .addHelpText('after', example('quorate batch list'))
+    .action(async (flags: PageFlags, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', '/v1/batches', { query: { ...flags, consistency: settings.consistency } });
+      const { items, cursor } = pageWith(batchSchema).parse(answer);
+      printer.rows(answer, items, ['BATCH', 'TYPE', 'QUEUE', 'STATE', 'ENDED', 'FAILED', 'COST', 'CREATED'], (item) => [
+        item.id,
+        item.type,
+        item.queue,
+        item.paused ? 'paused' : item.state,
+        `${endedIn(item)}/${item.total}`,
+        String(failedIn(item)),
+        pairsText(item.usage) || '-',
+        item.createdAt,
+      ]);
+      printer.more(cursor);
+    });
+  const add = (verb: string, description: string, action: (id: string, session: Session) => Promise<void>): Command =>
+    batch
+      .command(verb)
+      .description(description)
+      .argument('<id>')
+      .addHelpText('after', example(`quorate batch ${verb} spring`))
+      .action((id: string, _flags: unknown, command: Command) => action(id, openSession(command, context)));
+  add('get', 'show the counts and the cost of a batch', async (id, session) => show(await readBatch(id, session), session));
+  add('wait', 'wait until all its rows have ended; exit 1 if one fails', awaitBatch);
+  add('pause', 'start no further rows; running ones go on', steer('/pause'));
+  add('resume', 'let its rows start again', steer('/resume'));
+}
+
+const steer =
+  (path: string) =>
+  async (id: string, { http, printer }: Session): Promise<void> => {
+    const answer = await http.request('POST', batchPath(id, path), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
+    printer.value(answer, () => summaryOf(batchSchema.parse(answer)));
+  };
+
+function show(batch: BatchAnswer, { printer }: Session): void {
+  const facts = factLines([
+    ['type', batch.type],
+    ['queue', batch.queue],
+    ['columns', batch.columns.join(', ')],
+    ['created', batch.createdAt],
+    ['start', batch.startAt],
+    ['ended', batch.endedAt],
+  ]);
+  printer.value(batch, () => [summaryOf(batch), ...facts].join('\n'));
+}

@@ -1,0 +1,114 @@
+import { taskArgument } from '../../../src/core/ids.ts';
+import { spanText } from '../../../src/tasks/gates/gate.ts';
+import { type BatchAnswer, readBatch } from '../../cli/answers/batches.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
+import { pairsText } from '../../cli/facts.ts';
+import { pause } from '../../cli/http.ts';
+import { visible } from '../../cli/output.ts';
+import type { Session } from '../../cli/session.ts';
+import { count } from '../explain/explanations.ts';
+
+/** Time between two looks at a batch, and between two lines in a log. */
+const [lookMs, logMs] = [250, 10_000];
+/** The pace is that of so many last changes. */
+const maxSamples = 200;
+
+export const failedIn = ({ counts }: BatchAnswer): number => counts.dead + counts.expired;
+export const endedIn = (batch: BatchAnswer): number => batch.counts.succeeded + batch.counts.cancelled + failedIn(batch);
+
+export function bar(done: number, all: number, width = 30): string {
+  const filled = Math.floor((width * done) / all);
+  return `[${'#'.repeat(filled)}${' '.repeat(width - filled)}] ${done}/${all}`;
+}
+
+/** Returns for example `submitted 3 tasks, 197 existed`. */
+export const submittedText = (created: number, existed: number): string =>
+  `submitted ${count(created, 'task')}${existed === 0 ? '' : `, ${existed} existed`}`;
+
+const countsText = (counts: Readonly<Record<string, number>>): string =>
+  Object.entries(counts)
+    .flatMap(([name, rows]) => (rows === 0 ? [] : `${rows} ${name}`))
+    .join(', ');
+
+/** Returns for example `batch spring: 198 succeeded, 2 dead; cost usd=3.1`. */
+export function summaryOf({ id, counts, total, submitted, usage, paused }: BatchAnswer): string {
+  const cost = pairsText(usage);
+  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${cost && `; cost ${cost}`}`;
+}
+
+/** Shows how far a batch is on stderr: as one line that changes on a terminal, and otherwise as a line now and then. */
+export class ProgressLine {
+  readonly #context: Pick<Context, 'err' | 'stderrIsTerminal'>;
+  readonly #samples: { readonly ms: number; readonly ended: number }[] = [];
+  #shown: { readonly ms: number; readonly text: string } | undefined;
+
+  constructor(context: Pick<Context, 'err' | 'stderrIsTerminal'>) {
+    this.#context = context;
+  }
+
+  show(batch: BatchAnswer, nowMs = performance.now()): void {
+    const { running, cancelled } = batch.counts;
+    const parts = [
+      bar(endedIn(batch), batch.total, 20),
+      countsText({ failed: failedIn(batch), cancelled, running }),
+      this.#outlook(batch, nowMs),
+      pairsText(batch.usage),
+    ];
+    this.write(parts.filter((part) => part !== '').join('  '), nowMs);
+  }
+
+  write(text: string, ms = performance.now()): void {
+    const { err, stderrIsTerminal } = this.#context;
+    if (this.#shown !== undefined && (text === this.#shown.text || (!stderrIsTerminal && ms < this.#shown.ms + logMs))) return;
+    // Wrapping is turned off meanwhile, because only the last line of a wrapped text could be overwritten.
+    err(stderrIsTerminal ? `\r\u001b[K\u001b[?7l${visible(text)}\u001b[?7h` : `${visible(text)}\n`);
+    this.#shown = { ms, text };
+  }
+
+  /** Makes room for other output. */
+  end(): void {
+    if (this.#shown !== undefined && this.#context.stderrIsTerminal) this.#context.err('\n');
+    this.#shown = undefined;
+  }
+
+  #outlook(batch: BatchAnswer, ms: number): string {
+    const ended = endedIn(batch);
+    const last = this.#samples.at(-1);
+    // The time before the first start says nothing about the pace, nor does that before a pause or a retry.
+    if (batch.paused || ended + batch.counts.running === 0 || ended < (last?.ended ?? 0)) this.#samples.length = 0;
+    if (this.#samples.at(-1)?.ended !== ended && this.#samples.push({ ms, ended }) > maxSamples) this.#samples.shift();
+    const [first] = this.#samples;
+    if (batch.paused) return 'paused';
+    if (first === undefined || ended === first.ended || batch.state === 'ended') return '';
+    return `${spanText(Math.max(1000, ((batch.total - ended) * (ms - first.ms)) / (ended - first.ended)))} left`;
+  }
+}
+
+/** The time at which a wait that begins now ends: never, without --timeout. */
+export const endOfWait = ({ settings }: Session): number => performance.now() + (settings.givenTimeoutMs ?? Infinity);
+
+/** Waits until a batch has ended, and prints it. @throws CliError unless all its rows have succeeded. */
+export async function awaitBatch(
+  id: string,
+  session: Session,
+  line = new ProgressLine(session.context),
+  endMs = endOfWait(session),
+): Promise<void> {
+  const batch = await followed(id, session, line, endMs).finally(() => line.end());
+  session.printer.value(batch, () => summaryOf(batch));
+  const { total, counts } = batch;
+  if (counts.succeeded === total) return;
+  const named = `--batch ${taskArgument(id)}`;
+  const next = `see \`quorate task results ${named}\`${failedIn(batch) > 0 ? `, then \`quorate task retry ${named}\`` : ''}`;
+  throw new CliError(exitCodes.error, `${total - counts.succeeded} of ${total} tasks did not succeed`, next);
+}
+
+async function followed(id: string, session: Session, line: ProgressLine, endMs: number): Promise<BatchAnswer> {
+  for (; ; await pause(lookMs, session.context.interrupt)) {
+    const batch = await readBatch(id, session);
+    line.show(batch);
+    if (batch.state === 'ended') return batch;
+    if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `batch ${id} is still ${batch.state}`);
+  }
+}

@@ -1,0 +1,107 @@
+import { feedRows, type PayloadList, roomWaitMs } from '../../../src/client/calls/row-feed.ts';
+import { submittedRowsAnswer } from '../../../src/contract/answers/batches.ts';
+import { lenient } from '../../../src/contract/lenient.ts';
+import { taskArgument } from '../../../src/core/ids.ts';
+import { batchPath } from '../../cli/answers/batches.ts';
+import { CliError, exitCodes, withStep } from '../../cli/errors.ts';
+import { ApiError, pause } from '../../cli/http.ts';
+import type { Session } from '../../cli/session.ts';
+import { withListFile } from './input/list-file.ts';
+import { type InputFlags, payloadsIn } from './input/payloads.ts';
+import { awaitBatch, bar, endOfWait, ProgressLine, submittedText } from './progress.ts';
+
+const answerSchema = lenient(submittedRowsAnswer);
+/** The pause before rows are offered again to a cluster without room. */
+const fullMs = 200;
+
+export interface BatchOrder extends InputFlags {
+  readonly from: string;
+  readonly id: string;
+  /** The fields of all rows. */
+  readonly task: object;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly wait: boolean;
+  /** How long the queue may stay full. */
+  readonly roomMs: number;
+}
+
+/** Submits a task for each row of a file that the batch doesn't have yet. */
+export async function submitBatch(order: BatchOrder, session: Session): Promise<void> {
+  const { context, printer } = session;
+  const { id, wait } = order;
+  const [line, endMs] = [new ProgressLine(context), endOfWait(session)];
+  try {
+    const { total, existed } = await withListFile(order.from, context, async (file) => {
+      const list = await payloadsIn(file, order, (text) => printer.note(text));
+      return { total: list.total, existed: await new Feeder(order, session, line, endMs).feed(list).finally(() => line.end()) };
+    });
+    const text = `batch ${id}: ${submittedText(total - existed, existed)}`;
+    if (wait) {
+      printer.note(text);
+      await awaitBatch(id, session, line, endMs);
+    } else printer.value({ id, submitted: total, refused: 0, existed }, () => text);
+  } catch (error) {
+    throw error instanceof CliError ? withAdvice(error, id) : error;
+  }
+}
+
+function withAdvice(error: CliError, id: string): CliError {
+  const { exitCode, message } = error;
+  if (error instanceof ApiError && error.code === 'id_conflict')
+    return new CliError(exitCode, message, 'choose another --id; with the same one, rows can only be added at the end');
+  if (exitCode !== exitCodes.interrupted && exitCode !== exitCodes.timeout && exitCode !== exitCodes.unavailable) return error;
+  return withStep(error, `submitted rows go on; run the same command with --id ${taskArgument(id)} to continue`);
+}
+
+/** Sends the rows as fast as their queue takes them. */
+class Feeder {
+  readonly #order: BatchOrder;
+  readonly #session: Session;
+  readonly #line: ProgressLine;
+  readonly #endMs: number;
+  readonly #noted = new Set<string>();
+
+  constructor(order: BatchOrder, session: Session, line: ProgressLine, endMs: number) {
+    this.#order = order;
+    this.#session = session;
+    this.#line = line;
+    this.#endMs = endMs;
+  }
+
+  /** Returns how many rows the batch had before. */
+  async feed(list: PayloadList): Promise<number> {
+    let [sent, existed] = [0, 0];
+    for await (const { batch, ...taken } of feedRows(list, (part) => this.#send(part))) {
+      sent += taken.created + taken.existed;
+      existed += taken.existed;
+      if (batch.startAt !== undefined) this.#noteOnce(`It starts at ${batch.startAt}`);
+      if (sent === list.total) break;
+      if (this.#order.wait && performance.now() >= this.#endMs)
+        throw new CliError(exitCodes.timeout, `batch ${batch.id} is still submitting`);
+      if (this.#order.wait) this.#line.show(batch);
+      else this.#line.write(`${bar(sent, list.total)} submitted`);
+    }
+    return existed;
+  }
+
+  async #send(part: object) {
+    const { id, task, headers, roomMs } = this.#order;
+    const { http, context } = this.#session;
+    const request = { body: { ...part, task }, headers, waitMs: Math.min(roomWaitMs, roomMs) };
+    for (const endMs = Math.min(this.#endMs, performance.now() + roomMs); ; await pause(fullMs, context.interrupt)) {
+      try {
+        return answerSchema.parse(await http.persistent('POST', batchPath(id, '/rows'), request, 'outage'));
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.code !== 'overloaded' || performance.now() >= endMs) throw error;
+        this.#noteOnce('Waiting for room, so keep this command running', `: ${error.message}`);
+      }
+    }
+  }
+
+  #noteOnce(text: string, detail = ''): void {
+    if (this.#noted.has(text)) return;
+    this.#noted.add(text);
+    this.#line.end();
+    this.#session.printer.note(text + detail);
+  }
+}

@@ -1,0 +1,96 @@
+import { randomUUID } from 'node:crypto';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { hashedPart } from '../../../src/core/cell.ts';
+import { isTaskId } from '../../../src/core/ids.ts';
+import { taskStates } from '../../../src/tasks/task.ts';
+import { keyword, wholeNumber } from '../../cli/arguments.ts';
+import { askedCell } from '../../cli/cells.ts';
+import type { Context } from '../../cli/context.ts';
+import { usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
+import type { InputFlags } from '../batch/input/payloads.ts';
+import { awaitBatch } from '../batch/progress.ts';
+import type { ResultFlags } from '../batch/results.ts';
+import { submitMany } from './submit-many.ts';
+import { taskList } from './task-file.ts';
+import { taskFieldsOf, type TaskFlags, traceHeaders } from './task-flags.ts';
+
+// `task submit --from` and `task results`. Their parsers are imported late, so that other commands start without them.
+
+export interface SubmitFlags extends TaskFlags, InputFlags {
+  readonly from?: string;
+  readonly id?: string;
+  readonly after?: readonly string[] | undefined;
+  readonly at?: string;
+  readonly wait?: boolean;
+  readonly waitForRoom?: number;
+}
+
+function delimiterNamed(text: string): string {
+  if (text === '\\t' || keyword(text) === 'tab') return '\t';
+  if (!/^[^"\r\n]$/.test(text)) throw new InvalidArgumentError('Expected one character, or tab.');
+  return text;
+}
+
+export const withInputFlags = (command: Command): Command =>
+  command
+    .addOption(new Option('--format <format>', 'of the file (default: by its name and content)').choices(['csv', 'text', 'json']))
+    .option('--delimiter <character>', 'between the cells of a table, or tab (default: detected)', delimiterNamed)
+    .option('--header-line <n>', "the line with the names of a table's columns (default: detected)", wholeNumber(1, 1000));
+
+/** With cells, a batch needs a part in braces: that of its predecessors, if it has any. */
+async function drawnBatchId(after: SubmitFlags['after'], session: Session): Promise<string> {
+  const drawn = randomUUID().slice(-12);
+  const [first] = after ?? [];
+  const id = (await askedCell(session)) === undefined ? drawn : first === undefined ? `{${drawn}}` : `{${hashedPart(first)}}${drawn}`;
+  // At once, because the command may be killed.
+  session.printer.note(`The batch gets --id ${id}`);
+  return id;
+}
+
+/** Submits the rows of a file as payloads of one type. */
+export async function submitPayloads(type: string, from: string, flags: SubmitFlags, session: Session): Promise<void> {
+  const { from: _from, id, wait = false, waitForRoom: roomMs = Infinity, at: startAt, format, delimiter, headerLine, ...fields } = flags;
+  if (fields.payload !== undefined) throw usageError('--from goes with no --payload, because each row is one', 'add its fields as columns');
+  const task = { type, ...(await taskFieldsOf(fields, session.context)), startAt };
+  const order = { from, task, wait, roomMs, format, delimiter, headerLine, headers: traceHeaders(session.context) };
+  const { submitBatch } = await import('../batch/submit.ts');
+  await submitBatch({ ...order, id: id ?? (await drawnBatchId(flags.after, session)) }, session);
+}
+
+/** Submits a file of whole tasks. They form a batch if the user names or awaits it. */
+export async function submitWholeTasks(from: string, flags: SubmitFlags, session: Session): Promise<void> {
+  if (Object.keys(flags).some((flag) => !['from', 'id', 'wait'].includes(flag)))
+    throw usageError(
+      'without a type, --from goes with no flag of a task',
+      "write each task's fields in its line of the file, or name the type of all",
+    );
+  if (flags.wait === true && (await askedCell(session)) !== undefined)
+    throw usageError('with cells, --wait needs a type, because whole tasks may go to any cell', 'leave out --wait');
+  const { readLongList } = await import('../../cli/document.ts');
+  const items = await readLongList(from, taskList, session.context);
+  const batch = flags.id ?? (flags.wait === true ? await drawnBatchId(undefined, session) : undefined);
+  const id = batch ?? randomUUID().replaceAll('-', '');
+  await submitMany(items, id, session, batch !== undefined && isTaskId(batch));
+  if (flags.wait === true) await awaitBatch(id, session);
+}
+
+export function addResults(task: Command, context: Context): void {
+  task
+    .command('results')
+    .description("print the rows of a batch with their outcomes, in the input's order; exit 4 if some are missing")
+    .requiredOption('--batch <id>', 'the --id of `task submit --from`')
+    .addOption(new Option('--state <state>', 'only rows in this state').choices([...taskStates, 'missing']))
+    .option('--bom', 'begin with a byte-order mark, by which Excel knows UTF-8')
+    .addHelpText('after', example('quorate task results --batch spring -o csv'))
+    .action(async (flags: ResultFlags, command: Command) => {
+      // No other command knows this format.
+      const isCsv = keyword(command.optsWithGlobals<GlobalFlags>().output ?? context.env['QUORATE_OUTPUT'] ?? '') === 'csv';
+      if (isCsv) task.parent?.setOptionValue('output', 'table');
+      const session = openSession(command, context);
+      const { printResults } = await import('../batch/results.ts');
+      await printResults(flags, isCsv ? 'csv' : session.printer.format, session);
+    });
+}

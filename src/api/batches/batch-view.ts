@@ -1,0 +1,45 @@
+import { hashedPart } from '../../core/cell.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import type { NodeService } from '../../node/service.ts';
+import { upgradeNeeded } from '../../state/versions.ts';
+import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
+import { amountsView, dateOf } from '../views.ts';
+
+type Viewer = Pick<NodeService, 'state' | 'cells'>;
+
+/** @throws QuorateError if this cluster can have no batch with this id. */
+export function checkBatchId(node: Viewer, id: string): void {
+  const { version } = node.state();
+  if (version < versionWith.rows) throw new QuorateError(upgradeNeeded('a batch', versionWith.rows, version));
+  if (node.cells !== undefined && hashedPart(id) === id)
+    throw new QuorateError(failure('invalid_argument', `a batch stays in one cell, so its id needs braces: {${id}}`));
+}
+
+/** @throws QuorateError if there is none. */
+export function batchNamed(node: Viewer, id: string): StoredBatch {
+  const batch = node.state().batches.get(id);
+  if (batch !== undefined) return batch;
+  checkBatchId(node, id);
+  throw new QuorateError(failure('not_found', `there is no batch ${id}`));
+}
+
+export function batchView(batch: StoredBatch) {
+  const { id, type, queue, input, submitted, counts } = batch;
+  const state = stateOfBatch(batch);
+  return {
+    id,
+    state,
+    paused: batch.isPaused,
+    type,
+    queue,
+    columns: input?.columns ?? [],
+    total: input?.total ?? submitted,
+    submitted,
+    counts,
+    usage: amountsView(batch.usage),
+    createdAt: dateOf(batch.createdTs),
+    startAt: dateOf(input?.startTs),
+    endedAt: state === 'ended' ? dateOf(batch.changedTs) : undefined,
+  };
+}

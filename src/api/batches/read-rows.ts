@@ -1,0 +1,134 @@
+import type { Gap } from '../../history/queries.ts';
+import type { NodeService } from '../../node/service.ts';
+import { isRowOf, type StoredBatch } from '../../tasks/batches.ts';
+import type { HistoryRecord } from '../../tasks/history-records.ts';
+import { idOfRow, lastInGroup, rowGroup, rowOf } from '../../tasks/rows.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { durationMsOf, isFailure, type Task } from '../../tasks/task.ts';
+import { spentBy } from '../../tasks/usage.ts';
+import { gapsView } from '../history-views.ts';
+import type { RouteContext } from '../route.ts';
+import { shownJson } from '../text.ts';
+import { amountsView, maxPageText, weightOfTask } from '../views.ts';
+
+type Caller = Pick<RouteContext, 'signal' | 'by'>;
+
+interface FoundRow {
+  readonly task: StoredTask;
+  readonly isArchived: boolean;
+  readonly weight: number;
+}
+
+/** The rows `first <= row <= last`, which arrive in any order. If they outgrow a page, `last` falls. */
+class RowWindow {
+  readonly rows = new Map<number, FoundRow>();
+  readonly #first: number;
+  #last: number;
+  #weight = 0;
+
+  constructor(first: number, last: number) {
+    this.#first = first;
+    this.#last = last;
+  }
+
+  get last(): number {
+    return this.#last;
+  }
+
+  get isComplete(): boolean {
+    return this.rows.size > this.#last - this.#first;
+  }
+
+  /** A later end replaces an earlier one, but nothing replaces a task of the state. */
+  takes(task: Task): boolean {
+    const row = rowOf(task) ?? 0;
+    return row >= this.#first && row <= this.#last && this.rows.get(row)?.isArchived !== false;
+  }
+
+  put(task: StoredTask, isArchived: boolean): void {
+    const [row, weight] = [rowOf(task) ?? 0, weightOfTask(task)];
+    this.#drop(row);
+    this.rows.set(row, { task, isArchived, weight });
+    this.#weight += weight;
+    while (this.#weight > maxPageText && this.#last > this.#first) this.#drop(this.#last--);
+  }
+
+  /** The end of a task that was retried is not its outcome, even if the history has no later one. */
+  onRetried(id: string): void {
+    for (const [row, { task, isArchived }] of this.rows) if (isArchived && task.id === id) this.#drop(row);
+  }
+
+  #drop(row: number): void {
+    this.#weight -= this.rows.get(row)?.weight ?? 0;
+    this.rows.delete(row);
+  }
+}
+
+interface RowRange {
+  readonly after: number;
+  readonly limit: number;
+  /** Spares the history the large parts of other rows. */
+  readonly isWanted?: (summary: Task) => boolean;
+}
+
+/** Reads rows up to the end of their group at most: from the state, and what that lacks from the history. */
+export async function readRows(node: NodeService, batch: StoredBatch, { after, limit, isWanted }: RowRange, { signal, by }: Caller) {
+  const window = new RowWindow(after + 1, Math.min(after + limit, lastInGroup(after + 1), batch.submitted));
+  for (const task of node.state().tasks.rowsFrom(batch, after + 1)) {
+    if (!window.takes(task)) break;
+    window.put(task, false);
+  }
+  const where = (record: HistoryRecord): boolean =>
+    record.kind === 'end'
+      ? isRowOf(batch, record.task) && window.takes(record.task) && isWanted?.(record.task) !== false
+      : record.kind === 'retried';
+  const visit = (record: HistoryRecord): 'next' => {
+    if (record.kind === 'retried') window.onRetried(record.id);
+    else if (record.kind === 'end' && where(record)) window.put(record.task, true);
+    return 'next';
+  };
+  const lookup = { key: rowGroup(batch.id, after + 1), order: 'oldest', full: true, since: batch.createdTs, where } as const;
+  const gaps: readonly Gap[] = window.isComplete ? [] : (await node.history.lookup(lookup, visit, { signal, by })).gaps;
+  return { rows: window.rows, last: window.last, gaps };
+}
+
+export const cursorAfter = (row: number, { submitted }: StoredBatch): string | undefined => (row < submitted ? String(row) : undefined);
+
+interface RowsQuery {
+  readonly state?: string | undefined;
+  readonly cursor: number;
+  readonly limit: number;
+}
+
+export async function pageOfRows(
+  node: NodeService,
+  batch: StoredBatch,
+  { state, cursor: after, limit }: RowsQuery,
+  caller: Caller,
+): Promise<unknown> {
+  const { rows, last, gaps } = await readRows(node, batch, { after, limit: state === undefined ? limit : Infinity }, caller);
+  const items: object[] = [];
+  let row = after;
+  while (row < last && items.length < limit) {
+    const task = rows.get(++row)?.task;
+    if (state !== undefined && state !== (task?.state ?? 'missing')) continue;
+    items.push(task === undefined ? { row, id: batch.input && idOfRow(batch.id, row), state: 'missing' } : rowView(row, task));
+  }
+  return { items, cursor: cursorAfter(row, batch), gaps: gapsView(gaps) };
+}
+
+function rowView(row: number, task: StoredTask): object {
+  const { id, state, attempt: attempts } = task;
+  const spent = spentBy(task);
+  return {
+    row,
+    id,
+    state,
+    payload: shownJson(task.payload),
+    result: task.result === undefined ? undefined : shownJson(task.result),
+    error: task.error ?? (isFailure(state) && task.cancelReason !== 'client' ? task.history.at(-1)?.reason : undefined),
+    attempts,
+    durationMs: durationMsOf(task),
+    usage: spent && amountsView(spent),
+  };
+}

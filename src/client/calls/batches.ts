@@ -1,0 +1,120 @@
+import { failure, type FailureCode, QuorateError } from '../../core/errors.ts';
+import { maxPayloadLength } from '../../state/bounds.ts';
+import type { BatchState, RowCounts } from '../../tasks/batches.ts';
+import type { FailedState, TaskState } from '../../tasks/task.ts';
+import { inPath, jsonOf } from '../arguments.ts';
+import { pause } from '../timers.ts';
+import type { CallOptions, ReadOptions, TaskSubmission, Usage } from '../types.ts';
+import { patientReadMs, type Requester } from './requester.ts';
+import { ColumnFinder, feedRows, roomWaitMs, type TakenRows } from './row-feed.ts';
+
+export interface BatchRecord {
+  readonly id: string;
+  readonly state: BatchState;
+  readonly paused: boolean;
+  readonly type: string;
+  readonly queue: string;
+  /** The fields of its payloads, in the input's order. */
+  readonly columns: readonly string[];
+  /** Rows of the input, and those that have become tasks. */
+  readonly total: number;
+  readonly submitted: number;
+  readonly counts: RowCounts;
+  /** Of all attempts. */
+  readonly usage: Usage;
+  readonly createdAt: string;
+  readonly startAt?: string;
+  readonly endedAt?: string;
+}
+
+export interface RowRecord {
+  /** From 1. */
+  readonly row: number;
+  readonly id?: string;
+  /** `missing`: it has ended, and neither the state nor the history has it. */
+  readonly state: TaskState | 'missing';
+  readonly payload?: unknown;
+  readonly result?: unknown;
+  readonly error?: string;
+  readonly attempts?: number;
+  /** Of its last attempt. */
+  readonly durationMs?: number;
+  /** Of all its attempts. */
+  readonly usage?: Usage;
+}
+
+export interface ChangedRows {
+  readonly changed: number;
+  readonly refused: readonly { readonly id?: string; readonly code: FailureCode; readonly detail: string }[];
+}
+
+type SharedFields = Omit<TaskSubmission, 'id' | 'payload'>;
+type Abortable = Pick<CallOptions, 'signal'>;
+
+/** Time between two looks at a batch that is awaited. */
+const lookMs = 500;
+
+const pathOf = (id: string, rest = ''): string => `/v1/batches/${inPath(id)}${rest}`;
+
+export const batchCalls = (via: Requester) => ({
+  /**
+   * Submits a task for each payload, with the ids `ID-1`, `ID-2` and so on. It waits while the queue is full or no node
+   * answers. A repeat submits only what is missing. @throws QuorateError `id_conflict` if earlier rows differ.
+   */
+  submit: (id: string, task: SharedFields, payloads: Iterable<unknown>, options: Abortable = {}): Promise<BatchRecord> =>
+    submit(via, id, task, [...payloads], options),
+  get: (id: string, options: ReadOptions = {}): Promise<BatchRecord> => via.get(pathOf(id), options),
+  /** The newest first. */
+  list: (options: ReadOptions = {}): AsyncGenerator<BatchRecord> => via.list('/v1/batches', options),
+  /** Waits until all rows have ended, however long it takes and even if nodes fail meanwhile. */
+  async wait(id: string, { signal }: Abortable = {}): Promise<BatchRecord> {
+    for (;;) {
+      const batch = await via.patiently(signal, () => via.get<BatchRecord>(pathOf(id), { signal, timeoutMs: patientReadMs }));
+      if (batch.state === 'ended') return batch;
+      await pause(via.surroundings, lookMs, signal, via.closed);
+    }
+  },
+  /** The rows in their order. @throws QuorateError `unavailable` after the last one, if the history has gaps. */
+  results: (id: string, { state, ...options }: ReadOptions & { readonly state?: RowRecord['state'] } = {}): AsyncGenerator<RowRecord> =>
+    via.list(pathOf(id, '/rows'), options, { state }),
+  /** Requeues the rows in these states, by default the dead and expired ones. */
+  retry: (id: string, { states, ...options }: CallOptions & { readonly states?: readonly FailedState[] } = {}): Promise<ChangedRows> =>
+    changeAll(via, pathOf(id, '/retry'), { states }, options),
+  /** Cancels the unfinished rows, and stops a submission that is under way. */
+  cancel: (id: string, options: CallOptions = {}): Promise<ChangedRows> => changeAll(via, pathOf(id, '/cancel'), {}, options),
+  pause: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/pause'), {}, options),
+  resume: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/resume'), {}, options),
+});
+
+async function submit(
+  via: Requester,
+  id: string,
+  task: SharedFields,
+  payloads: readonly unknown[],
+  { signal }: Abortable,
+): Promise<BatchRecord> {
+  const found = new ColumnFinder();
+  for (const [at, payload] of payloads.entries()) {
+    jsonOf(`payload of row ${at + 1}`, payload, maxPayloadLength);
+    found.add(payload);
+  }
+  const send = (part: object): Promise<TakenRows & { readonly batch: BatchRecord }> =>
+    via.patiently(signal, () => via.send('POST', pathOf(id, '/rows'), { ...part, task }, { signal }, { wait: roomWaitMs }));
+  let last: BatchRecord | undefined;
+  for await (const { batch } of feedRows({ columns: found.columns, total: payloads.length, payloads }, send)) last = batch;
+  if (last === undefined) throw new QuorateError(failure('invalid_argument', 'a batch needs at least one payload'));
+  return last;
+}
+
+async function changeAll(via: Requester, path: string, body: object, options: CallOptions): Promise<ChangedRows> {
+  const refused: ChangedRows['refused'][number][] = [];
+  let changed = 0;
+  let cursor: string | undefined;
+  do {
+    const page: ChangedRows & { readonly cursor?: string } = await via.send('POST', path, { ...body, cursor }, options);
+    changed += page.changed;
+    refused.push(...page.refused);
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+  return { changed, refused };
+}

@@ -1,0 +1,67 @@
+import { isObject } from '../../core/object-of.ts';
+import { inputBounds } from '../../state/bounds.ts';
+import { maxTasksPerCommand } from '../../tasks/task.ts';
+
+/** Bytes of payloads from which a request is full. With one more, and the columns, it has under 1 MiB. */
+const fullBytes = 400_000;
+
+/** How long one request waits for room in the queue. */
+export const roomWaitMs = 1000;
+
+export interface PayloadList {
+  readonly columns: readonly string[];
+  readonly total: number;
+  readonly payloads: Iterable<unknown> | AsyncIterable<unknown>;
+}
+
+export interface TakenRows {
+  readonly created: number;
+  readonly existed: number;
+  readonly cursor: string;
+}
+
+/** Sends a list to `POST /v1/batches/ID/rows` part by part, and yields each answer. A node may take less. */
+export async function* feedRows<Answer extends TakenRows>(
+  { columns, total, payloads }: PayloadList,
+  send: (part: object) => Promise<Answer>,
+): AsyncGenerator<Answer> {
+  let cursor: string | undefined;
+  for await (const part of partsOf(payloads))
+    while (part.length > 0) {
+      const answer = await send({ columns, total, payloads: part, cursor });
+      part.splice(0, answer.existed + answer.created);
+      cursor = answer.cursor;
+      yield answer;
+    }
+}
+
+async function* partsOf(payloads: PayloadList['payloads']): AsyncGenerator<unknown[]> {
+  let part: unknown[] = [];
+  let bytes = 0;
+  for await (const payload of payloads) {
+    bytes += Buffer.byteLength(JSON.stringify(payload ?? null));
+    if (part.push(payload) < maxTasksPerCommand && bytes < fullBytes) continue;
+    yield part;
+    [part, bytes] = [[], 0];
+  }
+  yield part;
+}
+
+export const fitAsColumns = (names: readonly string[]): boolean =>
+  names.length <= inputBounds.columns && names.join('').length <= inputBounds.columnText;
+
+/** Collects the fields of payloads in the order in which they appear. */
+export class ColumnFinder {
+  /** Undefined once the payloads make no table: one is no object, or they have too many fields. */
+  #names: Set<string> | undefined = new Set();
+
+  get columns(): readonly string[] {
+    return [...(this.#names ?? [])];
+  }
+
+  add(payload: unknown): void {
+    const known = this.#names?.size;
+    if (isObject(payload)) for (const name of Object.keys(payload)) this.#names?.add(name);
+    if (!isObject(payload) || (this.#names?.size !== known && !fitAsColumns(this.columns))) this.#names = undefined;
+  }
+}

@@ -1,0 +1,61 @@
+import * as z from 'zod';
+import { batchStates } from '../../tasks/batches.ts';
+import { taskStates } from '../../tasks/task.ts';
+import { gapsAnswer } from '../history.ts';
+import { answerParts } from './parts.ts';
+import { refusalAnswer } from './tasks.ts';
+
+const { text, count, date, ms, named, pageOf } = answerParts;
+
+const usage = z.record(text, z.number());
+
+export const batchAnswer = named(
+  'Batch',
+  z.object({
+    id: text,
+    state: z.enum(batchStates).describe('submitting: rows have yet to arrive; ended: all have ended'),
+    paused: z.boolean(),
+    type: text.describe('of its first row'),
+    queue: text.describe('of its first row'),
+    columns: z.array(text).describe("the fields of its payloads, in the input's order; empty if that was no table"),
+    total: count.describe('rows of the input'),
+    submitted: count.describe('rows that have become tasks'),
+    counts: z
+      .object({ waiting: count, running: count, succeeded: count, dead: count, cancelled: count, expired: count })
+      .describe('the submitted rows, also those that have left the state'),
+    usage: usage.describe('of all attempts, by unit'),
+    createdAt: date,
+    startAt: date.optional().describe('no row starts earlier'),
+    endedAt: date.optional(),
+  }),
+);
+export const batchesAnswer = pageOf(batchAnswer.extend({ position: text.describe('the cursor after it') }));
+
+export const rowAnswer = named(
+  'Row',
+  z.object({
+    row: count.describe('from 1'),
+    id: text.optional().describe('of its task'),
+    state: z.enum([...taskStates, 'missing']).describe('missing: it has ended, and neither state nor history has it'),
+    payload: z.unknown().optional(),
+    result: z.unknown().optional(),
+    error: text.optional(),
+    attempts: count.optional(),
+    durationMs: ms.optional().describe('of its last attempt'),
+    usage: usage.optional().describe('of all its attempts'),
+  }),
+);
+export const rowsAnswer = pageOf(rowAnswer).extend({ gaps: gapsAnswer });
+
+export const submittedRowsAnswer = z.object({
+  created: count,
+  existed: count.describe('payloads at the beginning that were submitted before'),
+  cursor: text.describe('send it with the payloads that follow those created and existing'),
+  batch: batchAnswer,
+});
+
+export const changedRowsAnswer = z.object({
+  changed: count,
+  refused: z.array(refusalAnswer),
+  cursor: text.optional().describe('repeat the request with it for the next rows; absent after the last'),
+});

@@ -1,0 +1,41 @@
+import * as z from 'zod';
+import { inputBounds } from '../../state/bounds.ts';
+import { failedStates, maxTasksPerCommand, taskStates } from '../../tasks/task.ts';
+import { requestParts } from './parts.ts';
+import { taskBody, taskLabelsBody } from './tasks.ts';
+
+const { name, taskName, whole, count, consistency, limit, cursor } = requestParts;
+
+/** The number of the last row of the page before. */
+const rowCursor = count(Number.MAX_SAFE_INTEGER).default(0);
+
+export const batchParams = z.strictObject({ id: taskName });
+export const newBatchParams = z.strictObject({ id: taskName.max(inputBounds.idLength) });
+export const batchQuery = z.strictObject({ consistency });
+export const batchesQuery = z.strictObject({ consistency, limit, cursor });
+export const rowsQuery = z.strictObject({ consistency, state: z.enum([...taskStates, 'missing']).optional(), limit, cursor: rowCursor });
+
+export const rowsBody = z.strictObject({
+  task: taskBody.omit({ id: true, payload: true }).describe('the fields of all rows'),
+  columns: z
+    .array(z.string())
+    .max(inputBounds.columns)
+    .refine((names) => names.join('').length <= inputBounds.columnText, `the limit is ${inputBounds.columnText} characters in all`)
+    .default([]),
+  total: whole(1, inputBounds.rows).describe('rows of the whole list'),
+  payloads: z.array(z.unknown()).min(1).max(maxTasksPerCommand),
+  cursor: z
+    .string()
+    .regex(/^\d{1,9}\.\d{1,15}\.[\da-f]{64}$/, 'must be the cursor of the answer before')
+    .optional()
+    .describe('absent for the first payloads of the list, also if they were submitted before'),
+});
+export type RowsRequest = z.infer<typeof rowsBody>;
+
+const selection = z.strictObject({ queue: name.optional(), labels: taskLabelsBody.optional(), cursor: rowCursor });
+export type RowSelection = z.infer<typeof selection>;
+
+export const cancelRowsBody = selection.prefault({});
+export const retryRowsBody = selection
+  .extend({ states: z.array(z.enum(failedStates)).min(1).max(3).default(['dead', 'expired']) })
+  .prefault({});

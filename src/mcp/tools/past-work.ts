@@ -1,0 +1,40 @@
+import { batchAnswer, rowsAnswer } from '../../contract/answers/batches.ts';
+import { endAnswer, endsAnswer } from '../../contract/history.ts';
+import { lenient, pickFields } from '../../contract/lenient.ts';
+import { type Asker, type McpRequest, segment } from '../cluster.ts';
+import { counted, type ToolOutcome } from '../tool.ts';
+
+// The listings of the tool `work` that rest on the history.
+
+const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps').extend({
+  items: pickFields(
+    endAnswer,
+    'id',
+    'type',
+    'title',
+    'queue',
+    'state',
+    'agent',
+    'endedAt',
+    'durationMs',
+    'spent',
+    'error',
+    'retried',
+  ).array(),
+});
+const [batchSchema, rowsSchema] = [lenient(batchAnswer), lenient(rowsAnswer)];
+
+const remarksOn = ({ cursor, gaps }: { readonly cursor?: unknown; readonly gaps?: unknown }): string =>
+  `${cursor === undefined ? '' : ' There may be more: pass the cursor.'}${gaps === undefined ? '' : ' The history has gaps, so some may lack.'}`;
+
+export async function endedWork(ask: Asker, query: McpRequest['query']): Promise<ToolOutcome> {
+  const page = await ask.get(endsSchema, '/v1/history', query);
+  return { text: `${counted(page.items.length, 'piece')} of ended work, the newest first.${remarksOn(page)}`, data: page, rest: 'parts' };
+}
+
+export async function batchWork(ask: Asker, id: string, query: McpRequest['query']): Promise<ToolOutcome> {
+  const path = `/v1/batches/${segment(id)}`;
+  const [batch, page] = await Promise.all([ask.get(batchSchema, path), ask.get(rowsSchema, `${path}/rows`, query)]);
+  const text = `Batch ${id} is ${batch.state}: ${batch.counts.succeeded} of ${counted(batch.total, 'row')} have succeeded.${remarksOn(page)}`;
+  return { text, data: { batch, ...page }, rest: 'parts' };
+}

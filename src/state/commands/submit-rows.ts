@@ -1,0 +1,102 @@
+import { defined } from '../../core/assert.ts';
+import { idOfRow } from '../../tasks/rows.ts';
+import { maxTasksPerCommand } from '../../tasks/task.ts';
+import { admit, routeOf } from '../admission.ts';
+import { inputBounds, maxAfterInCommand } from '../bounds.ts';
+import { command } from '../command.ts';
+import { list, optional, texts, type ValuesOf, where, whole } from '../field.ts';
+import { flawOfTasks } from '../input-rules.ts';
+import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
+import { inputConflict, lackOfBatchRoom, unknownBatch } from '../row-rules.ts';
+import { dateField } from '../schedules.ts';
+import { needsSteps } from '../steps.ts';
+import { type Submission, taskFields } from '../work-fields.ts';
+
+const fields = {
+  /** The one task of which each row is a copy. It has the id of the batch. */
+  tasks: where(
+    list(1, taskFields),
+    ([model]) => model !== undefined && model.task.length <= inputBounds.idLength,
+    `expected one task, with an id of at most ${inputBounds.idLength} characters`,
+  ),
+  columns: texts(inputBounds.columns, 0, inputBounds.columnText),
+  total: whole(1, inputBounds.rows),
+  startTs: optional(dateField),
+  closings: whole(0),
+  /** The number of rows before these. */
+  after: whole(0, inputBounds.rows),
+  rows: list(maxTasksPerCommand, { payload: taskFields.payload, digest: taskFields.digest }),
+};
+type Rows = ValuesOf<typeof fields>;
+
+const modelOf = ({ tasks }: Rows): Submission => defined(tasks[0], 'rows have a model');
+
+/**
+ * Adds the next rows to a batch: all of them, or none. They count only if they follow its last row. So no row runs
+ * twice, even if the state has long forgotten its id.
+ */
+export const submitRows = command({
+  op: 'SubmitRows',
+  number: 84,
+  since: 6,
+  fields,
+  growth: 'data',
+  subject: (rows) => {
+    const { swarm, queue, options } = modelOf(rows);
+    return { swarms: [swarm], queues: [queue], tasks: options?.after ?? [] };
+  },
+  cell: ({ tasks }) => ({ tasks: tasks.flatMap(({ task, options }) => [task, idOfRow(task, 1), ...(options?.after ?? [])]) }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: (given, { rules }) => rules.stepsForOne(modelOf(given)) + given.rows.length * needsSteps,
+  check: ({ tasks }) => flawOfTasks(tasks),
+  submissions: (rows) => submissionsOf(rows, modelOf(rows)),
+  audited: (rows) => ({ taskIds: submissionsOf(rows, modelOf(rows)).map(({ task }) => task) }),
+  apply(machine, given) {
+    const { batches, ts } = machine;
+    const { columns, total, startTs, closings, rows } = given;
+    const model = modelOf(given);
+    const delayMs = startTs === undefined ? model.delayMs : Math.max(0, startTs - ts);
+    const added =
+      obstacleOf(machine, given) ?? admit(machine, submissionsOf(given, { ...model, queue: queueOfRows(machine, model), delayMs }));
+    if ('ok' in added) return added;
+    const batch = batches.get(model.task);
+    if (batch === undefined) return unknownBatch(model.task);
+    const digest = rows.at(-1)?.digest ?? batch.input?.digest ?? '';
+    batches.put({ ...batch, input: { terms: model.digest, digest, columns, total, startTs, closings } });
+    return done;
+  },
+});
+
+/** The rules are asked once for a batch. */
+export const queueOfRows = (tables: Pick<Machine, 'batches' | 'queues' | 'rules' | 'tasks'>, model: Submission): string =>
+  tables.batches.get(model.task)?.queue ?? model.queue ?? routeOf(tables, model).queue;
+
+/** How many copies of this task one command may have. */
+export const maxRowsLike = ({ options }: Submission): number =>
+  Math.min(maxTasksPerCommand, Math.floor(maxAfterInCommand / (options?.after?.length ?? 1)));
+
+function submissionsOf({ after, rows }: Rows, model: Submission) {
+  const shared = { ...model, options: { ...model.options, batch: model.task }, row: 0 };
+  return rows.map(({ payload, digest }, at) => ({
+    ...shared,
+    task: idOfRow(model.task, after + at + 1),
+    payload,
+    digest,
+    row: after + at + 1,
+  }));
+}
+
+function obstacleOf(machine: Machine, given: Rows): CommandOutcome | undefined {
+  const { tasks, batches } = machine;
+  const { total, closings, after, rows } = given;
+  const model = modelOf(given);
+  const batch = batches.get(model.task);
+  const conflict = batch === undefined ? lackOfBatchRoom(machine, 1) : inputConflict(batch, model.digest, total, closings);
+  if (conflict !== undefined) return conflict;
+  if (after !== (batch?.submitted ?? 0)) return refused('version_mismatch', `row ${after + 1} is not the next one of the batch`);
+  const most = Math.min(maxRowsLike(model), total - after);
+  if (rows.length > most) return refused('too_large', `${rows.length} rows; the limit is ${most}`);
+  const taken = rows.map((_, at) => idOfRow(model.task, after + at + 1)).find((id) => (tasks.get(id) ?? tasks.purged(id)) !== undefined);
+  return taken && refused('id_conflict', `the task id ${taken} stands for another task`);
+}

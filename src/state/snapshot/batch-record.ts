@@ -1,0 +1,55 @@
+import type { BatchInput, RowCounts, StoredBatch } from '../../tasks/batches.ts';
+import { asAmounts, asNumber, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+
+export const writeBatch = ({ input, counts, ...batch }: StoredBatch): SnapshotRecord => [
+  'batch',
+  batch.id,
+  batch.type,
+  batch.queue,
+  batch.swarm ?? null,
+  input === undefined ? null : [input.terms, input.digest, input.columns, input.total, input.startTs ?? null, input.closings],
+  batch.submitted,
+  [counts.waiting, counts.running, counts.succeeded, counts.dead, counts.cancelled, counts.expired],
+  [...batch.usage],
+  batch.isPaused,
+  batch.closings,
+  batch.revivals,
+  batch.createdIndex,
+  batch.createdTs,
+  batch.changedTs,
+];
+
+export const readBatch = (fields: RecordFields): StoredBatch => ({
+  id: fields.text(),
+  type: fields.text(),
+  queue: fields.text(),
+  swarm: fields.maybe(asText),
+  input: fields.within(readInput),
+  submitted: fields.number(),
+  counts: readCounts(new RecordFields(fields.list())),
+  usage: asAmounts(fields),
+  isPaused: fields.boolean(),
+  closings: fields.number(),
+  revivals: fields.number(),
+  createdIndex: fields.number(),
+  createdTs: fields.number(),
+  changedTs: fields.number(),
+});
+
+const readInput = (fields: RecordFields): BatchInput => ({
+  terms: fields.text(),
+  digest: fields.text(),
+  columns: fields.texts(),
+  total: fields.number(),
+  startTs: fields.maybe(asNumber),
+  closings: fields.number(),
+});
+
+const readCounts = (fields: RecordFields): RowCounts => ({
+  waiting: fields.number(),
+  running: fields.number(),
+  succeeded: fields.number(),
+  dead: fields.number(),
+  cancelled: fields.number(),
+  expired: fields.number(),
+});

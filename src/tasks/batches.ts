@@ -1,0 +1,191 @@
+import type { LogIndex } from '../core/ids.ts';
+import { byText } from '../core/text-order.ts';
+import { SortedList } from '../registry/sorted-list.ts';
+import { rowOf } from './rows.ts';
+import type { Run } from './runs.ts';
+import type { Amounts, Task, TaskState } from './task.ts';
+
+export const batchStates = ['submitting', 'running', 'ended'] as const;
+export type BatchState = (typeof batchStates)[number];
+
+export type RowCounts = Readonly<Record<'waiting' | 'running' | 'succeeded' | 'dead' | 'cancelled' | 'expired', number>>;
+
+const countedAs: Readonly<Record<TaskState, keyof RowCounts>> = {
+  blocked: 'waiting',
+  pending: 'waiting',
+  retry_wait: 'waiting',
+  assigned: 'running',
+  running: 'running',
+  cancelling: 'running',
+  succeeded: 'succeeded',
+  dead: 'dead',
+  cancelled: 'cancelled',
+  expired: 'expired',
+};
+
+/** The list of payloads from which a batch is made. */
+export interface BatchInput {
+  /** Digest of the fields that all rows share. */
+  readonly terms: string;
+  /** Digest of the last submitted row, which covers all rows before it. */
+  readonly digest: string;
+  readonly columns: readonly string[];
+  readonly total: number;
+  readonly startTs: number | undefined;
+  /** `closings` of the batch when its last rows arrived. After a further one, the others are no longer expected. */
+  readonly closings: number;
+}
+
+/** A batch. Its size doesn't depend on its rows, and it outlasts them. It is replaced, and never changes. */
+export interface StoredBatch {
+  readonly id: string;
+  readonly type: string;
+  readonly queue: string;
+  /** Undefined unless all rows are for one swarm. */
+  readonly swarm: string | undefined;
+  /** Undefined for a batch of whole tasks. */
+  readonly input: BatchInput | undefined;
+  /** `submitted = sum(counts)`. */
+  readonly submitted: number;
+  readonly counts: RowCounts;
+  readonly usage: Amounts;
+  readonly isPaused: boolean;
+  /** How often it was cancelled. A submission that began before the last time adds no more rows. */
+  readonly closings: number;
+  /** Rows that came back from the history. What was read there before the last one may be stale. */
+  readonly revivals: number;
+  readonly createdIndex: LogIndex;
+  readonly createdTs: number;
+  /** When `counts` last changed. */
+  readonly changedTs: number;
+}
+
+/** Limit of the units in the usage of a batch. Each attempt may name others. */
+const maxUnits = 16;
+
+const isIdle = ({ counts }: StoredBatch): boolean => counts.waiting + counts.running === 0;
+
+export function stateOfBatch(batch: StoredBatch): BatchState {
+  if (batch.input?.closings === batch.closings && batch.submitted < batch.input.total) return 'submitting';
+  return isIdle(batch) ? 'ended' : 'running';
+}
+
+/** False for the tasks of an earlier batch with the same id. */
+export const isRowOf = (batch: StoredBatch, task: Task): boolean =>
+  task.extras?.batch === batch.id && task.createdIndex >= batch.createdIndex;
+
+/** The batches, oldest first. The transitions of tasks keep their figures up to date, run by run. */
+export class Batches {
+  readonly #all = new Map<string, StoredBatch>();
+  /** Batches without unfinished rows. Only these are ever removed. */
+  readonly #idle = new SortedList<StoredBatch>((a, b) => a.changedTs - b.changedTs || byText(a.id, b.id));
+  #memory = 0;
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** Number of batches with unfinished rows. */
+  get busy(): number {
+    return this.#all.size - this.#idle.size;
+  }
+
+  /** Approximate bytes. */
+  get memory(): number {
+    return this.#memory;
+  }
+
+  get longestIdle(): StoredBatch | undefined {
+    return this.#idle.first();
+  }
+
+  get(id: string | undefined): StoredBatch | undefined {
+    return id === undefined ? undefined : this.#all.get(id);
+  }
+
+  all(): Iterable<StoredBatch> {
+    return this.#all.values();
+  }
+
+  put(batch: StoredBatch): void {
+    const before = this.#all.get(batch.id);
+    if (before !== undefined && isIdle(before)) this.#idle.delete(before);
+    if (isIdle(batch)) this.#idle.add(batch);
+    if (before === undefined || before.input !== batch.input)
+      this.#memory += memoryOf(batch) - (before === undefined ? 0 : memoryOf(before));
+    this.#all.set(batch.id, batch);
+  }
+
+  remove(idle: StoredBatch): void {
+    this.#idle.delete(idle);
+    this.#all.delete(idle.id);
+    this.#memory -= memoryOf(idle);
+  }
+
+  /** Counts new tasks. The first row makes its batch. */
+  onAdded(run: Run): void {
+    const [task] = run;
+    const id = task.extras?.batch;
+    if (id === undefined) return;
+    const batch = this.#all.get(id) ?? emptyBatch(id, task);
+    // `onRevived` counts a row that it had before.
+    if ((rowOf(task) ?? 0) <= batch.submitted) return;
+    const counts = { ...batch.counts, waiting: batch.counts.waiting + run.length };
+    const swarm = batch.swarm === task.swarm ? batch.swarm : undefined;
+    this.put({ ...batch, submitted: batch.submitted + run.length, counts, swarm, changedTs: task.createdTs });
+  }
+
+  /** Counts a run that is about to enter this state. */
+  onMoving(run: Run, state: TaskState, ts: number): void {
+    const batch = this.#of(run[0]);
+    if (batch !== undefined) this.#recount(batch, run[0].state, state, run.length, ts);
+  }
+
+  /** Counts a new task that takes the place of a row which had ended in this state. */
+  onRevived(task: Task, was: TaskState): void {
+    const batch = this.#of(task);
+    if (batch !== undefined) this.#recount({ ...batch, revivals: batch.revivals + 1 }, was, task.state, 1, task.createdTs);
+  }
+
+  /** Adds what an attempt has used between two of its reports. */
+  onUsed(task: Task, before: Amounts, now: Amounts): void {
+    const batch = this.#of(task);
+    if (batch === undefined) return;
+    const usage = new Map(batch.usage);
+    for (const [unit, amount] of now)
+      if (usage.has(unit) || usage.size < maxUnits) usage.set(unit, (usage.get(unit) ?? 0) + amount - (before.get(unit) ?? 0));
+    this.put({ ...batch, usage });
+  }
+
+  #of(task: Task): StoredBatch | undefined {
+    const batch = this.get(task.extras?.batch);
+    return batch !== undefined && isRowOf(batch, task) ? batch : undefined;
+  }
+
+  #recount(batch: StoredBatch, from: TaskState, to: TaskState, rows: number, changedTs: number): void {
+    if (countedAs[from] === countedAs[to]) return;
+    const counts = { ...batch.counts };
+    counts[countedAs[from]] -= rows;
+    counts[countedAs[to]] += rows;
+    this.put({ ...batch, counts, changedTs });
+  }
+}
+
+const memoryOf = ({ input }: StoredBatch): number => (input?.columns ?? []).reduce((bytes, name) => bytes + 40 + name.length, 3000);
+
+const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs }: Task): StoredBatch => ({
+  id,
+  type,
+  queue,
+  swarm,
+  input: undefined,
+  submitted: 0,
+  counts: { waiting: 0, running: 0, succeeded: 0, dead: 0, cancelled: 0, expired: 0 },
+  usage: new Map(),
+  isPaused: false,
+  closings: 0,
+  revivals: 0,
+  createdIndex,
+  createdTs,
+  changedTs: createdTs,
+});

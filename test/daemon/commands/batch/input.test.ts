@@ -1,0 +1,103 @@
+import { expect } from 'chai';
+import { bareContext } from '../../../../daemon/cli/context.ts';
+import { messageOf } from '../../../../daemon/cli/errors.ts';
+import { withListFile } from '../../../../daemon/commands/batch/input/list-file.ts';
+import { type InputFlags, payloadsIn } from '../../../../daemon/commands/batch/input/payloads.ts';
+
+function read(content: string | Buffer, name = 'list.csv', flags: InputFlags = {}) {
+  return withListFile('-', bareContext({ out: () => {}, err: () => {}, readStdin: async () => content }), async (file) => {
+    const list = await payloadsIn({ ...file, name }, flags, () => {});
+    const rows: unknown[] = [];
+    for await (const payload of list.payloads) rows.push(payload);
+    return { columns: list.columns, rows };
+  });
+}
+
+const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, 'utf16le');
+
+describe('the payloads of a file', () => {
+  const clean = 'zip,name,price\n00037,Zoë €,"1,5"\n00074,"two\nlines",2\n';
+  const semicolons = 'zip;name;price\n00037;Zoë €;1,5\n00074;"two\nlines";2\n';
+  const rows = [
+    { zip: '00037', name: 'Zoë €', price: '1,5' },
+    { zip: '00074', name: 'two\nlines', price: '2' },
+  ];
+  const ending = (end: string): string => clean.replaceAll(/\n(?!lines)/g, end);
+
+  for (const [form, content, name] of [
+    ['a byte-order mark and CRLF', `\uFEFF${ending('\r\n')}`],
+    ['CR as line ends', ending('\r')],
+    ['Windows-1252', Buffer.from(clean.replace('€', '\u0080'), 'latin1')],
+    ['semicolons and decimal commas', semicolons],
+    ['sep=', `sep=;\n${semicolons}`],
+    ['tabs', semicolons.replaceAll(';', '\t'), 'list.tsv'],
+    ['tabs in UTF-16', utf16(semicolons.replaceAll(';', '\t')), 'list.txt'],
+    ['no name', clean, 'stdin'],
+    ['empty rows', `\n${ending('\n,,\n\n')}`],
+    ['empty columns', ending(',,\n')],
+    ['spaces after commas', clean.replaceAll(/,(?!5)/g, ', ')],
+    ['a title', `Our customers\n${clean}`],
+    ['a title with a comma', `Customers, spring\n\n${semicolons}`],
+    ['a padded title', `Customers;;\nExported:;today;\n;;\n${semicolons}`],
+    ['lines of JSON', rows.map((row) => JSON.stringify(row)).join('\r\n\r\n'), 'stdin'],
+    ['a JSON array', JSON.stringify(rows, undefined, 2), 'list.json'],
+  ] as const)
+    it(`are the same with ${form}`, async () => {
+      expect(await read(content, name)).to.deep.equal({ columns: ['zip', 'name', 'price'], rows });
+    });
+
+  for (const [content, name, expected] of [
+    ['item\n"a, b"\n5" disk\nc;d\n', 'list.csv', [{ item: 'a, b' }, { item: '5" disk' }, { item: 'c;d' }]],
+    ['a,b\r\n\r\n{"c": 1}\r\n 007', 'list.txt', ['a,b', '{"c": 1}', ' 007']],
+    ['[bug] fix it, please\nand this', 'stdin', ['[bug] fix it, please', 'and this']],
+    ['[1,"a\\",]",[2],null]', 'list.json', [1, 'a",]', [2], null]],
+    ['[1]\n[2]\n', 'list.jsonl', [[1], [2]]],
+  ] as const)
+    it(`of ${JSON.stringify(content)} in ${name} stay as they are`, async () => {
+      expect((await read(content, name)).rows).to.deep.equal(expected);
+    });
+
+  it('keep names that objects treat apart', async () => {
+    const found = await read('__proto__,2027,1\na,b,c');
+
+    expect(JSON.stringify(found)).to.equal('{"columns":["__proto__","2027","1"],"rows":[{"1":"c","2027":"b","__proto__":"a"}]}');
+  });
+
+  it('may span the pieces in which they are read', async () => {
+    const long = Array.from({ length: 3 }, () => ({ text: 'é'.repeat(30_001) }));
+
+    expect((await read(JSON.stringify(long), 'stdin')).rows).to.deep.equal(long);
+    expect((await read(['text', ...long.map(({ text }) => text)].join('\n'))).rows).to.deep.equal(long);
+  });
+
+  it("follow the user's word on an ambiguous file", async () => {
+    expect((await read('x;y\na;b,c\n1;2,3', 'stdin', { delimiter: ';', headerLine: 2 })).rows).to.deep.equal([{ a: '1', 'b,c': '2,3' }]);
+  });
+
+  for (const [content, why, name] of [
+    [' \n', 'is empty'],
+    ['a,b\n', 'no rows below its header'],
+    ['PK\u0003\u0004', 'a workbook (xlsx, ods)'],
+    [Buffer.from('d0cf11e0a1b11ae1', 'hex'), 'a workbook (xls)'],
+    ['a\0\0\0', 'is not text'],
+    [Buffer.from('a\n\u00cf\u00f0\u00e8\u00e2\u00e5\u00f2', 'latin1'), 'an encoding other than'],
+    ['a;b,c\n1;2,3', 'delimiter may be "," or ";"'],
+    ['Price\n1,5\n2,5', 'header may be line 1 or line 2'],
+    ['Customers, spring\nzip,name\n1,a', 'header may be line 1 or line 2, which have 2 and 2'],
+    ['Smith, John\nDoe, Jane', 'a table or lines of text', 'stdin'],
+    ['00037,Zoë\n00074,Jo', 'no header'],
+    ['a,b,a\n1,2,3', 'column "a" twice'],
+    ['a,,c\n1,2,3', 'column 2 has a value in line 2'],
+    ['a,b\r\n"1\r\n",2\r\n3,4,5', 'line 4 has 3 cells'],
+    ['a,b\n1,2\n3', 'line 3 has 1 cell'],
+    ['a,b\n1,2\na,b', 'line 3 repeats the header'],
+    ['a,b\n1,2\n3,"x\n4,y', 'not closed, from about line 3'],
+    ['a,b\n1,"x\n2,"y"\n', 'not closed, from about line 2'],
+    ['x'.repeat(300_000), 'the limit is 256 KiB', 'list.txt'],
+    ['{"a":1}\n{"a":', 'line 2 is not JSON', 'stdin'],
+    ['[{"a":1},', "doesn't end with ]", 'stdin'],
+  ] as const)
+    it(`are refused with: ${why}`, async () => {
+      expect(await read(content, name).then(JSON.stringify, messageOf)).to.contain(why);
+    });
+});
