@@ -162,7 +162,7 @@ export function run(options: RunOptions): RunResult {
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
-    hireAdministrator(world, plan);
+    const archivist = hireAdministrator(world, plan);
     schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
     held = expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
@@ -173,6 +173,7 @@ export function run(options: RunOptions): RunResult {
       ({ verdict, violation, times } = heal(world));
       if (verdict === 'ok') court?.voteAgain();
       if (verdict === 'ok') cells?.end();
+      if (verdict === 'ok') archivist?.end();
       world.endAttacks();
       world.pilot?.share();
       if (verdict === 'stuck') invariant = 'liveness';

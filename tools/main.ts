@@ -6,6 +6,7 @@ import { warnOfMemoryFolder } from '../daemon/commands/bench/bench-folder.ts';
 import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addCountsBench } from './counts.ts';
+import { addHistoryBench } from './history.ts';
 import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
@@ -72,6 +73,7 @@ function createTools(main: Context): Command {
     });
   addCountsBench(bench, context, isJson);
   addFootprintBench(bench, context, isJson);
+  addHistoryBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addMcpBench(bench, context, isJson);
   addUpgradeBench(bench, context);

@@ -155,7 +155,8 @@ export const promoteNode = (plan: Plan, signed: PromotionRequest | undefined): P
     };
     const old = await replaceCluster(dataDir, next, { state, index: end.index }, plan.earlierRecoveries);
     // A broken history must not hold up the cluster. The node reports what it lacks as a gap.
-    await continueHistory({ dataDir, clusterId: next.clusterId, formerId: genesis.clusterId }, records, state.history.to).catch(() => {});
+    if (state.history.to > 0)
+      await continueHistory({ dataDir, clusterId: next.clusterId, formerId: genesis.clusterId }, records, state.history.to).catch(() => {});
     return { genesis: next, kept: old, end, lastWriteMs: state.ts };
   });
 

@@ -9,6 +9,7 @@ import type { Role } from '../../src/raft/status.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
+import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import type { KeyEntry } from '../../src/state/key-value.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import type { AgreedLog } from './agreed-log.ts';
@@ -132,6 +133,8 @@ export interface Invariant {
    * on no node before.
    */
   onConfiguration?(node: NodeView, index: LogIndex, configuration: Configuration, isFirst: boolean): void;
+  /** The entries that the node has just applied have made these records of the history. */
+  onKept?(node: NodeView, records: readonly HistoryRecord[]): void;
   /** The node begins to write a snapshot of its current state. */
   onSnapshotTaken?(node: NodeView, meta: SnapshotMeta): void;
   /** The snapshot is durable. `print`: fingerprint of its bytes. */

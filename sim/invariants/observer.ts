@@ -46,7 +46,7 @@ const maxIdBytes = 1000;
 
 /** The hooks that a replica calls. */
 export type Checks = Required<
-  Pick<ReplicaPorts, 'onApplied' | 'onConfiguration' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'onSnapshotTaken'>
+  Pick<ReplicaPorts, 'onApplied' | 'onConfiguration' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'onSnapshotTaken' | 'onKept'>
 >;
 
 /**
@@ -147,7 +147,8 @@ export class Observer {
 
   checks(id: NodeId): Checks {
     const node = this.#at(id);
-    const { onApplied, onConfiguration, onCommand, onGuarded, onMessage, onStep, onSnapshotInstalled, onSnapshotTaken } = this.#tell;
+    const { onApplied, onConfiguration, onCommand, onGuarded, onMessage, onStep, onSnapshotInstalled, onSnapshotTaken, onKept } =
+      this.#tell;
     return {
       onApplied: (entry) => {
         if (node.isRewritten) return;
@@ -173,6 +174,9 @@ export class Observer {
         for (const each of onMessage) each.onMessage?.(node, from, message);
         if (message.type !== 'RequestVoteResponse' && message.type !== 'AppendEntriesResponse') return;
         for (const each of onStep) each.onStep?.(node, from, message);
+      },
+      onKept: (records) => {
+        if (!node.isRewritten) for (const each of onKept) each.onKept?.(node, records);
       },
       onSnapshotTaken: (meta) => {
         if (!node.isRewritten) for (const each of onSnapshotTaken) each.onSnapshotTaken?.(node, meta);
@@ -405,6 +409,7 @@ function audiences(all: readonly Invariant[]) {
     onGuarded: of('onGuarded'),
     onApplied: of('onApplied'),
     onConfiguration: of('onConfiguration'),
+    onKept: of('onKept'),
     onSnapshotTaken: of('onSnapshotTaken'),
     onSnapshotWritten: of('onSnapshotWritten'),
     onSnapshotInstalled: of('onSnapshotInstalled'),

@@ -4,7 +4,7 @@ import { mayHaveGates, type Plan, type Step } from './plan.ts';
 /** Adds the work of administrators to a drawn plan. */
 export const withChores = (plan: Plan, below: Below): Plan => ({
   ...plan,
-  steps: [...plan.steps, ...drawBackup(plan, below), ...drawJoins(plan, below), ...drawErasure(plan, below)],
+  steps: [...plan.steps, ...drawBackup(plan, below), ...drawJoins(plan, below), ...drawErasure(plan, below), ...drawArchive(plan, below)],
 });
 
 /** Nodes that join have to find the others, unless an operator adds nodes besides. */
@@ -31,4 +31,16 @@ function drawJoins({ nodes, founders, faultyMs, clients }: Plan, below: Below): 
 function drawErasure({ founders, faultyMs, clients }: Plan, below: Below): readonly Step[] {
   if (clients.deciders === 0 || below(3) > 0) return [];
   return [{ atMs: below(Math.ceil(0.8 * faultyMs)), forMs: 0, action: { kind: 'erase', who: [below(founders)] } }];
+}
+
+/** The books of tenants know no erasure. */
+function drawArchive({ founders, faultyMs, clients, cells }: Plan, below: Below): readonly Step[] {
+  if ((clients.tenants ?? 0) > 0 || cells !== undefined || below(3) > 0) return [];
+  return [
+    {
+      atMs: below(Math.ceil(faultyMs / 2)),
+      forMs: Math.min(10_000, Math.ceil(faultyMs / 2)),
+      action: { kind: 'archive', who: [below(founders)] },
+    },
+  ];
 }

@@ -92,6 +92,11 @@ export type Action =
   | { readonly kind: 'join'; readonly who: readonly Target[]; readonly afterMs: number }
   /** Deletes a secret through the node, once deciders have stored one. */
   | { readonly kind: 'erase'; readonly who: readonly Target[] }
+  /**
+   * While the step lasts, an archivist reads the history at all nodes, and erases tasks of its own. The history's disk
+   * of these nodes has faults meanwhile.
+   */
+  | { readonly kind: 'archive'; readonly who: readonly Target[] }
   /** Stops the node, and starts it as the release whose newest state version is this one when the step is over. */
   | { readonly kind: 'install'; readonly who: readonly Target[]; readonly release: number }
   /** Like `crash`, and an entry on the disk is damaged. The node still votes, and gets its log from the others. */
@@ -132,9 +137,9 @@ export type Action =
   | { readonly kind: 'drift'; readonly who: readonly Target[]; readonly percent: number };
 
 /** The work of an administrator (`sim/admin`). */
-export type Chore = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' }>;
+export type Chore = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' | 'archive' }>;
 
-export const isChore = ({ kind }: Action): boolean => kind === 'recover' || kind === 'join' || kind === 'erase';
+export const isChore = ({ kind }: Action): boolean => kind === 'recover' || kind === 'join' || kind === 'erase' || kind === 'archive';
 
 /** The events that a step can follow (`sim/world/cues.ts`). */
 export const cues = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;

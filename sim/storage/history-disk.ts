@@ -16,8 +16,11 @@ const isIn = ([first, last]: KeyRange) => {
 
 /** The database of a simulated node's history, with its faults. It outlives the node's processes. */
 export class HistoryDisk {
-  /** `full`: writes fail. `broken`: it doesn't open until it is moved aside. */
-  fault: 'none' | 'full' | 'broken' = 'none';
+  /** `full`: writes fail. `hung`: they wait. `broken`: it doesn't open until it is moved aside. */
+  fault: 'none' | 'full' | 'hung' | 'broken' = 'none';
+  /** Its node may warn of a fault long afterwards, when it finds the damage. */
+  wasHarmed = false;
+  readonly #stalled: (() => void)[] = [];
   #values = new Map<string, KeyedValue>();
   /** Values that were replaced or deleted, and are still in the files. */
   #stale = new Map<string, readonly Uint8Array[]>();
@@ -33,9 +36,10 @@ export class HistoryDisk {
   openedBy({ later, soon }: Timing): HistoryEngine {
     const change = (job: () => void, done: Done): void =>
       later(() => {
+        if (this.fault === 'hung') return void this.#stalled.push(() => change(job, done));
         const error = this.fault === 'full' ? new Error('ENOSPC') : undefined;
         if (error === undefined) job();
-        later(() => done(error));
+        return later(() => done(error));
       });
     return {
       open: (done) => soon(() => done(this.fault === 'broken' ? new Damage('its list of tables is damaged') : undefined)),
@@ -54,11 +58,13 @@ export class HistoryDisk {
   }
 
   wipe(): void {
-    this.replaceBy(new HistoryDisk());
+    [this.fault, this.#values, this.#stale, this.#recent] = ['none', new Map(), new Map(), []];
   }
 
-  replaceBy(other: HistoryDisk): void {
-    [this.fault, this.#values, this.#stale, this.#recent] = [other.fault, new Map(other.#values), new Map(other.#stale), []];
+  /** Lets it write again. */
+  mend(): void {
+    if (this.fault !== 'broken') this.fault = 'none';
+    for (const job of this.#stalled.splice(0)) job();
   }
 
   /** Flips a bit of a value. */

@@ -155,6 +155,11 @@ export class Machine {
     return this.#isRewritten || this.olderCopy !== undefined;
   }
 
+  /** True from `corruptState` until the node has replaced that state. */
+  get hasCorruptState(): boolean {
+    return this.replica?.state.keys.get(unknownKey) !== undefined;
+  }
+
   /** True while it runs another version of the program. */
   get isSkewed(): boolean {
     return this.#skew !== 0;
@@ -226,6 +231,7 @@ export class Machine {
         quietMs: (peer) => (this.#clock.nowUs - (this.#reachedUs.get(peer) ?? 0)) / 1000,
         approvalOf: (action, mayAsk) => this.#world.approvalOf(id, action, mayAsk),
         isVoter: (node) => isVouchedFor(this.#world, this.replica, node),
+        wasHistoryHarmed: () => this.historyDisk.wasHarmed,
         upIds: () => machines.filter(({ isUp }) => isUp).map((machine) => machine.id),
       },
       opened,

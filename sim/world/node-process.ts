@@ -113,6 +113,7 @@ export interface ProcessParts
   approvalOf(action: GuardedAction, mayAsk: boolean): string | undefined;
   /** True if a running node that this one knows as a voter says so. Real nodes ask each other over HTTP. */
   isVoter(node: NodeId): boolean;
+  wasHistoryHarmed(): boolean;
   /** The ids of all running nodes. */
   upIds(): readonly NodeId[];
 }
@@ -355,7 +356,8 @@ export class NodeProcess {
       // A reader may throw anything at the data of a liar.
       const bug = this.#parts.observer?.attackers.size === 0 ? bugIn(fields['err']) : undefined;
       if (bug !== undefined) this.#parts.after(() => this.#parts.onFatal(bug), 0);
-      if (!message.startsWith('this node was removed')) this.#parts.observer?.warned(this.#parts.id, message);
+      const isRight = message.startsWith('this node was removed') || (message.includes('the history') && this.#parts.wasHistoryHarmed());
+      if (!isRight) this.#parts.observer?.warned(this.#parts.id, message);
     };
     return { debug() {}, info, warn, error: warn };
   }

@@ -115,6 +115,7 @@ function act(world: World, { action, forMs, isExact, lastRelease = newestVersion
     case 'recover':
     case 'join':
     case 'erase':
+    case 'archive':
       return administer(world, action, forMs);
     case 'lie':
     case 'usurp':

@@ -19,6 +19,7 @@ export const streams = {
   sessions: 3000,
   restored: 3310,
   joins: 3311,
+  archivist: 3312,
   nodes: 16,
   partitions: 4096,
   gossip: 8192,

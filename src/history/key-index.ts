@@ -85,16 +85,16 @@ export class KeyIndex {
     const [closed, open] = [new Set(this.#closed), new Map(this.#hashes)];
     const found = new Set<number>();
     for (const bucket of new Set(closed.size === 0 ? [] : hashes.map((hash) => this.#bucketOf(hash)))) {
-      const prints = new Set(hashes.filter((hash) => this.#bucketOf(hash) === bucket).map(printOf));
+      const prints = new Prints(hashes.filter((hash) => this.#bucketOf(hash) === bucket));
       const shelves = yield* this.#bucket(bucket);
       for (const shelf of closed) {
         const entries = shelves.get(shelf);
         if (entries === undefined) for (const set of [closed, this.#closed]) set.delete(shelf);
-        else for (const place of placesIn(entries, prints)) found.add(shelf * this.#limits.shelfBlocks + place);
+        else for (const place of prints.placesIn(entries)) found.add(shelf * this.#limits.shelfBlocks + place);
       }
     }
-    const prints = new Set(hashes.map(printOf));
-    const mayHave = (block: number): boolean => open.get(block)?.some((hash) => prints.has(printOf(hash))) ?? true;
+    const prints = new Prints(hashes);
+    const mayHave = (block: number): boolean => !open.has(block) || prints.meets(open.get(block) ?? []);
     return heads.filter(({ number }) => (closed.has(this.shelfOf(number)) ? found.has(number) : mayHave(number)));
   }
 
@@ -113,10 +113,33 @@ export class KeyIndex {
   }
 }
 
-function placesIn(entries: Uint8Array, prints: ReadonlySet<number>): readonly number[] {
-  const view = new DataView(entries.buffer, entries.byteOffset, entries.length);
-  const places: number[] = [];
-  for (let at = 0; at < entries.length; at += 4)
-    if (prints.has(view.getUint32(at) >>> placeBits)) places.push(view.getUint32(at) % 2 ** placeBits);
-  return places;
+/** The bits that entries have of some hashes. A lookup compares them with a hundred thousand others. */
+class Prints {
+  readonly #all: ReadonlySet<number>;
+  /** With one key, these bounds decide, several times as fast as the set. */
+  readonly #least: number;
+  readonly #most: number;
+
+  constructor(hashes: readonly number[]) {
+    const sorted = hashes.map(printOf).toSorted((a, b) => a - b);
+    this.#all = new Set(sorted);
+    this.#least = sorted[0] ?? 0;
+    this.#most = sorted.at(-1) ?? 0;
+  }
+
+  meets(hashes: readonly number[]): boolean {
+    return hashes.some((hash) => this.#has(printOf(hash)));
+  }
+
+  placesIn(entries: Uint8Array): readonly number[] {
+    const view = new DataView(entries.buffer, entries.byteOffset, entries.length);
+    const places: number[] = [];
+    for (let at = 0; at < entries.length; at += 4)
+      if (this.#has(printOf(view.getUint32(at)))) places.push(view.getUint32(at) % 2 ** placeBits);
+    return places;
+  }
+
+  #has(print: number): boolean {
+    return (print - this.#least) >>> 0 <= this.#most - this.#least && this.#all.has(print);
+  }
 }

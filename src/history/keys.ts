@@ -9,13 +9,15 @@ import { withChecksum } from '../wire/history-block.ts';
  *
  * | kind | number | value |
  * |---|---|---|
- * | `large` | block | payloads, results, errors and bytes |
  * | `control` | | the cluster's id, the floor, and how far erasures are carried out |
  * | `index` | shelf | the hashes of one bucket, each with its block |
  * | `head` | block | its positions, times and contents in short |
- * | `summaries` | block | all else of its records |
+ * | `summaries` | block | the small fields of its records |
+ * | `large` | block | their payloads, results, errors and bytes |
+ *
+ * The large values come last. New ones then overlap no older table, so LevelDB moves theirs without rewriting them.
  */
-const kinds = { large: 'b', control: 'c', index: 'd', head: 'h', summaries: 's' } as const;
+const kinds = { control: 'c', index: 'd', head: 'h', summaries: 's', large: 'v' } as const;
 type Kind = keyof typeof kinds;
 
 export function historyKey(kind: Kind, number = 0, bucket = 0): Uint8Array {

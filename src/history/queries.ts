@@ -38,7 +38,7 @@ export interface EndScan extends Reach, EndFilter {
 /** A read of the records with a key: the id of their task, or a group of ends (`groupsOfRecord`). */
 export interface Lookup extends Reach {
   readonly key: string;
-  /** Chooses records by their summaries, before their large parts are read. */
+  /** Chooses records. It may get their summaries, so that the large parts of others need not be read. */
   readonly where?: (summary: HistoryRecord) => boolean;
 }
 

@@ -88,7 +88,9 @@ export function* lookUp(context: HistoryContext, lookup: Lookup, visit: RecordVi
   const isWanted = (record: HistoryRecord): boolean =>
     (isGroup ? groupsOfRecord(record).includes(key) : record.id === key) && where?.(record) !== false;
   for (const source of view.sources(yield* context.store.withKeys(view.heads, [key]))) {
-    if (full && where !== undefined && !(yield* view.recordsOf(source, false, { key })).some(isWanted)) continue;
+    // The pieces of one task may fill hundreds of blocks, of which a reader wants few.
+    const hasPieces = 'sorts' in source && (source.sorts & sortsOf(['output', 'file'])) !== 0;
+    if (full && hasPieces && where !== undefined && !(yield* view.recordsOf(source, false, { key })).some(isWanted)) continue;
     for (const record of yield* view.recordsOf(source, full, { key }))
       if (isWanted(record) && visit(record) === 'stop') return view.endAt(record.position);
   }

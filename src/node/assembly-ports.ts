@@ -85,6 +85,7 @@ export interface AssemblyPorts {
       | 'onStep'
       | 'onInstalled'
       | 'onSnapshotTaken'
+      | 'onKept'
       | 'isVoter'
       | 'approvalOf'
       | 'outboxOf'

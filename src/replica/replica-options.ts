@@ -180,6 +180,8 @@ export interface ReplicaPorts {
   onGuarded?(entry: Entry, result: CommandResult): void;
   /** Called for each message that Raft has handled, with the node's role before it. */
   onStep?(from: NodeId, message: RaftMessage, roleBefore: Role): void;
+  /** Called with the records of some entries, once these are applied. */
+  onKept?(records: readonly HistoryRecord[]): void;
   /** Called when the state is frozen for a snapshot. */
   onSnapshotTaken?(meta: SnapshotMeta): void;
   /** Called just before a leader's snapshot replaces the state. */

@@ -464,6 +464,7 @@ export class Replica {
         this.#context.onApplied?.(entry);
       },
       onApplied: (events, membersChanged, kept) => {
+        this.#context.onKept?.(kept);
         if (kept.length > 0) this.#context.history?.take(kept);
         const nowMs = this.#context.clock.monotonicMs();
         if (membersChanged) this.#context.onMembers?.();

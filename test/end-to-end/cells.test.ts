@@ -81,6 +81,23 @@ describe('end to end: two cells that ask for tokens', function () {
     rmSync(join(directory, '..'), { recursive: true });
   });
 
+  it('merges the histories by the time of the end, and gives each cell its settings and erasures', async () => {
+    const ids = [0, 1, 1, 0, 1].map((cell, at) => inCell(`ended-${at}`, cell));
+    for (const id of ids) await ask(0, 'POST /v1/tasks', { id, type: 'ended' });
+    for (const id of ids) await ask(0, `DELETE /v1/tasks/${id}`);
+
+    const ends = await everyPage('/v1/history?type=ended&limit=2');
+
+    const times = ends.map((end) => Date.parse(String(end['endedAt'])));
+    expect(ends.map((end) => end['id'])).to.have.members(ids);
+    expect(times).to.deep.equal(times.toSorted((a, b) => b - a));
+    expect(await ask(0, `GET /v1/history/tasks/${ids[1]}`)).to.include({ status: 200, cell: '1' });
+    await ask(0, 'PUT /v1/history/settings', { keepMs: 7_200_000 });
+    expect((await ask(1, 'GET /v1/history/settings')).body).to.include({ keepMs: 7_200_000 });
+    expect((await ask(0, 'POST /v1/history/erase', { ids })).body).to.include({ erased: 5 });
+    expect(await everyPage('/v1/history?type=ended')).to.deep.equal([]);
+  });
+
   it('serve a key and a session through the other cell, and say whose log the index counts', async () => {
     const key = inCell('dir/a b?', 1);
     const path = `/v1/kv/${encodeURIComponent(key)}`;

@@ -156,6 +156,17 @@ for (const { version, commit, programs, data, exempt } of releases)
       expect(await client.tasks.retry('dead')).to.include({ state: 'pending' });
     });
 
+    it('has a history on each node, which begins with the end of the upgrade', async () => {
+      for (const each of urls) {
+        const page = await call(each, 'GET', 'history?state=succeeded&agent=holder&full=true');
+
+        expect(page).to.have.keys('items');
+        expect(page['items'])
+          .to.have.length(1)
+          .and.containSubset([{ id: 'running', result: 1 }]);
+      }
+    });
+
     for (const [name, program] of Object.entries(programs))
       for (const [i, whose] of ["today's", 'its own'].entries())
         it(`runs its program ${name} with ${whose} package`, async () => {

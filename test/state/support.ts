@@ -4,6 +4,7 @@ import { agentId, type LogIndex, taskId } from '../../src/core/ids.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
 import type { CommandResult, ResultValue } from '../../src/state/results.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
+import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { StoredTask } from '../../src/tasks/stored-task.ts';
@@ -65,6 +66,7 @@ export class Log {
   index: LogIndex = 0;
   ts = startTs;
   events: StateEvent[] = [];
+  readonly kept: HistoryRecord[] = [];
 
   constructor(limits: Partial<StateLimits> = {}, version?: number) {
     this.state = new ClusterState(limits, version);
@@ -73,7 +75,7 @@ export class Log {
   /** Applies a command that a token gave. */
   applyBy(by: string | undefined, command: Command, idempotencyKey?: string): CommandResult {
     this.index += 1;
-    return this.state.apply(this.index, this.ts, { session: 0, seq: 0, acked: 0, idempotencyKey, by, command }, this.events);
+    return this.state.apply(this.index, this.ts, { session: 0, seq: 0, acked: 0, idempotencyKey, by, command }, this.events, this.kept);
   }
 
   /** Applies a command outside any session. */
@@ -83,7 +85,7 @@ export class Log {
 
   applyIn(session: number, seq: number, acked: number, command: Command, idempotencyKey?: string): CommandResult {
     this.index += 1;
-    return this.state.apply(this.index, this.ts, { session, seq, acked, idempotencyKey, command }, this.events);
+    return this.state.apply(this.index, this.ts, { session, seq, acked, idempotencyKey, command }, this.events, this.kept);
   }
 
   /** The value of a command that must succeed. */
