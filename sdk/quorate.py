@@ -556,6 +556,16 @@ class Client:
         """
         return self._items("/v1/history", **query)
 
+    def history_stats(self, **query: Any) -> Record:
+        """Returns counts and usage as `total`, and with `by` as `groups`. `gaps` and `missing_cells` say what lacks."""
+        stats = Record(total=Record(), gaps=[], missingCells=[])
+        groups: dict[str, Record] = {}
+        for page in self._pages("/v1/history/stats", **query):
+            _add_up(stats, {name: page[name] for name in stats if name in page})
+            for group in page.groups:
+                _add_up(groups.setdefault(group["key"], Record()), group)
+        return Record(stats, groups=list(groups.values()))
+
     def task_history(self, id: str) -> Record:
         """Returns all `ends`, `attempts` and `files` of this id."""
         return self.request("GET", _path("history/tasks", id))
@@ -575,8 +585,7 @@ class Client:
         lacking: dict[str, list[Any]] = {"gaps": [], "missingCells": []}
         for page in self._pages(path, **{"limit": 1000, **query}):
             yield from map(Record, page["items"])
-            for name, known in lacking.items():
-                known.extend(each for each in page.get(name, ()) if each not in known)
+            _add_up(lacking, {name: page.get(name, []) for name in lacking})
         if any(lacking.values()):
             raise QuorateError("unavailable", f"the list may lack items: {json.dumps(lacking)}", 503, lacking)
 
@@ -605,6 +614,17 @@ class Client:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def _add_up(sums: dict[str, Any], more: dict[str, Any]) -> None:
+    """Adds the numbers of one page to those of the earlier ones, at any depth, and joins their lists."""
+    for name, value in more.items():
+        if isinstance(value, dict):
+            _add_up(sums.setdefault(name, {}), value)
+        elif isinstance(value, list):
+            sums[name] += [each for each in value if each not in sums[name]]
+        else:
+            sums[name] = value if isinstance(value, str) else round(sums.get(name, 0) + value, 6)
 
 
 def _status_of(item: Record) -> int:
@@ -649,7 +669,8 @@ class AsyncClient:
     output, file = _twin(Client.output), _twin(Client.file)
     submit_batch, batch = _twin(Client.submit_batch), _twin(Client.batch)
     retry_batch, cancel_batch = _twin(Client.retry_batch), _twin(Client.cancel_batch)
-    rerun, task_history, erase = _twin(Client.rerun), _twin(Client.task_history), _twin(Client.erase)
+    rerun, erase = _twin(Client.rerun), _twin(Client.erase)
+    task_history, history_stats = _twin(Client.task_history), _twin(Client.history_stats)
     results, history = _iterating_twin(Client.results), _iterating_twin(Client.history)
     get, put, delete = _twin(Client.get), _twin(Client.put), _twin(Client.delete)
 

@@ -1,6 +1,7 @@
 import * as z from 'zod';
-import { gapsText, type HistoryGap, joinedGaps } from '../../src/client/calls/pages.ts';
+import { gapsText, joinedGaps } from '../../src/client/calls/pages.ts';
 import type { HttpQuery } from '../../src/client/link/http-options.ts';
+import type { HistoryGap } from '../../src/client/types.ts';
 import { endsAnswer } from '../../src/contract/history.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { CliError, exitCodes } from './errors.ts';

@@ -10,8 +10,7 @@ export type { ReservationAnswer, ReservationRecord, ReservationRequest } from '.
 export type * from './types.ts';
 export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from './worker/handler.ts';
 export type { BatchRecord, ChangedRows, RowRecord } from './calls/batches.ts';
-export type { EndRecord, EndSummary, HistoryFilter, HistoryQuery, HistorySettings, TaskPast } from './calls/history.ts';
-export type { HistoryGap } from './calls/pages.ts';
+export type { EndRecord, EndSummary, HistoryFilter, HistoryQuery, HistorySettings, HistoryStatsRecord, TaskPast } from './calls/history.ts';
 export type { GroupRecord } from './calls/groups.ts';
 export type { QueueChanges, QueueRecord } from './calls/queues.ts';
 export type { RouteRule, RouteTable } from './calls/routes.ts';

@@ -220,7 +220,7 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   readonly spent?: Readonly<Record<string, number>>;
   /** Set if it was read from the history. A later end may lie in one of the `gaps`. */
   readonly archived?: true;
-  readonly gaps?: readonly { readonly from: string; readonly to: string }[];
+  readonly gaps?: readonly HistoryGap[];
   readonly endedAt?: string;
   readonly deadlineAt?: string;
   /** A waiting task's next attempt doesn't begin before this time, because of its delay or a failure. */
@@ -234,6 +234,12 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
     readonly by?: string;
     readonly note?: string;
   }[];
+}
+
+/** A time of which the history lacks records. */
+export interface HistoryGap {
+  readonly from: string;
+  readonly to: string;
 }
 
 export interface TaskQuery {
@@ -412,7 +418,7 @@ export interface TaskOutput {
   /** The task has left the state, and only the history has it. */
   readonly archived?: true;
   /** Times for which the history lacks records. */
-  readonly gaps?: readonly { readonly from: string; readonly to: string }[];
+  readonly gaps?: readonly HistoryGap[];
 }
 
 export interface AttemptOptions extends ReadOptions {

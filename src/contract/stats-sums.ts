@@ -1,3 +1,4 @@
+import { failure, QuorateError } from '../core/errors.ts';
 import { byText } from '../core/text-order.ts';
 import type { EndTally, HistoryStats } from './history-stats.ts';
 
@@ -57,4 +58,17 @@ export function sumOfStats(parts: readonly HistoryStats[]): HistoryStats {
     causes: causes.toSorted((a, b) => b.count - a.count).slice(0, maxCauses),
     ...(gaps.size > 0 && { gaps: [...gaps.values()] }),
   };
+}
+
+/** Reads all pages, and adds them up. @throws QuorateError `unavailable` if a cell doesn't answer. */
+export async function summedStats(pageAt: (cursor: string | undefined) => Promise<HistoryStats>): Promise<HistoryStats> {
+  let sum = sumOfStats([]);
+  let cursor: string | undefined;
+  do {
+    const page = await pageAt(cursor);
+    const [missing] = page.missingCells ?? [];
+    if (missing !== undefined) throw new QuorateError(failure('unavailable', `the sums lack cell ${missing.cell}: ${missing.detail}`));
+    [sum, cursor] = [sumOfStats([sum, page]), page.cursor];
+  } while (cursor !== undefined);
+  return sum;
 }

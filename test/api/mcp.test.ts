@@ -263,6 +263,7 @@ describe('api: MCP', () => {
     const { cursor } = await anyone('work', { batch: 'spring', limit: 1 });
 
     expect(await anyone('work', { batch: 'spring', cursor })).to.nested.include({ 'batch.state': 'ended', 'items[0].payload': 'b' });
+    expect(await anyone('work', { batch: 'spring', stats_by: 'type' })).to.nested.include({ 'groups[0].cancelled': 2 });
     expect(await anyone('work', { history: { search: 'RING-2' } })).to.nested.include({ 'items[0].id': 'spring-2', 'items.length': 1 });
   });
 

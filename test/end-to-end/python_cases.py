@@ -97,6 +97,8 @@ def test_a_batch_goes_in_once_and_comes_back_from_the_history():
 
     equal(asyncio.run(payloads()), rows)
     equal(sorted(end.payload["zip"] for end in client.history(label=fields["labels"], full=True)), ["00037", "00074"])
+    stats = client.history_stats(batch="zips", by="type")
+    equal([stats.total.cancelled, stats.groups[0].key, stats.gaps], [2, "zip", []])
     equal(len(client.task_history("zips-1").ends), 1)
     copy = client.task(client.rerun("zips-1").id)
     equal([copy.payload, "deadlineAt" in copy], [rows[0], True])

@@ -23,20 +23,26 @@ export interface ResultFlags {
   readonly bom?: boolean;
 }
 
+/** The fields of a row that stand for its input, if that was no table. */
+const plainColumns = ({ columns, wholeTasks }: BatchAnswer): readonly (keyof Row)[] =>
+  wholeTasks === true ? ['id', 'payload'] : columns.length === 0 ? ['payload'] : [];
+
 /** The input keeps its names. If it has one of ours, such as `state`, ours is `task_state`. */
-function namesOf({ columns }: BatchAnswer): readonly string[] {
-  const taken = new Set(columns.map((name) => name.toLowerCase()));
+function namesOf(batch: BatchAnswer): readonly string[] {
+  const taken = new Set(batch.columns.map((name) => name.toLowerCase()));
   const free = (name: string): string => (taken.has(name) ? free(`task_${name}`) : name);
-  return [...(columns.length === 0 ? ['payload'] : columns), ...outcomeColumns.map(free)];
+  return [...plainColumns(batch), ...batch.columns, ...outcomeColumns.map(free)];
 }
 
 /** Dollars are a number, so that a spreadsheet can add them up. */
 const costOf = (usage: Row['usage'] = {}): number | string | undefined =>
   Object.entries(usage).find(([unit]) => unit.toLowerCase() === 'usd')?.[1] ?? (pairsText(usage) || undefined);
 
-function valuesOf({ payload, state, result, error, attempts, durationMs, usage }: Row, { columns }: BatchAnswer): Values {
-  const input = columns.map((name) => (isObject(payload) && Object.hasOwn(payload, name) ? payload[name] : undefined));
-  return [...(columns.length === 0 ? [payload] : input), state, result, error, attempts, durationMs && durationMs / 1000, costOf(usage)];
+function valuesOf(row: Row, batch: BatchAnswer): Values {
+  const { payload, state, result, error, attempts, durationMs, usage } = row;
+  const plain = plainColumns(batch).map((name) => row[name]);
+  const input = batch.columns.map((name) => (isObject(payload) && Object.hasOwn(payload, name) ? payload[name] : undefined));
+  return [...plain, ...input, state, result, error, attempts, durationMs && durationMs / 1000, costOf(usage)];
 }
 
 /** Prints the rows of a batch in constant memory. @throws CliError after the last one, if some are missing. */

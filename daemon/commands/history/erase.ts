@@ -4,10 +4,12 @@ import { endAnswer } from '../../../src/contract/history.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { maxErasedAtOnce } from '../../../src/tasks/history-table.ts';
 import { defaultLimits } from '../../../src/tasks/limits.ts';
+import { taskPath } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
+import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { count, few } from '../explain/explanations.ts';
 import { withFilter } from './filter.ts';
@@ -25,7 +27,9 @@ export function addErase(history: Command, context: Context): void {
       const pages = new HistoryPages(session);
       const ids = named.length > 0 ? [...new Set(named)] : await idsOf(filter, pages);
       if (named.length === 0 && yes !== true) throw usageError(`this would erase ${count(ids.length, 'task')}: ${few(ids)}`, 'add --yes');
+      const unknown = await unknownAmong(named, session);
       await eraseAll(ids, session);
+      if (unknown.length > 0) session.printer.note(`Nothing was found of ${few(unknown)}; an erasure needs the whole id`);
       session.printer.value({ erased: ids.length }, () => `erased all records of ${count(ids.length, 'id')}`);
       pages.failOnGaps();
     });
@@ -44,6 +48,19 @@ async function idsOf(filter: HistoryFilter, pages: HistoryPages): Promise<readon
       );
   }
   return [...ids];
+}
+
+/** The cluster erases any id, so a typo would pass for an erasure. */
+async function unknownAmong(ids: readonly string[], { http }: Session): Promise<readonly string[]> {
+  const isAbsent = (path: string): Promise<boolean> =>
+    http.request('GET', path).then(
+      () => false,
+      (error: unknown) => error instanceof ApiError && error.status === 404,
+    );
+  const unknown: string[] = [];
+  for (const id of ids)
+    if ((await isAbsent(taskPath(id))) && (await isAbsent(`/v1/history/tasks/${encodeURIComponent(id)}`))) unknown.push(id);
+  return unknown;
 }
 
 async function eraseAll(ids: readonly string[], { http }: Session): Promise<void> {

@@ -15,6 +15,7 @@ import { onTask } from '../../cli/short-ids.ts';
 import { addErase } from './erase.ts';
 import { withFilter } from './filter.ts';
 import { addSettings } from './settings.ts';
+import { addStats } from './stats.ts';
 
 const endSchema = pickFields(
   endAnswer,
@@ -34,8 +35,14 @@ const recordsSchema = pickFields(taskHistoryAnswer, 'attempts', 'files', 'isCut'
 
 /** `history list`, which is the default, `get`, `stats`, `export`, `erase`, `set`, `status`. */
 export function addHistoryCommands(program: Command, context: Context): void {
-  const history = program.command('history').description('find ended tasks, by default of 30 days');
-  withPages(withFilter(history.command('list', { isDefault: true }).description('list ended tasks; `quorate history` does the same')))
+  const history = program.command('history').description('find, count, export and erase ended tasks');
+  withPages(
+    withFilter(
+      history
+        .command('list', { isDefault: true })
+        .description('list ended tasks, by --since, --state and other filters; `list` may be left out'),
+    ),
+  )
     .addOption(new Option('--order <order>', 'which come first (default: newest)').choices(['newest', 'oldest']))
     .option('--full', 'in JSON, whole tasks with payload and result')
     .addHelpText('after', example('quorate history list --since 12h --state dead'))
@@ -49,6 +56,7 @@ export function addHistoryCommands(program: Command, context: Context): void {
   withFilter(history.command('export').description('print whole tasks as lines of JSON, the oldest first; exit 4 if some may lack'))
     .addHelpText('after', example('quorate history export --since 1d'))
     .action((filter: HistoryFilter, command: Command) => exportEnds(filter, openSession(command, context)));
+  addStats(history, context);
   addErase(history, context);
   addSettings(history, context);
 }

@@ -8,6 +8,7 @@ import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
+import { Printer } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import type { InputFlags } from '../batch/input/payloads.ts';
@@ -73,7 +74,9 @@ export async function submitWholeTasks(from: string, flags: SubmitFlags, session
   const items = await readLongList(from, taskList, session.context);
   const batch = flags.id ?? (flags.wait === true ? await drawnBatchId(undefined, session) : undefined);
   const id = batch ?? randomUUID().replaceAll('-', '');
-  await submitMany(items, id, session, batch !== undefined && isTaskId(batch));
+  // With --wait, the answer on stdout is the batch.
+  const printer = flags.wait === true ? new Printer({ ...session.context, out: session.context.err }, 'table') : session.printer;
+  await submitMany(items, id, { ...session, printer }, batch !== undefined && isTaskId(batch));
   if (flags.wait === true) await awaitBatch(id, session);
 }
 

@@ -34,6 +34,7 @@ export function batchView(batch: StoredBatch) {
     type,
     queue,
     columns: input?.columns ?? [],
+    wholeTasks: input === undefined || undefined,
     total: input?.total ?? submitted,
     submitted,
     counts,

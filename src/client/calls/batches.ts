@@ -16,6 +16,8 @@ export interface BatchRecord {
   readonly queue: string;
   /** The fields of its payloads, in the input's order. */
   readonly columns: readonly string[];
+  /** Its rows were submitted with their own ids and types. */
+  readonly wholeTasks?: true;
   /** Rows of the input, and those that have become tasks. */
   readonly total: number;
   readonly submitted: number;

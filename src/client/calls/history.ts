@@ -1,8 +1,8 @@
+import { summedStats } from '../../contract/stats-sums.ts';
 import type { FailedState } from '../../tasks/task.ts';
 import { inPath } from '../arguments.ts';
 import type { HttpQuery } from '../link/http-options.ts';
-import type { ReadOptions, TaskRecord, Usage, WriteOptions } from '../types.ts';
-import type { HistoryGap } from './pages.ts';
+import type { HistoryGap, ReadOptions, TaskRecord, Usage, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 
 type EndState = 'succeeded' | FailedState;
@@ -86,6 +86,25 @@ export interface HistorySettings {
   readonly status: { readonly node: string; readonly bytes: number; readonly maxBytes: number; readonly gaps: readonly HistoryGap[] };
 }
 
+interface EndCounts extends Readonly<Record<EndState, number>> {
+  /** The tasks that have ended at an agent, and the sums of their last attempts' times. */
+  readonly ran: number;
+  readonly waitedMs: number;
+  readonly durationMs: number;
+  /** Of all attempts. */
+  readonly usage: Usage;
+}
+
+export interface HistoryStatsRecord {
+  readonly total: EndCounts;
+  readonly groups: readonly (EndCounts & { readonly key: string })[];
+  /** Errors that are alike, the most frequent first, each with its newest task. */
+  readonly causes: readonly { readonly cause: string; readonly count: number; readonly task: string; readonly lastAt: string }[];
+  readonly gaps?: readonly HistoryGap[] | undefined;
+}
+
+type StatsFilter = HistoryFilter & { readonly by?: 'queue' | 'type' | 'agent' | 'state' | `label:${string}` | undefined };
+
 export const labelQuery = (labels: Readonly<Record<string, string>> = {}): readonly string[] =>
   Object.entries(labels).map((pair) => pair.join('='));
 
@@ -111,6 +130,9 @@ export const historyCalls = (via: Requester) => ({
     via.list('/v1/history', options, historyQueryOf({ ...filter, order: 'oldest', full: true })),
   /** Every end, attempt and file of an id. */
   get: (id: string, options: ReadOptions = {}): Promise<TaskPast> => via.get(`/v1/history/tasks/${inPath(id)}`, options),
+  /** Counts and usage, in all and for each group. @throws QuorateError `unavailable` if a cell doesn't answer. */
+  stats: (filter: StatsFilter = {}, options: ReadOptions = {}): Promise<HistoryStatsRecord> =>
+    summedStats((cursor) => via.get('/v1/history/stats', options, { ...historyQueryOf(filter), cursor })),
   /** Erases up to 1,000 ended tasks for good: all, or none. */
   erase: (ids: string | readonly string[], options: WriteOptions = {}): Promise<{ erased: number; index: number }> =>
     via.send('POST', '/v1/history/erase', { ids: [ids].flat() }, options),

@@ -1,12 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
+import type { HistoryGap } from '../types.ts';
 
 const pageSize = 1000;
-
-/** A time of which the history lacks records. */
-export interface HistoryGap {
-  readonly from: string;
-  readonly to: string;
-}
 
 /** The gaps of several pages, each once. */
 export const joinedGaps = (known: readonly HistoryGap[], more: readonly HistoryGap[] = []): readonly HistoryGap[] => [

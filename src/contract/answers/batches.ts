@@ -18,6 +18,7 @@ export const batchAnswer = named(
     type: text.describe('of its first row'),
     queue: text.describe('of its first row'),
     columns: z.array(text).describe("the fields of its payloads, in the input's order; empty if that was no table"),
+    wholeTasks: z.literal(true).optional().describe('its rows came as a list to POST /v1/tasks, with the header Quorate-Batch'),
     total: count.describe('rows of the input'),
     submitted: count.describe('rows that have become tasks'),
     counts: z

@@ -1,12 +1,14 @@
 import { batchAnswer, rowsAnswer } from '../../contract/answers/batches.ts';
+import { statsAnswer } from '../../contract/history-stats.ts';
 import { endAnswer, endsAnswer } from '../../contract/history.ts';
 import { lenient, pickFields } from '../../contract/lenient.ts';
+import { summedStats } from '../../contract/stats-sums.ts';
 import { type Asker, type McpRequest, segment } from '../cluster.ts';
 import { counted, type ToolOutcome } from '../tool.ts';
 
 // The listings of the tool `work` that rest on the history.
 
-const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps').extend({
+const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps', 'missingCells').extend({
   items: pickFields(
     endAnswer,
     'id',
@@ -22,7 +24,7 @@ const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps').extend({
     'retried',
   ).array(),
 });
-const [batchSchema, rowsSchema] = [lenient(batchAnswer), lenient(rowsAnswer)];
+const [batchSchema, rowsSchema, statsSchema] = [lenient(batchAnswer), lenient(rowsAnswer), lenient(statsAnswer)];
 
 const remarksOn = ({ cursor, gaps }: { readonly cursor?: unknown; readonly gaps?: unknown }): string =>
   `${cursor === undefined ? '' : ' There may be more: pass the cursor.'}${gaps === undefined ? '' : ' The history has gaps, so some may lack.'}`;
@@ -30,6 +32,12 @@ const remarksOn = ({ cursor, gaps }: { readonly cursor?: unknown; readonly gaps?
 export async function endedWork(ask: Asker, query: McpRequest['query']): Promise<ToolOutcome> {
   const page = await ask.get(endsSchema, '/v1/history', query);
   return { text: `${counted(page.items.length, 'piece')} of ended work, the newest first.${remarksOn(page)}`, data: page, rest: 'parts' };
+}
+
+export async function workStats(ask: Asker, query: McpRequest['query']): Promise<ToolOutcome> {
+  const { total, groups, causes, gaps } = await summedStats((cursor) => ask.get(statsSchema, '/v1/history/stats', { ...query, cursor }));
+  const text = `${counted(total.succeeded, 'piece')} of work succeeded, and ${total.dead + total.expired} failed.${remarksOn({ gaps })}`;
+  return { text, data: { total, groups, causes, gaps }, rest: 'parts' };
 }
 
 export async function batchWork(ask: Asker, id: string, query: McpRequest['query']): Promise<ToolOutcome> {

@@ -4,7 +4,7 @@ import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
-import { batchWork, endedWork } from './past-work.ts';
+import { batchWork, endedWork, workStats } from './past-work.ts';
 
 const { id, ids, limit, part } = toolFields;
 
@@ -105,11 +105,12 @@ export const workTool = mcpTool({
     mine: z.boolean().optional(),
     batch: id.optional(),
     history: z.record(z.string(), z.string()).optional().describe('list ended work by search, queue, type, label, since, until'),
+    stats_by: z.enum(['queue', 'type', 'agent']).optional(),
     cursor: z.string().optional(),
     limit,
     part,
   }),
-  async run({ work, state, mine, batch, history, cursor: after, limit: most = 20 }, call) {
+  async run({ work, state, mine, batch, history, stats_by: by, cursor: after, limit: most = 20 }, call) {
     if (work !== undefined) {
       const task = await recordOfWork(call.ask, work);
       return {
@@ -119,6 +120,7 @@ export const workTool = mcpTool({
       };
     }
     const agent = mine === true ? call.joined().name : undefined;
+    if (by !== undefined) return await workStats(call.ask, { state, agent, batch, ...history, by });
     const page = { state, limit: most, cursor: after };
     if (history !== undefined) return await endedWork(call.ask, { ...page, agent, batch, ...history });
     if (batch !== undefined) return await batchWork(call.ask, batch, page);

@@ -6,10 +6,10 @@ import { readmit } from '../admission.ts';
 import { maxAfter, maxAfterInCommand } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, oneOf, taskName, whole } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, type Machine, refused } from '../machine.ts';
 import { unknownBatch } from '../row-rules.ts';
 import { needsSteps } from '../steps.ts';
-import { taskFields } from '../work-fields.ts';
+import { type Submission, taskFields } from '../work-fields.ts';
 
 export const maxRevivedRows = Math.floor(maxAfterInCommand / maxAfter);
 
@@ -43,7 +43,7 @@ export const reviveRows = command({
       return refused('wrong_state', `these are no failed rows of batch ${id}`);
     const added = readmit(
       machine,
-      rows.map((row) => ({ ...row, digest: machine.tasks.purged(row.task)?.digest ?? row.digest })),
+      rows.map((row) => ({ ...row, ...renewed(machine, row) })),
     );
     if ('ok' in added) return added;
     for (const [at, { was, createdIndex, endedTs }] of rows.entries()) {
@@ -54,3 +54,10 @@ export const reviveRows = command({
     return done;
   },
 });
+
+/** The task keeps its digest if that is remembered. As with `RetryTask`, a longer timeout of its queue counts. */
+function renewed({ tasks, queues }: Machine, { task, digest, queue = '', options }: Submission): Pick<Submission, 'digest' | 'options'> {
+  const leastMs = queues.get(queue)?.settings.task.attemptTimeoutMs ?? 0;
+  const attemptTimeoutMs = options?.attemptTimeoutMs && Math.max(options.attemptTimeoutMs, leastMs);
+  return { digest: tasks.purged(task)?.digest ?? digest, options: { ...options, attemptTimeoutMs } };
+}

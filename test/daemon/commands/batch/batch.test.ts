@@ -88,6 +88,14 @@ describe('batches and their history @slow', () => {
     expect(second.err).to.contain('submitted 35 tasks, 10 existed');
   });
 
+  it("keep to the burst of their queue's intake, and give up after --wait-for-room", async () => {
+    await client.queues.set('metered', { intake: { count: 1, perMs: 3_600_000, burst: 3 } });
+
+    const { code } = await quorate('task submit idle --from - --id metered --queue metered --wait-for-room 1ms', numbered(9));
+
+    expect({ code, ...(await client.batches.get('metered')) }).to.include({ code: 4, submitted: 3, state: 'submitting' });
+  });
+
   it('take rows that were added at the end, and refuse every other change', async () => {
     const submit = (text: string, more = '') => quorate(`task submit idle --from - --id edited${more}`, text);
     await submit(numbered(1200));
@@ -146,7 +154,7 @@ describe('batches and their history @slow', () => {
 
     expect(await quorate('task submit --from - --id whole --wait', tasks)).to.include({ code: 1 });
     await archive();
-    expect(await statesOf('whole')).to.equal('dead succeeded');
+    expect((await quorate('task results --batch whole -o csv')).out).to.match(/^id,payload,state.*\nzebra,bad,dead.*\nwhole-2,,succeeded/);
     expect(await client.batches.retry('whole')).to.deep.equal({ changed: 1, refused: [] });
     expect(await quorate('task submit --from - --id whole --wait', tasks)).to.include({ code: 0 });
   });
@@ -213,12 +221,14 @@ describe('batches and their history @slow', () => {
       payload: 'good',
       result: 'fine',
     });
+    expect((await quorate('history stats --since 1h --by queue')).out).to.match(/\npast +1 +1 +0 +0 .*usd=0.5\n[^]*past-2 +no such/);
     expect((await quorate('history get past-2')).out).to.match(/\n1 +clerk .*no such customer/);
     expect((await quorate('explain task past-2')).out).to.contain('quorate task rerun past-2');
     expect((await quorate('task retry past-2')).err).to.contain('quorate task rerun past-2');
     expect(await json('task rerun past-1 --wait')).to.deep.include({ payload: 'good', labels: { tenant: 'acme' }, state: 'succeeded' });
     expect((await quorate('history erase --label tenant=acme')).err).to.contain('would erase 3 tasks');
     expect(await json('history erase --label tenant=acme --yes')).to.deep.equal({ erased: 3 });
+    expect((await quorate('history erase past-9')).err).to.contain('Nothing was found of past-9');
     expect(await quorate('task results --batch past')).to.include({ code: 4 });
   });
 
@@ -231,6 +241,10 @@ describe('batches and their history @slow', () => {
 
     const ends = await all(client.history.export({ label: { by: 'library' }, since: new Date(0) }));
     expect(ends.map((end) => [end.id, end.payload])).to.deep.equal([['copy', 7]]);
+    expect(await client.history.stats({ label: 'by=library', by: 'agent' })).to.nested.include({
+      'groups[0].key': 'clerk',
+      'total.succeeded': 1,
+    });
     expect((await client.history.get('copy')).attempts).to.have.length(1);
   });
 
