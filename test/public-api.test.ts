@@ -21,6 +21,7 @@ describe('public API', () => {
       'createIdentity',
       'createWorker',
       'deedsOf',
+      'defineTask',
       'foundStore',
       'guardsMembership',
       'hasNoOtherVoter',

@@ -7,6 +7,7 @@ import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addCountsBench } from './counts.ts';
 import { addHistoryBench } from './history.ts';
+import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
@@ -169,6 +170,19 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
       const figures = await benchBacklog(flags, context);
       const { filledMB, restartMs, restartedMB } = figures;
       print(figures, `resident: ${filledMB.join(', ')} MB; a restart takes ${restartMs} ms, and leaves ${restartedMB} MB`);
+    });
+  bench
+    .command('steps')
+    .description('steps a second beside plain tasks, the commits of a step, and the cost of sleeping tasks')
+    .option('--steps <n>', 'steps, and plain tasks, for each measurement', wholeNumber(10, 1_000_000), 20_000)
+    .option('--sleepers <n>', 'number of sleeping tasks', wholeNumber(1, 1_000_000), 100_000)
+    .option('--rounds <n>', 'number of measurements of both', wholeNumber(1, 100), 3)
+    .action(async (flags: StepsFlags) => {
+      const { benchSteps } = await import('./steps.ts');
+      const figures = await benchSteps(flags, context);
+      const { stepsPerSecond, tasksPerSecond, commitsPerStep, idlePercent, sleepersAfterRestart } = figures;
+      const sleep = `idle ${idlePercent[0]} % without sleepers and ${idlePercent[1]} % with them; ${sleepersAfterRestart} after a restart`;
+      print(figures, `${stepsPerSecond} steps/s beside ${tasksPerSecond} tasks/s; ${commitsPerStep} commits a step; ${sleep}`);
     });
   bench
     .command('traces')

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { countIn, isBareNumber, mayBeMonths, millisecondsIn, secondsIn, wholeIn } from './quantities.ts';
+import { quantityIn, isBareNumber, mayBeMonths, millisecondsIn, secondsIn, wholeIn } from '../../src/core/quantities.ts';
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
@@ -13,7 +13,7 @@ export function durationMs(text: string): number | undefined {
 export function unitRemarks(text: string): readonly string[] {
   const [first = '', _factor, most = ''] = text.split(',');
   return [first, most].filter(isBareNumber).flatMap((bare) => {
-    const ms = countIn(bare) ?? 0;
+    const ms = quantityIn(bare) ?? 0;
     const meant = new Set([`${ms}s`, durationText(Math.round(1000 * ms))]);
     const read = ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
     return ms === 0 ? [] : `${bare} is read as ${read}; write ${[...meant].join(' or ')} if you mean seconds`;
@@ -45,7 +45,7 @@ export const durationFrom =
 
 /** For commander: a whole number within limits. `read` knows its units. */
 export const wholeNumber =
-  (least: number, most: number, read = countIn) =>
+  (least: number, most: number, read = quantityIn) =>
   (text: string): number => {
     const value = wholeIn(text, read);
     if (value === undefined || value < least || value > most)

@@ -37,6 +37,7 @@ const byFailure: Readonly<Record<string, ExitCode>> = {
   stale_generation: exitCodes.conflict,
   stale_fence: exitCodes.conflict,
   id_conflict: exitCodes.conflict,
+  step_conflict: exitCodes.conflict,
   already_completed: exitCodes.conflict,
   wrong_state: exitCodes.conflict,
   wrong_cell: exitCodes.usage,

@@ -17,6 +17,9 @@ const gateSteps = [
   'queue resume NAME',
   'queue set NAME --budget NAME=\\d+',
   'queue set NAME --max-running \\d+',
+  'explain task NAME',
+  'task budget NAME NAME=\\d+',
+  'task signal NAME NAME',
   'task retry NAME',
   'task open NAME --gate after',
 ];

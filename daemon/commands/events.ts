@@ -10,6 +10,7 @@ import { wholeTaskId, wholeVoteId } from '../cli/short-ids.ts';
 
 const eventTypes = [
   'task',
+  'step',
   'agent',
   'queue',
   'seat',

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { durationMs, durationText, keyword, list } from '../cli/arguments.ts';
-import { bytesIn, countIn, shareIn, truthIn, wholeIn } from '../cli/quantities.ts';
+import { bytesIn, quantityIn, shareIn, truthIn, wholeIn } from '../../src/core/quantities.ts';
 
 const dayMs = 86_400_000;
 
@@ -14,7 +14,7 @@ function duration(leastMs: number, mostMs: number) {
 }
 
 /** Variables and flags are text. */
-function whole(least: number, most = Number.MAX_SAFE_INTEGER, read = countIn) {
+function whole(least: number, most = Number.MAX_SAFE_INTEGER, read = quantityIn) {
   const error = `must be a whole number from ${least}${most === Number.MAX_SAFE_INTEGER ? '' : ` to ${most}`}`;
   return z.preprocess(
     (value) => (typeof value === 'string' ? (wholeIn(value, read) ?? value) : value),

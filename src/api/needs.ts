@@ -19,4 +19,5 @@ export const streamNeeds: ReadonlyMap<string, Scope | 'token'> = new Map<string,
   ['beats', 'work'],
   ['tbeat', 'work'],
   ['claim', 'work'],
+  ['steps', 'work'],
 ]);

@@ -11,6 +11,7 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   stale_generation: 409,
   stale_fence: 409,
   id_conflict: 409,
+  step_conflict: 409,
   already_completed: 409,
   wrong_state: 409,
   idempotency_conflict: 409,

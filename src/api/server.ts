@@ -11,6 +11,7 @@ import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { batchRoutes } from './routes/batches.ts';
+import { stepRoutes } from './routes/steps.ts';
 import { byVoter, upgradeKeysByVoter, voterFetch } from './votes/by-voter.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { serveDashboard } from './dashboard.ts';
@@ -133,6 +134,7 @@ async function routesOf(
     ...messageRoutes(node),
     ...reservationRoutes(node),
     ...taskRoutes(node),
+    ...stepRoutes(node),
     holdingsRoute(node),
     ...treeRoutes(node),
     ...historyRoutes(node).map(administered),

@@ -1,4 +1,5 @@
 import { weightOfJson } from '../core/json-text.ts';
+import { stepsCapability } from '../core/steps.ts';
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
 import { restAt } from '../registry/agent.ts';
@@ -51,6 +52,10 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     approvalPayload: approval === 'vote' && asked !== undefined && waits ? approvalPayload(task) : undefined,
     key,
     inOrder,
+    parent: task.extras?.parent?.id,
+    attemptsBefore: task.extras?.attemptsBefore,
+    budget: task.extras?.budget,
+    charged: task.extras?.charged && amountsView(task.extras.charged),
     correlation,
     traceparent,
     baggage,
@@ -108,7 +113,9 @@ export function agentView(
   return {
     id,
     generation,
-    capabilities,
+    // Programs of earlier releases compare them with those that they gave their workers.
+    capabilities: capabilities.filter((name) => name !== stepsCapability),
+    steps: capabilities.includes(stepsCapability) || undefined,
     swarms,
     status,
     node: agent.node,

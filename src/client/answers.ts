@@ -29,3 +29,6 @@ export function messageOf(error: unknown): string {
     return 'the handler threw an error that has no readable message';
   }
 }
+
+/** The message without the code of a `QuorateError`, to be quoted in another one. */
+export const reasonIn = (error: unknown): string => (error instanceof QuorateError ? error.failure.detail : messageOf(error));

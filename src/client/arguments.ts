@@ -14,7 +14,7 @@ import { ownFields } from './legacy.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
-const sha256 = (text: string): string => hash('sha256', text);
+export const sha256Of = (text: string): string => hash('sha256', text);
 
 const optionalFields = new Set(['requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames]);
 const taskFields = ['type', 'payload', 'id', ...optionalFields];
@@ -49,12 +49,13 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   for (const name of Object.keys(task)) if (optionalFields.has(name)) Reflect.set(body, name, Reflect.get(task, name) ?? undefined);
   if (Array.isArray(body.requires)) body.requires = [...body.requires];
   if (body.labels !== undefined) body.labels = copied(body.labels);
+  if (body.budget !== undefined) body.budget = copied(body.budget);
   if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
   if (body.after !== undefined && !Array.isArray(body.after))
     throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
   const id = taskNamed(task.id ?? made);
   // The digest of a value that is nested thousands of levels deep overflows the stack.
-  return named(() => submissionOf(id, body, sha256, text));
+  return named(() => submissionOf(id, body, sha256Of, text));
 }
 
 /** A command is encoded at the end of the turn. By then its caller may have changed an object for the next call. */

@@ -14,12 +14,15 @@ import { routeCalls } from './calls/routes.ts';
 import { scheduleCalls } from './calls/schedules.ts';
 import { secretCalls } from './calls/secrets.ts';
 import { sessionCalls } from './calls/sessions.ts';
+import { stepCalls } from './calls/steps.ts';
 import { swarmCalls } from './calls/swarms.ts';
 import { taskCalls } from './calls/tasks.ts';
+import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
 import { ClientCells } from './link/cells.ts';
 import { endpointsOf } from './link/endpoints.ts';
 import { Http } from './link/http.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
+import type { TaskDefinition } from './task-definition.ts';
 import type { CallOptions, ClientOptions, ClusterEvent, ClusterStatus, EventOptions } from './types.ts';
 import { Beats } from './worker/beats.ts';
 
@@ -61,6 +64,8 @@ export class QuorateClient {
   readonly surroundings: Surroundings;
   /** @internal The heartbeats of the client's workers. */
   readonly beats: Beats;
+  /** @internal The steps of their handlers. */
+  readonly steps: ReturnType<typeof stepCalls>;
 
   /** @throws QuorateError if an endpoint is not a valid address, or the token is malformed. */
   constructor(
@@ -80,6 +85,7 @@ export class QuorateClient {
 
     this.tasks = taskCalls(via);
     this.agents = agentCalls(via, (beat, options) => this.beats.send(beat, options));
+    this.steps = stepCalls(via);
     this.kv = keyCalls(via);
     this.sessions = sessionCalls(via);
     this.queues = queueCalls(via);
@@ -92,6 +98,11 @@ export class QuorateClient {
     this.messages = messageCalls(via);
     this.reservations = reservationCalls(via);
     this.secrets = secretCalls(this.#cells.http, oneEach);
+  }
+
+  /** The tasks of a type that `defineTask` has described. */
+  task<Given, Result>(definition: TaskDefinition<Given, unknown, unknown, Result>): TypedTasks<Given, Result> {
+    return typedTasks(this.tasks, definition);
   }
 
   /** The cluster as seen by the node that answers. */

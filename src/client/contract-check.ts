@@ -22,6 +22,7 @@ import type { reserveBody } from '../contract/requests/reservations.ts';
 import type { routesBody } from '../contract/requests/routes.ts';
 import type { scheduleBody } from '../contract/requests/schedules.ts';
 import type { taskBody, tasksQuery } from '../contract/requests/tasks.ts';
+import type { stepsAnswer } from '../contract/steps.ts';
 import type { BatchRecord, ChangedRows, RowRecord } from './calls/batches.ts';
 import type { GroupRecord } from './calls/groups.ts';
 import type { TaskPast } from './calls/history.ts';
@@ -33,6 +34,7 @@ import type { ReservationAnswer, ReservationRequest } from './calls/reservations
 import type { RouteRule, RouteTable } from './calls/routes.ts';
 import type { ScheduleRecord, ScheduleSettings } from './calls/schedules.ts';
 import type { SessionRecord } from './calls/sessions.ts';
+import type { TaskSteps } from './calls/steps.ts';
 import type {
   AgentRecord,
   AgentRegistration,
@@ -85,6 +87,7 @@ export type CheckedAnswers = [
     '.approvalPayload' | '.assignedAt' | '.behind' | '.blocks' | '.checkpoint' | '.failedBefore' | '.position' | '.retriedIndex'
   >,
   Agree<Drift<Answer<typeof taskChangeAnswer>, TaskAnswer>, '.created'>,
+  Agree<Drift<Answer<typeof stepsAnswer>, TaskSteps>, '.gaps'>,
   Agree<Drift<Answer<typeof outputAnswer>, TaskOutput>>,
   Agree<Drift<Answer<typeof taskHeartbeatAnswer>, TaskHeartbeatAnswer>>,
   // Claims use the stream, on which payloads and results are JSON text.
@@ -102,6 +105,7 @@ export type CheckedAnswers = [
     | '.missingCells'
     | '.reported'
     | '.reportedMs'
+    | '.steps'
     | '.soft'
   >,
   Agree<Drift<Answer<typeof heartbeatAnswer>, HeartbeatAnswer>>,

@@ -98,6 +98,8 @@ export interface TaskSubmission {
   readonly afterFailure?: 'wait' | 'cancel' | 'run' | undefined;
   /** The task waits until a person, or a vote of the members, has approved it. */
   readonly approval?: 'person' | 'vote' | undefined;
+  /** At this usage of the task, its retries and its children, all of them wait for a person: `{ usd: 5 }`. */
+  readonly budget?: Usage | undefined;
   /** Of the tasks of a queue with one key, one runs at a time. */
   readonly key?: string | undefined;
   /** The task also waits for all older ones with its key. */
@@ -234,6 +236,13 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
     readonly by?: string;
     readonly note?: string;
   }[];
+  /** The task that has spawned it. */
+  readonly parent?: string | undefined;
+  /** Attempts before the one that saved its newest step. They don't count towards `maxAttempts`. */
+  readonly attemptsBefore?: number | undefined;
+  readonly budget?: Usage | undefined;
+  /** Usage of all attempts of the task and its descendants, in the units of its budget. */
+  readonly charged?: Usage | undefined;
 }
 
 /** A time of which the history lacks records. */
@@ -385,6 +394,12 @@ export interface ClaimedTask {
    * happens. It is the last one, a budget pays for it, or an agent was lost with the task, without an attempt.
    */
   readonly mustBegin?: boolean | undefined;
+  /** The number of its saved steps; absent until an upgrade to state version 6 is finished. */
+  readonly steps?: number | undefined;
+  readonly hasCheckpoint?: boolean | undefined;
+  /** Both are parts of the keys of its steps. */
+  readonly createdIndex?: number | undefined;
+  readonly rewinds?: number | undefined;
   /** Milliseconds left until the attempt times out. */
   readonly attemptTimeoutMs?: number | undefined;
   /** Absent for the queue `default`. */

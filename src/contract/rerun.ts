@@ -15,6 +15,7 @@ const sameFields = [
   'after',
   'afterFailure',
   'approval',
+  'budget',
   'key',
   'inOrder',
   'correlation',

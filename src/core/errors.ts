@@ -12,6 +12,7 @@ export const failureCodes = [
   'stale_generation',
   'stale_fence',
   'id_conflict',
+  'step_conflict',
   'already_completed',
   'wrong_state',
   'idempotency_conflict',

@@ -138,6 +138,8 @@ export const versionWith = {
   batches: 6,
   /** A task may be a row of a batch. */
   rows: 6,
+  /** Tasks have steps, waits, children and budgets. */
+  steps: 6,
   /** Ended tasks stay as long as their queue says, and while a failed successor is kept. */
   retentionByQueue: 6,
   /** A removed predecessor is told from an unknown one. A retry needs none that was passed over. */

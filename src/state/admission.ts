@@ -9,7 +9,7 @@ import type { Queue } from '../tasks/queues.ts';
 import { type Routed, targetFor } from '../tasks/rule.ts';
 import { areSiblings, type Run } from '../tasks/runs.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
-import { defaultQueue, historyItem, type Task } from '../tasks/task.ts';
+import { defaultQueue, historyItem, type ParentLink, type Task } from '../tasks/task.ts';
 import { enqueue } from '../tasks/transitions.ts';
 import { accepted, type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
 import { RowNumbers } from './row-rules.ts';
@@ -18,6 +18,12 @@ import type { Submission } from './work-fields.ts';
 
 /** A task of a batch gets the next row, unless it names one. */
 type Numbered = Submission & { readonly row?: number };
+
+/** Makes new tasks the children of one, whose place in the queue they get. */
+interface Parentage {
+  readonly link: ParentLink;
+  readonly turnTs: number;
+}
 
 type Routing = Pick<Machine, 'queues' | 'rules' | 'tasks'>;
 
@@ -36,8 +42,8 @@ export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { read
  * Adds the submitted tasks that don't exist yet: all of them, or none. Returns the rejection, or the new tasks. An id
  * can't be reused for another body while the task, or its purged id, is remembered.
  */
-export function admit(machine: Machine, submissions: readonly Numbered[]): CommandOutcome | readonly StoredTask[] {
-  const runs = plan(machine, submissions);
+export function admit(machine: Machine, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly StoredTask[] {
+  const runs = plan(machine, submissions, parentage);
   return 'ok' in runs ? runs : add(machine, runs);
 }
 
@@ -79,7 +85,7 @@ export function admitEach(machine: Machine, submissions: readonly Submission[]):
 }
 
 /** The new tasks among the submitted ones, or why not all can be added. Changes nothing. */
-function plan(machine: Machine, submissions: readonly Numbered[]): CommandOutcome | readonly Run[] {
+function plan(machine: Machine, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly Run[] {
   const { tasks } = machine;
   const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
   const added = new Map<TaskId, StoredTask>();
@@ -92,7 +98,7 @@ function plan(machine: Machine, submissions: readonly Numbered[]): CommandOutcom
       const row = batch === undefined ? undefined : (submission.row ?? (rows ??= new RowNumbers(machine)).next(batch));
       const task = typeof row === 'object' ? row : planned(machine, submission, row, maker, find);
       if ('ok' in task) return task;
-      added.set(task.id, task);
+      added.set(task.id, parentage === undefined ? task : asChild(task, parentage));
     } else if (known.digest !== submission.digest) {
       const which = submissions.length > 1 ? `the task id ${submission.task}` : 'this task id';
       return refused('id_conflict', `${which} stands for another task`, { state: known.state });
@@ -101,6 +107,9 @@ function plan(machine: Machine, submissions: readonly Numbered[]): CommandOutcom
   const runs = streaksOf(added.values(), areSiblings);
   return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
 }
+
+const asChild = (task: StoredTask, { link, turnTs }: Parentage): StoredTask =>
+  task.with({ extras: { ...task.extras, parent: link }, notBeforeTs: task.notBeforeTs > task.createdTs ? task.notBeforeTs : turnTs });
 
 function add(machine: Machine, runs: readonly Run[]): readonly StoredTask[] {
   const added: StoredTask[] = [];
@@ -170,6 +179,9 @@ function lackOfEdges({ tasks, limits }: Machine, runs: readonly Run[]): CommandO
   return undefined;
 }
 
+/** Children may fill a queue to this multiple of `maxWaiting`, because their waiting parents may have filled it. */
+const childrenShare = 2;
+
 /** Why a queue can't take its part of the tasks now. */
 function lackInQueues(machine: Machine, runs: readonly Run[]): CommandOutcome | undefined {
   if (machine.version < versionWith.queues) return undefined;
@@ -180,16 +192,22 @@ function lackInQueues(machine: Machine, runs: readonly Run[]): CommandOutcome | 
     counts.set(queue, (counts.get(queue) ?? 0) + run.length);
   }
   for (const [queue, count] of counts) {
-    const lack = lackInQueue(machine, queue, count);
+    const lack = lackInQueue(machine, queue, count, runs[0]?.[0].extras?.parent === undefined ? 1 : childrenShare);
     if (lack !== undefined) return lack;
   }
   return undefined;
 }
 
 /** Why a queue can't take so many tasks together at `ts`. */
-export function lackInQueue({ tasks, ts }: Pick<Machine, 'tasks' | 'ts'>, queue: Queue, count: number): CommandOutcome | undefined {
+export function lackInQueue(
+  { tasks, ts }: Pick<Machine, 'tasks' | 'ts'>,
+  queue: Queue,
+  count: number,
+  share = 1,
+): CommandOutcome | undefined {
   const { name, settings, intakeUs } = queue;
-  const { maxWaiting, intake } = settings;
+  const { intake } = settings;
+  const maxWaiting = share * settings.maxWaiting;
   if (count > maxWaiting)
     return refused('invalid_argument', `${count} tasks are tied by after, and queue ${name} has room for ${maxWaiting}`);
   if (tasks.of(name).waiting + count > maxWaiting)

@@ -53,13 +53,16 @@ function continues(first: CommandResult, result: CommandResult, command: SingleC
   if (first.index !== result.index) return false;
   if (!first.ok || !result.ok) return !first.ok && !result.ok && isSameFailure(first.failure, result.failure);
   const { value } = result;
+  if (first.value.kind === 'saved') return value.kind === 'saved' && value.next === first.value.next;
   if (first.value.kind === 'key') return value.kind === 'key' && value.version === first.value.version;
   if (first.value.kind !== 'task' || value.kind !== 'task') return first.value.kind === 'none' && value.kind === 'none';
   return value.task === taskOf(command) && value.state === first.value.state && value.created === first.value.created;
 }
 
 const taskOf = (command: SingleCommand | undefined): TaskId | undefined =>
-  command?.op === 'SubmitTask' || command?.op === 'CompleteTask' || command?.op === 'ReleaseTask' ? command.task : undefined;
+  command?.op === 'SubmitTask' || command?.op === 'CompleteTask' || command?.op === 'ReleaseTask' || command?.op === 'WaitTask'
+    ? command.task
+    : undefined;
 
 const isSameFailure = (a: Failure, b: Failure): boolean =>
   a.code === b.code && a.detail === b.detail && JSON.stringify(a.data) === JSON.stringify(b.data);

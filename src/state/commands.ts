@@ -1,9 +1,15 @@
 import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
+import { putTaskBudget } from './commands/put-task-budget.ts';
 import { reviveRows } from './commands/revive-rows.ts';
+import { saveCheckpoint } from './commands/save-checkpoint.ts';
+import { saveStep } from './commands/save-step.ts';
+import { signalTask } from './commands/signal-task.ts';
+import { spawnTasks } from './commands/spawn-tasks.ts';
 import { steerBatch } from './commands/steer-batch.ts';
 import { submitRows } from './commands/submit-rows.ts';
+import { waitTask } from './commands/wait-task.ts';
 import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import { batchCodec, type BatchOf } from './batch.ts';
@@ -99,6 +105,12 @@ const types = [
   retryTask,
   startTask,
   checkpointTask,
+  saveStep,
+  saveCheckpoint,
+  spawnTasks,
+  waitTask,
+  signalTask,
+  putTaskBudget,
   completeTask,
   failTask,
   releaseTask,

@@ -2,7 +2,7 @@ import { versionWith } from '../core/state-rules.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { sparesAttempts } from '../tasks/gates/outage.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
-import { backoffMs, withError } from '../tasks/task.ts';
+import { backoffMs, lastAttemptOf, withError } from '../tasks/task.ts';
 import { become, end, endCancelling, remembered } from '../tasks/transitions.ts';
 import { hasRoomFor, type Machine, mayEndWith } from './machine.ts';
 
@@ -26,8 +26,8 @@ export function failAttempt(machine: Machine, task: StoredTask, failure: FailedA
   if (task.state === 'cancelling') {
     machine.tasks.move(task, last);
     endCancelling(machine, task, 'failed');
-  } else if (retryable && (isTrial || task.attempt < task.maxAttempts)) {
-    const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
+  } else if (retryable && (isTrial || task.attempt < lastAttemptOf(task))) {
+    const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt - (task.extras?.attemptsBefore ?? 0), task.backoff);
     const kept = keptOf(
       task,
       failure,

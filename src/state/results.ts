@@ -7,7 +7,12 @@ export type CommandResult =
   | { readonly ok: true; readonly index: LogIndex; readonly value: ResultValue }
   | { readonly ok: false; readonly index: LogIndex; readonly failure: Failure };
 
+/** The holder's next move after a save: it goes on, returns a task whose budget is used up, or ends a cancelled one. */
+export const movesAfterSave = ['continue', 'release', 'cancel'] as const;
+export type MoveAfterSave = (typeof movesAfterSave)[number];
+
 export type ResultValue =
+  | { readonly kind: 'saved'; readonly next: MoveAfterSave }
   | { readonly kind: 'session'; readonly session: number }
   | { readonly kind: 'key'; readonly version: LogIndex }
   | { readonly kind: 'agent'; readonly generation: number }

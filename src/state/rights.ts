@@ -48,6 +48,8 @@ export function refusalBeyond(
 ): Failure | undefined {
   if (scopes.includes('admin')) return undefined;
   const about = subject();
+  if (about.scope !== undefined && !scopes.includes(about.scope))
+    return failure('forbidden', `this also needs the scope ${about.scope}; token ${id} has ${scopes.join(', ')}`, { scope: about.scope });
   // Another token may get this generation before the request reaches the leader.
   if (about.generation !== undefined && about.generation > index)
     return failure('unknown_agent', `no agent has the generation ${about.generation}; register it first`);

@@ -4,6 +4,8 @@ import type { Holding } from './holding.ts';
 
 /** Everything in a request that a token can be narrowed to. */
 export interface Subject {
+  /** A scope that the request needs besides its own. */
+  readonly scope?: 'submit';
   readonly agent?: string | undefined;
   /** The registration of the agent for which the request speaks. */
   readonly generation?: number;

@@ -24,6 +24,7 @@ export const optionNames = [
   'traceparent',
   'baggage',
   'attemptTimeoutMs',
+  'budget',
 ] as const;
 
 const noTags: readonly string[] = [];
@@ -73,11 +74,11 @@ export function submissionOf(
 
 /** Undefined if the task has none. */
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
-  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = body;
-  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder;
+  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget } = body;
+  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget;
   if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined) return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
-  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs };
+  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget };
 }
 
 /**

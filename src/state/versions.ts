@@ -31,6 +31,8 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `keepMs`, `agingMs` and `history` of queues. `Batch`, `PutHistory` and `EraseTasks`.
  *   `KeepOutput`, `AttachFile` and `PauseSchedule`.
  *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks.
+ *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
+ *   `budget` of tasks.
  */
 export const newestVersion = 6;
 

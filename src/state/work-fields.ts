@@ -70,6 +70,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
   baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
   attemptTimeoutMs: attemptTimeout,
+  budget: optional(mapOf(maxUnits, unit, amount)),
   batch: optional(taskName),
 });
 const optionsField = json(64 * 1024, optionsShape);
@@ -106,7 +107,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
-      if ((options.attemptTimeoutMs ?? options.batch) !== undefined) return 6;
+      if ((options.attemptTimeoutMs ?? options.budget ?? options.batch) !== undefined) return 6;
       return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
     },
   },

@@ -2,7 +2,7 @@ import type { AgentId } from '../core/ids.ts';
 import { type Agent, restAt } from '../registry/agent.ts';
 import { isBroken } from './seating.ts';
 import type { StoredTask } from './stored-task.ts';
-import { namedAgentOf, type Task } from './task.ts';
+import { lastAttemptOf, namedAgentOf, type Task } from './task.ts';
 import type { RoundFacts } from './workers.ts';
 
 // A task avoids the agents that lost or failed it, so that one broken agent can't use up its attempts. `takers` are the
@@ -25,7 +25,7 @@ export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers:
 
 /** Whether the agent has had no success since, and either its breaker is open or the task has one attempt left. */
 export const distrusts = (task: Task, agent: Agent): boolean =>
-  agent.breaker !== undefined && hasLeft(task, agent) && (isBroken(agent) || task.attempt + 1 >= task.maxAttempts);
+  agent.breaker !== undefined && hasLeft(task, agent) && (isBroken(agent) || task.attempt + 1 >= lastAttemptOf(task));
 
 /**
  * True if the task distrusts this agent, for as long as a better one is at work and so will come to it. Among those

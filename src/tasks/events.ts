@@ -1,4 +1,5 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
+import type { StepKind } from '../core/steps.ts';
 import type { AgentState } from '../registry/agent.ts';
 import type { TaskState } from './task.ts';
 
@@ -61,6 +62,18 @@ type Change =
       readonly progress?: number;
       /** The agent's words about its progress. */
       readonly note?: string;
+    }
+  /** A step was saved, or a wait has ended. The event lacks its value. */
+  | {
+      readonly kind: 'step';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly task: TaskId;
+      readonly name: string;
+      readonly type: StepKind;
+      readonly fence: number;
+      readonly startedTs: number;
+      readonly failed: boolean;
     }
   | {
       readonly kind: 'agent';

@@ -38,8 +38,9 @@ export function keepEnds(machine: TaskMachine, run: Run): void {
   const [{ state, createdIndex, queue }] = run;
   if (!keepsOutcome(machine, run[0], state !== 'succeeded')) return;
   for (const live of run) {
-    // A retry changes a failed task, perhaps before its record is encoded.
-    const task = state === 'succeeded' ? live : new StoredTask(live, live.shared);
+    // A failed task may be retried, and a succeeded one loses its steps, before the record is encoded.
+    const task =
+      state === 'succeeded' && (live.extras?.logbook ?? live.extras?.budget) === undefined ? live : new StoredTask(live, live.shared);
     kept.push({ position: history.count(ts), ts, id: task.id, createdIndex, queue, kind: 'end', task });
   }
 }

@@ -29,3 +29,7 @@ export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredT
 /** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */
 export const unnamed = (task: StoredTask, version: number): Partial<ReturnType<typeof passedOn>> =>
   version < versionWith.passedTasksReopen || namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);
+
+/** The changes that pass a held task to its own agent, if its checkpoint asks for that. */
+export const staying = (task: StoredTask): ReturnType<typeof passedOn> | undefined =>
+  task.extras?.logbook?.checkpoint?.stay === true ? passedOn(task, `${agentPrefix}${task.agent}`) : undefined;

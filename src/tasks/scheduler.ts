@@ -20,7 +20,7 @@ import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
-import { byTurn, isSuspect, type Task } from './task.ts';
+import { byTurn, isSuspect, lastAttemptOf, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, type RoundFacts, Workers } from './workers.ts';
 
@@ -377,7 +377,7 @@ export function mayAssign(machine: GateTables & { readonly ts: number }, task: S
   return (
     task.state === 'pending' &&
     (task.deadlineTs === undefined || task.deadlineTs > ts) &&
-    task.attempt < task.maxAttempts &&
+    task.attempt < lastAttemptOf(task) &&
     agent.generation === generation &&
     closedGates(machine, task, agent, ts).length === 0 &&
     (version >= versionWith.leaderAvoidsAgents || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))

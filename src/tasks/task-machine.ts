@@ -1,9 +1,11 @@
+import { defined } from '../core/assert.ts';
 import type { LogIndex } from '../core/ids.ts';
 import type { QueueChange, StateEvent } from './events.ts';
 import type { GateTables } from './gates/gate.ts';
 import type { HistoryRecord } from './history-records.ts';
 import type { HistoryTable } from './history-table.ts';
 import type { StateLimits } from './limits.ts';
+import { logbookOf, type Task } from './task.ts';
 
 /**
  * The entry that is being applied, and the part of the state that task transitions use. A changed rule takes effect
@@ -25,4 +27,10 @@ export interface TaskMachine extends GateTables {
 
 export function emitQueue({ events, index, ts }: TaskMachine, queue: string, change: QueueChange, task?: string, reason?: string): void {
   events.push({ kind: 'queue', index, ts, queue, change, task, ...(reason === undefined ? {} : { reason }) });
+}
+
+/** Tells watchers of the task's newest step. */
+export function emitStep({ events, index, ts }: TaskMachine, task: Task): void {
+  const { name, kind: type, fence, startedTs, error } = defined(logbookOf(task).steps.at(-1), 'a step was just saved');
+  events.push({ kind: 'step', index, ts, task: task.id, name, type, fence, startedTs, failed: error !== undefined });
 }

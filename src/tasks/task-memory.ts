@@ -29,6 +29,17 @@ function extrasMemory({ queue, extras }: StoredTask): number {
   if (extras === undefined) return 0;
   const { key, after = [], labels = {}, usage, spent, files = [] } = extras;
   let bytes = key === undefined ? 0 : keyBytes + 3 * (queue.length + key.length);
+  const { logbook, parent, budget } = extras;
+  if (logbook !== undefined)
+    bytes +=
+      extrasBytes +
+      fieldBytes *
+        [logbook.steps, logbook.inbox, logbook.children, logbook.ends, logbook.wait?.names ?? []].reduce(
+          (sum, { length }) => sum + length,
+          0,
+        );
+  if (parent !== undefined) bytes += extrasBytes;
+  if (budget !== undefined) bytes += 2 * fieldBytes * Object.keys(budget).length;
   // Each may be in `waitsFor`, too.
   for (const before of after) bytes += 3 * itemBytes + before.length;
   for (const { name, sha256 } of files) bytes += fieldBytes + name.length + sha256.length;

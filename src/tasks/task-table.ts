@@ -9,6 +9,7 @@ import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { isRowOf, type StoredBatch } from './batches.ts';
 import { EndedTasks } from './ended-tasks.ts';
+import { Families } from './families.ts';
 import { type Edge, TaskGraph } from './graph.ts';
 import type { KeyLines } from './key-lines.ts';
 import type { StateLimits } from './limits.ts';
@@ -110,6 +111,7 @@ export class TaskTable {
   /** Queues without tasks are absent. */
   readonly #byQueue = new Map<string, QueueTally>();
   readonly graph = new TaskGraph();
+  readonly families = new Families();
   /** Each finished task is in one of three lists, unless an unfinished task names it: then it can't be removed. */
   readonly ended = new EndedTasks();
   readonly dead = new EndedTasks();
@@ -165,6 +167,13 @@ export class TaskTable {
   predecessor(task: Task, id: TaskId): StoredTask | undefined {
     const before = this.#tasks.get(id);
     return before !== undefined && byCreation(before, task) < 0 ? before : undefined;
+  }
+
+  /** The task whose budget this one spends, which may be itself. It stays while this one is unfinished. */
+  payerOf(task: Task): StoredTask | undefined {
+    const { budget, parent } = task.extras ?? {};
+    if (budget !== undefined) return this.#tasks.get(task.id);
+    return parent?.payer === undefined ? undefined : this.predecessor(task, parent.payer);
   }
 
   /** Whether the second task may follow the first in a run. A task that another one names has rules of its own. */
@@ -464,10 +473,10 @@ export class TaskTable {
     const [task] = run;
     this.#live += isLive ? run.length : -run.length;
     if (task.extras === undefined) return;
-    const { key, after = [], waitsFor = [] } = task.extras;
+    const { key, after = [], waitsFor = [], parent } = task.extras;
     if (key !== undefined) this.#pending.keys.setLive(task, isLive);
     const beforeOf = (id: TaskId): StoredTask => defined(this.#tasks.get(id), 'a predecessor of an unfinished task exists');
-    for (const before of after.map(beforeOf)) {
+    for (const before of (parent?.payer === undefined ? after : [...after, parent.payer]).map(beforeOf)) {
       // Only the first name and the last change how it is kept. Thousands of tasks may name the same 256.
       const isMoved = isTerminal(before.state) && this.graph.namesOf(before) === (isLive ? 0 : 1);
       if (isMoved) this.#keepEnded([before], -1);
@@ -508,6 +517,8 @@ export class TaskTable {
     this.of(task.queue).count(task.state, run.length);
     if (task.state === 'pending') this.#pending.add(run, this.#nowTs);
     if (task.state === 'assigned') this.#pending.onAssigned(task);
+    const payer = task.extras && this.payerOf(task);
+    if (payer !== undefined) this.families.review(task, payer);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = this.#byAgent.get(agent);
@@ -562,11 +573,13 @@ export class TaskTable {
     if (task.extras?.after !== undefined) addToCount(this.#names, agent, change * task.extras.after.length);
   }
 
-  /** When the task's timer is due: its retry, its deadline or its attempt's timeout; Infinity if it has none. */
+  /** When the task's timer is due: its retry, deadline, timeout, wait or dismissal; Infinity if it has none. */
   #timerOf(task: Task): number {
     const deadlineTs = task.deadlineTs ?? Infinity;
+    if (task.extras?.dismissal !== undefined && task.state !== 'cancelling') return 0;
     switch (task.state) {
       case 'blocked':
+        return Math.min(deadlineTs, task.extras?.logbook?.wait?.untilTs ?? Infinity);
       case 'pending':
         return deadlineTs;
       case 'retry_wait':

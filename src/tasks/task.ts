@@ -1,5 +1,6 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { maxHistory } from './limits.ts';
+import { emptyLogbook, type Logbook } from './logbook.ts';
 import { textHash } from './text-hash.ts';
 
 /** JSON text of a payload or a result. The state machine never parses it. */
@@ -53,12 +54,36 @@ export interface TaskOptions {
   readonly traceparent?: string | undefined;
   readonly baggage?: string | undefined;
   readonly attemptTimeoutMs?: number | undefined;
+  readonly budget?: Readonly<Record<string, number>> | undefined;
   /** The batch of which it is a row. */
   readonly batch?: string | undefined;
 }
 
+/** The tie of a child to the task that has spawned it. */
+export interface ParentLink {
+  readonly id: TaskId;
+  /** The number of ancestors that may cancel it. It is 0 for a detached child. */
+  readonly level: number;
+  /** The ancestor whose budget it spends. */
+  readonly payer: TaskId | undefined;
+}
+
+/** Why a parent no longer needs a child. */
+export const dismissals = ['parent_ended', 'race_lost', 'step_forgotten'] as const;
+export type Dismissal = (typeof dismissals)[number];
+
 /** All that few tasks have, in one object, so that the others stay small. It is replaced, and never changes. */
 export interface TaskExtras extends TaskOptions {
+  readonly logbook?: Logbook | undefined;
+  /** Attempts before the one that saved its newest step. They don't count towards `maxAttempts`. */
+  readonly attemptsBefore?: number | undefined;
+  /** When its last wait ended. */
+  readonly wokenTs?: number | undefined;
+  readonly parent?: ParentLink | undefined;
+  /** If set, the next `Tick` cancels the task. */
+  readonly dismissal?: Dismissal | undefined;
+  /** Usage of the task and its descendants in the units of its `budget`. No retry resets it. */
+  readonly charged?: Amounts | undefined;
   /** `row = rowOffset + place`, so that the rows of a run share their extras. */
   readonly rowOffset?: number | undefined;
   /** The predecessors for which it still waits. */
@@ -190,6 +215,14 @@ export function backoffMs(task: TaskId, attempt: number, backoff: Backoff): numb
   return whole - (textHash(`${task}:${attempt}`) % (Math.floor(whole / 4) + 1));
 }
 
+export const logbookOf = ({ extras }: Pick<Task, 'extras'>): Logbook => extras?.logbook ?? emptyLogbook;
+
+/** The number of the attempt whose failure kills the task, unless it saves another step. */
+export const lastAttemptOf = ({ maxAttempts, extras }: Task): number => maxAttempts + (extras?.attemptsBefore ?? 0);
+
+/** Since when the task could start. Children and woken tasks have an earlier turn, so that begun work ends first. */
+export const dueTsOf = ({ notBeforeTs, createdTs, extras }: Task): number => Math.max(notBeforeTs, createdTs, extras?.wokenTs ?? 0);
+
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';
 
@@ -240,11 +273,12 @@ export const durationMsOf = ({ assignedTs, endedTs }: Task): number | undefined 
   assignedTs === undefined || endedTs === undefined ? undefined : endedTs - assignedTs;
 
 /** How long the task was due before its newest attempt. */
-export const waitedMsOf = ({ assignedTs, notBeforeTs }: Task): number | undefined =>
-  assignedTs === undefined ? undefined : Math.max(0, assignedTs - notBeforeTs);
+export const waitedMsOf = (task: Task): number | undefined =>
+  task.assignedTs === undefined ? undefined : Math.max(0, task.assignedTs - dueTsOf(task));
 
 /** Length of all its text besides payload and result. */
-export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number => needsLength(task) + errorLength(task);
+export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number =>
+  needsLength(task) + errorLength(task) + logbookOf(task).length;
 
 /** Appends a step to the history, and drops the oldest one if it is full. */
 export function extended(history: readonly HistoryItem[], item: HistoryItem): readonly HistoryItem[] {

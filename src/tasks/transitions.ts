@@ -3,21 +3,24 @@ import { merged } from '../core/merged.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
+import { dismiss, tellParent } from './children.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { bringsError } from './history-records.ts';
 import { keepEnds, keepRecord, keepsOutcome } from './keeping.ts';
 import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns } from './limits.ts';
-import { unnamed } from './passing.ts';
+import { afterWait, amended, joinedChildren } from './logbook.ts';
+import { staying, unnamed } from './passing.ts';
 import type { Queue } from './queues.ts';
 import { deadDueTs, excess } from './retention.ts';
 import type { Run } from './runs.ts';
 import { signatureWith } from './signature.ts';
-import { emitQueue, type TaskMachine } from './task-machine.ts';
+import { emitQueue, emitStep, type TaskMachine } from './task-machine.ts';
 import type { OwnChanges } from './task-table.ts';
 import type { StoredTask, TaskChanges } from './stored-task.ts';
 import {
   byCreation,
+  dueTsOf,
   extended,
   hasBegun,
   historyItem,
@@ -25,6 +28,8 @@ import {
   isTerminal,
   isWaiting,
   type JsonText,
+  lastAttemptOf,
+  logbookOf,
   namedAgentOf,
   type TaskState,
   withError,
@@ -79,6 +84,36 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
   if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, run.length);
   emitRun(machine, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);
   if (isTerminal(state)) keepEnds(machine, run);
+  if (isTerminal(state) && task.extras !== undefined) endInFamily(machine, task);
+}
+
+/** Passes the end of a task on to its children and its parent. Only a failed task keeps its steps, for a retry. */
+function endInFamily(machine: TaskMachine, task: StoredTask): void {
+  const logbook = task.extras?.logbook;
+  if (logbook !== undefined) {
+    // The children of a dead task go on, because it may be retried.
+    if (task.state !== 'dead') dismiss(machine, task, logbook.children, 'parent_ended');
+    const kept = task.state === 'succeeded' ? undefined : amended(logbook, { wait: undefined });
+    machine.tasks.move(task, { extras: { ...task.extras, logbook: kept } });
+  }
+  const parent = tellParent(machine, task);
+  if (parent !== undefined) wakeIfDue(machine, parent);
+}
+
+/** Ends the task's wait if that has its outcome. The task keeps its turn. */
+export function wakeIfDue(machine: TaskMachine, task: StoredTask): void {
+  const { wait } = logbookOf(task);
+  const logbook = afterWait(logbookOf(task), machine.ts);
+  if (wait === undefined || logbook === undefined) return;
+  if (wait.kind === 'race') dismiss(machine, task, joinedChildren(logbook, wait), 'race_lost');
+  become(machine, task, 'pending', { extras: { ...task.extras, logbook, wokenTs: machine.ts } }, 'woken', wait.name);
+  emitStep(machine, task);
+}
+
+/** Ends a waiting task at once. If an agent holds the task, it is asked to stop. */
+export function cancel(machine: TaskMachine, task: StoredTask, reason: string): void {
+  if (isWaiting(task.state)) end(machine, task, 'cancelled', { cancelReason: 'client' }, reason);
+  else become(machine, task, 'cancelling', { cancelReason: 'client' }, reason);
 }
 
 /** Adds new tasks to their queue. */
@@ -211,6 +246,8 @@ export function lose(
 ): void {
   if (task.state === 'cancelling') return endCancelling(machine, task, reason);
   if (namedAgentOf(task) !== undefined) machine.tasks.move(task, unnamed(task, machine.version));
+  const stay = reason === 'lease_expired' ? undefined : staying(task);
+  if (stay !== undefined) machine.tasks.move(task, stay);
   if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
   // It has not arrived. If it crashed its agent on the way, its node has said so (`RequeueTasks`).
   if (machine.version >= versionWith.freeReturns && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))
@@ -244,7 +281,7 @@ export function giveBack(
   if (isSpared) {
     const spared = { ...changes, agent: undefined, attempt: task.attempt - 1, releases: task.releases + charge };
     become(machine, task, 'pending', spared, reason, note);
-  } else if (task.attempt < task.maxAttempts) {
+  } else if (task.attempt < lastAttemptOf(task)) {
     become(machine, task, 'pending', { ...changes, agent: undefined }, reason);
   } else {
     end(machine, task, 'dead', {}, reason);
@@ -288,7 +325,20 @@ function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: 
     ran !== undefined
       ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, ran }
       : state === 'assigned'
-        ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, waitedMs: ts - notBeforeTs }
+        ? {
+            kind,
+            index,
+            ts,
+            task: id,
+            type,
+            state,
+            attempt,
+            fence,
+            agent,
+            reason,
+            queue,
+            waitedMs: ts - (extras === undefined ? notBeforeTs : dueTsOf(task)),
+          }
         : { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue };
   if (extras?.correlation !== undefined || extras?.traceparent !== undefined)
     Object.assign(event, { correlation: extras.correlation, traceparent: extras.traceparent });

@@ -34,7 +34,17 @@ export function recordUsage(machine: TaskMachine, task: StoredTask, report: Usag
   const amounts = new Map([...all].toSorted(([a], [b]) => byText(a, b)));
   machine.tasks.move(task, { extras: { ...task.extras, usage: { amounts, isLast } } });
   machine.batches.onUsed(task, before, amounts);
-  charge(machine, task, ({ unit }) => amountOf(machine, amounts, unit) - amountOf(machine, before, unit));
+  const costOf = (unit: string): number => amountOf(machine, amounts, unit) - amountOf(machine, before, unit);
+  charge(machine, task, ({ unit }) => costOf(unit));
+  chargePayer(machine, task, costOf);
+}
+
+function chargePayer({ tasks }: TaskMachine, task: StoredTask, costOf: (unit: string) => number): void {
+  const payer = tasks.payerOf(task);
+  const units = Object.keys(payer?.extras?.budget ?? {});
+  if (payer === undefined || units.every((unit) => costOf(unit) === 0)) return;
+  const charged = new Map(units.map((unit) => [unit, (payer.extras?.charged?.get(unit) ?? 0) + costOf(unit)]));
+  tasks.move(payer, { extras: { ...payer.extras, charged } });
 }
 
 /** The usage of all attempts of a task since its last retry by hand, in its first `maxUnits` units. */

@@ -5,7 +5,7 @@ import { type Failure, failure, failureCode } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
 import { batchBounds, maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
-import type { CommandResult, ResultSpan, ResultValue } from '../state/results.ts';
+import { type CommandResult, movesAfterSave, type ResultSpan, type ResultValue } from '../state/results.ts';
 import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
@@ -189,6 +189,8 @@ function valueFields(value: ResultValue): readonly unknown[] {
       return ['key', value.version];
     case 'agent':
       return ['agent', value.generation];
+    case 'saved':
+      return ['saved', value.next];
     case 'task':
       return ['task', value.task, value.state, value.created];
     case 'decision':
@@ -219,7 +221,7 @@ export function readResult(fields: unknown): CommandResult | undefined {
 }
 
 function readValue(reader: FieldReader): ResultValue | undefined {
-  const kind = reader.oneOf(['session', 'key', 'agent', 'task', 'decision', 'batch', 'none']);
+  const kind = reader.oneOf(['session', 'key', 'agent', 'saved', 'task', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: reader.int() };
@@ -227,6 +229,8 @@ function readValue(reader: FieldReader): ResultValue | undefined {
       return { kind, version: reader.int() };
     case 'agent':
       return { kind, generation: reader.int() };
+    case 'saved':
+      return { kind, next: reader.oneOf(movesAfterSave) ?? 'continue' };
     case 'task':
       return { kind, task: taskNameIn(reader), state: reader.oneOf(taskStates) ?? 'pending', created: reader.boolean() };
     case 'decision':

@@ -1,6 +1,7 @@
 import { copyBytes, emptyBytes } from '../core/bytes.ts';
 import type { TaskId } from '../core/ids.ts';
 import type { Streak } from '../core/streaks.ts';
+import { logbookRecords, readLogbook } from '../state/snapshot/logbook-records.ts';
 import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
 import { noOwnFields, readExtras, readTask, writeExtras, writeTask } from '../state/snapshot/task-record.ts';
 import { type HistoryRecord, type RecordContent, type RecordOf, shortError } from '../tasks/history-records.ts';
@@ -43,11 +44,12 @@ export function packRun(run: Streak<HistoryRecord>): PackedRun {
   }
 }
 
-/** A task has extras of its own only if they are not those of the one before. A task with a stack is a run of one. */
+/** A task has extras of its own only if they are not those of the one before. One with a stack or steps is alone. */
 function packEnds({ position, ts, task: first }: RecordOf<'end'>, run: readonly HistoryRecord[]): PackedRun {
   const shared = writeTask(new StoredTask(noOwnFields, first.shared).with({ error: shortError(first.error) }));
   const summary: unknown[] = [position, ts, first.fence, shared];
-  const large = [first.error ?? null, first.extras?.stack ?? null];
+  const logbook = first.extras?.logbook && [...logbookRecords(first.extras.logbook)];
+  const large = [first.error ?? null, first.extras?.stack ?? null, logbook ?? null];
   let before: TaskExtras | undefined;
   for (const record of run) {
     if (record.kind !== 'end') continue;
@@ -75,6 +77,7 @@ export function unpackEnds(ids: readonly TaskId[], run: PackedRun<Uint8Array | u
   const [position, ts, firstFence] = [fields.number(), fields.number(), fields.number()];
   const first = readTask(new RecordFields(fields.list().slice(1)));
   const [error = first.error, stack] = [large?.maybe(asText), large?.maybe(asText)];
+  const logbook = large?.maybe(() => readLogbook(large.list().filter((entry) => Array.isArray(entry))));
   const { shared, createdIndex, queue } = error === first.error ? first : first.with({ error });
   const records: HistoryRecord[] = [];
   let unread: SnapshotRecord | undefined;
@@ -86,7 +89,10 @@ export function unpackEnds(ids: readonly TaskId[], run: PackedRun<Uint8Array | u
     if (only !== undefined && id !== only) continue;
     if (unread !== undefined) extras = withStack(readExtras(new RecordFields(unread)).extras, stack);
     unread = undefined;
-    const task = new StoredTask({ id, place, payload, digest: '', extras, fence, result }, shared);
+    const task = new StoredTask(
+      { id, place, payload, digest: '', extras: logbook === undefined ? extras : { ...extras, logbook }, fence, result },
+      shared,
+    );
     records.push({ position: position + at, ts, id, createdIndex, queue, kind: 'end', task });
   }
   return records;

@@ -52,6 +52,27 @@ class TracedLog extends WorkLog {
 }
 
 describe('node: traces', () => {
+  it('have a span for each step, also for those from before a restart', () => {
+    const log = new TracedLog();
+    const held = () => ({ ...log.holding('p'), usage: undefined });
+    const save = (name: string) => log.must({ op: 'SaveStep', ...held(), name, value: '1', error: undefined, ms: 7 });
+    log.join('a1', { capabilities: ['quorate.steps'] });
+    log.submit('p');
+    log.starts('p');
+    log.after(10, () => [save('first'), log.must({ op: 'WaitTask', ...held(), name: 'nap', kind: 'sleep', names: [], ms: 50 })]);
+
+    log.trace().after(50, () => [log.tick(), log.starts('p')]);
+    log.after(10, () => [save('last'), log.complete('p')]);
+
+    const parentOf = ({ parentSpanId }: TraceSpan) => log.spans.find(({ spanId }) => spanId === parentSpanId)?.kind;
+    const steps = log.spans.filter(({ name }) => name.startsWith('step'));
+    expect(steps.map((span) => `${span.name} ${span.endTs - span.startTs} ${parentOf(span)}`)).to.have.members([
+      'step first 7 producer',
+      'step nap 50 producer',
+      'step last 7 consumer',
+    ]);
+  });
+
   it('says why a task has waited: for another task, a delay, a key, a pause or a budget', () => {
     const log = new TracedLog().trace();
     log.after(0, () => {

@@ -99,6 +99,12 @@ const ops: readonly Step['op'][] = [
   'ForgetMember',
   'StartTask',
   'CheckpointTask',
+  'SaveStep',
+  'SaveCheckpoint',
+  'SpawnTasks',
+  'WaitTask',
+  'SignalTask',
+  'PutTaskBudget',
   'CompleteTask',
   'FailTask',
   'FailTask',
@@ -344,7 +350,7 @@ function commandOf(step: Step, state: ClusterState): Command {
       return registration({
         group: step.small > 1 ? 'g' : undefined,
         agent,
-        capabilities: step.bit ? ['x', 'y'] : ['x'],
+        capabilities: step.bit ? ['x', 'y', 'quorate.steps'] : ['x'],
         concurrency: 1 + (step.small % 3),
         ahead: step.bit ? step.small : undefined,
         labels: { z: '1', a: `${step.small}` },
@@ -390,6 +396,35 @@ function commandOf(step: Step, state: ClusterState): Command {
     case 'ReleaseTask':
     case 'CancelAck':
       return { op: step.op, task, fence };
+    case 'SaveStep':
+      return { op: step.op, task, fence, usage: undefined, name: `s${step.small}`, value: `${step.bit}`, error: undefined, ms: 1 };
+    case 'SaveCheckpoint':
+      return { op: step.op, task, fence, usage: undefined, value: '1', seq: step.small, stay: step.bit };
+    case 'SpawnTasks':
+      return {
+        op: step.op,
+        task,
+        fence,
+        usage: undefined,
+        name: 's0',
+        detached: step.bit,
+        tasks: [submission({ task: taskId(`t${step.small}`) })],
+      };
+    case 'WaitTask':
+      return {
+        op: step.op,
+        task,
+        fence,
+        usage: undefined,
+        name: `s${step.small}`,
+        kind: step.bit ? 'join' : 'signal',
+        names: ['s0'],
+        ms: 1000,
+      };
+    case 'SignalTask':
+      return { op: step.op, task, name: 's0', value: '1' };
+    case 'PutTaskBudget':
+      return { op: step.op, task, budget: { usd: step.small } };
     case 'CheckpointTask':
       return { op: step.op, task, fence, seq: step.small, digest: 'd', ref: 'r' };
     case 'CompleteTask':
@@ -456,7 +491,17 @@ interface Seen {
 
 const fixed = (task: Task): Seen => ({ state: task.state, fence: task.fence, result: task.result });
 
-const holders: readonly Command['op'][] = ['StartTask', 'CheckpointTask', 'CompleteTask', 'FailTask', 'ReleaseTask', 'CancelAck'];
+const holders: readonly Command['op'][] = [
+  'StartTask',
+  'SaveStep',
+  'SaveCheckpoint',
+  'SpawnTasks',
+  'CheckpointTask',
+  'CompleteTask',
+  'FailTask',
+  'ReleaseTask',
+  'CancelAck',
+];
 
 /**
  * Only the newest fence of a held task permits changes to it, except for a repeated completion (ARCHITECTURE.md,

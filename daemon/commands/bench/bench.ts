@@ -4,7 +4,7 @@ import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, whol
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { bytesIn, percentIn, secondsIn } from '../../cli/quantities.ts';
+import { bytesIn, percentIn, secondsIn } from '../../../src/core/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { warnOfMemoryFolder } from './bench-folder.ts';
 import { addCellsBench } from './cells-command.ts';

@@ -4,7 +4,7 @@ import { cellsOption } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { bytesIn, secondsIn } from '../../cli/quantities.ts';
+import { bytesIn, secondsIn } from '../../../src/core/quantities.ts';
 import type { CellsBench } from './cells.ts';
 import type { Figure } from './figure.ts';
 

@@ -8,7 +8,7 @@ import type { Context } from '../../cli/context.ts';
 import { budgetMs, defaultObjective, objectivePercent, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { secondsIn } from '../../cli/quantities.ts';
+import { secondsIn } from '../../../src/core/quantities.ts';
 import { byRegion, regionPlanOf } from '../../cli/regions.ts';
 import { printerOf } from '../../cli/session.ts';
 import type { RequestFigures } from './chaos-load.ts';

@@ -3,7 +3,7 @@ import { durationFrom, list, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { defaultObjective, objectivePercent, percentFrom } from '../../cli/error-budget.ts';
 import { example } from '../../cli/example.ts';
-import { bytesIn, isBareNumber, percentIn } from '../../cli/quantities.ts';
+import { bytesIn, isBareNumber, percentIn } from '../../../src/core/quantities.ts';
 import { openSession } from '../../cli/session.ts';
 import type { ChaosFlags } from './experiment.ts';
 

@@ -130,7 +130,7 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
       ...silenceOf(agents.holder),
       ...placeInLine(task),
       ...successorsOf(task),
-      `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
+      `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts + (task.attemptsBefore ?? 0)}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
       ...historyOf(task),
     ],
   };

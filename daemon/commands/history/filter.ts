@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { endStates } from '../../../src/contract/history.ts';
 import { durationMs, keyword, someOf, somePairs } from '../../cli/arguments.ts';
-import { isBareNumber } from '../../cli/quantities.ts';
+import { isBareNumber } from '../../../src/core/quantities.ts';
 import { startTime } from '../../cli/start-time.ts';
 
 const dayMs = 86_400_000;

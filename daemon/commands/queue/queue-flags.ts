@@ -1,30 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { isObject } from '../../../src/core/object-of.ts';
-import { durationFrom, durationMs, keyword, list, pairs, wholeNumber } from '../../cli/arguments.ts';
+import { amounts, share } from '../../cli/amounts.ts';
+import { durationFrom, durationMs, keyword, list, wholeNumber } from '../../cli/arguments.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
-import { countIn, shareIn, wholeIn } from '../../cli/quantities.ts';
+import { wholeIn } from '../../../src/core/quantities.ts';
 import { attemptTimeout, backoff } from '../task/task-flags.ts';
-
-/** For commander: `0.5`, `20k`, `5M` or `80%`. */
-const decimal =
-  (read: (text: string) => number | undefined, examples: string) =>
-  (text: string): number => {
-    const value = read(text);
-    if (value === undefined) throw new InvalidArgumentError(`Expected a number such as ${examples}.`);
-    // Amounts are whole millionths.
-    const rounded = Number(value.toFixed(6));
-    if (rounded === 0 && value > 0) throw new InvalidArgumentError('Expected 0, or at least 0.000001.');
-    return rounded;
-  };
-
-export const amount = decimal(countIn, '0.5, 20k or 5M');
-const share = decimal((text) => shareIn(text) ?? countIn(text), '0.8 or 80%');
-
-/** For commander: `usd=20,tokens=5M`, with each amount wrapped. */
-const amounts =
-  (wrap: (value: number) => unknown, read = amount) =>
-  (text: string) =>
-    Object.fromEntries(Object.entries(pairs(text)).map(([name, value]) => [name, wrap(read(value))]));
 
 /** For commander: `2/s` or `100/10m`. */
 function rate(text: string): { readonly count: number; readonly perMs: number } {

@@ -6,7 +6,7 @@ import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { percentIn } from '../../cli/quantities.ts';
+import { percentIn } from '../../../src/core/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { evaluationLines } from './check-lines.ts';
 import { failWith, type SeedFlags, withSeeds, worstOf } from './seed-runs.ts';

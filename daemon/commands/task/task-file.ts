@@ -5,7 +5,7 @@ import { duration, keyword, list, pairs, unitRemarks } from '../../cli/arguments
 import type { ListKind } from '../../cli/document.ts';
 import { usageError } from '../../cli/errors.ts';
 import type { Item } from '../../cli/json-items.ts';
-import { truthIn, wholeIn } from '../../cli/quantities.ts';
+import { truthIn, wholeIn } from '../../../src/core/quantities.ts';
 import { startTime } from '../../cli/start-time.ts';
 import { backoff } from './task-flags.ts';
 

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { amounts } from '../../cli/amounts.ts';
 import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { jsonOf, textOf } from '../../cli/payload.ts';
@@ -54,6 +55,7 @@ export const withTaskFlags = (command: Command): Command =>
     .option('--deadline <duration>', 'expire the task this long after its submission', durationFrom('1ms', '365d'))
     .option('--delay <duration>', 'wait this long before the first attempt', durationFrom('0', '365d'))
     .addOption(new Option('--approval <by>', 'start only after `quorate approve`').choices(['person', 'vote']))
+    .option('--budget <amounts>', 'at this usage, such as usd=5, the task and its children wait for a person', amounts(Number))
     .option('--key <key>', 'of the tasks of a queue with this key, one runs at a time')
     .option('--in-order', 'also wait for all older tasks with its key')
     .option('--correlation <id>', 'stays with the task and its events; `task list` finds it')

@@ -23,6 +23,7 @@ import { addFile } from './attached-files.ts';
 import { cancelMany, checkSelection, retryMany, type Selection, withSelection } from './change-many.ts';
 import { addResults, type SubmitFlags, submitPayloads, submitWholeTasks, withInputFlags } from './lists.ts';
 import { addOutput } from './output.ts';
+import { addStepVerbs } from './steps.ts';
 import { againWith } from './submit-many.ts';
 import { taskFieldsOf, traceHeaders, withTaskFlags } from './task-flags.ts';
 import { treeSchema, treeText } from './tree.ts';
@@ -35,6 +36,7 @@ export function addTaskCommands(program: Command, context: Context): void {
   addGraphCommands(task, context);
   addOutput(task, context, terminal);
   addFile(task, context);
+  addStepVerbs(task, context);
   addResults(task, context);
   addChanges(task, context);
 }
@@ -50,12 +52,20 @@ function addChanges(task: Command, context: Context): void {
     });
   withSelection(task.command('retry').description('requeue a dead task, or the failed ones of a batch, queue or label'))
     .option('--state <list>', 'of many, those in these states: dead, expired, cancelled (default: dead,expired)', someOf(failedStates))
+    .option('--from <step>', 'of one task: forget this step and all later ones')
     .addHelpText('after', example('quorate task retry --batch spring'))
-    .action(async (id: string | undefined, flags: Selection & { readonly state?: readonly FailedState[] }, command: Command) => {
-      checkSelection(id, flags);
-      if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
-      else await onTask(context, 'changes', retryTask)(id, flags, command);
-    });
+    .action(
+      async (
+        id: string | undefined,
+        flags: Selection & { readonly state?: readonly FailedState[]; readonly from?: string },
+        command: Command,
+      ) => {
+        checkSelection(id, flags);
+        if (id === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task');
+        if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
+        else await onTask(context, 'changes', retryTask)(id, flags, command);
+      },
+    );
   task
     .command('rerun')
     .description('submit a copy of an ended task with a new id, also from the history')
@@ -91,14 +101,16 @@ async function rerunTask(
   });
 }
 
-export async function retryTask(id: string, { http, printer }: Session): Promise<void> {
-  const answer = await http.request('POST', `${taskPath(id)}/retry`).catch(async (error: unknown) => {
-    if (!(error instanceof ApiError) || error.code !== 'unknown_task') throw error;
-    const found = taskSchema.safeParse(await http.request('GET', taskPath(id)).catch(() => undefined)).data;
-    throw found?.archived === true
-      ? new CliError(error.exitCode, `only the history has task ${id}`, `\`quorate task rerun ${taskArgument(id)}\` submits a copy`)
-      : error;
-  });
+export async function retryTask(id: string, { http, printer }: Session, { from }: { readonly from?: string } = {}): Promise<void> {
+  const answer = await http
+    .request('POST', `${taskPath(id)}/retry`, { body: from === undefined ? undefined : { from } })
+    .catch(async (error: unknown) => {
+      if (!(error instanceof ApiError) || error.code !== 'unknown_task') throw error;
+      const found = taskSchema.safeParse(await http.request('GET', taskPath(id)).catch(() => undefined)).data;
+      throw found?.archived === true
+        ? new CliError(error.exitCode, `only the history has task ${id}`, `\`quorate task rerun ${taskArgument(id)}\` submits a copy`)
+        : error;
+    });
   const task = submittedSchema.parse(answer);
   printer.value(answer, () => `task ${id} is in the queue again${task.state === 'pending' ? '' : `, ${stateText(task)}`}`);
 }
@@ -245,6 +257,8 @@ function placeOf(task: TaskAnswer): string[] {
     ['labels', pairsText(task.labels)],
     ['after', after && `${few(after)}; after a failure: ${afterFailure}`],
     ['blocks', blocks && few(blocks)],
+    ['parent', task.parent],
+    ['budget', task.budget && `${pairsText(task.budget)}; spent with its children: ${pairsText(task.charged) ?? 'nothing'}`],
     ['approval', task.approval],
     ['key', inOrder === true ? `${key}, in order` : key],
     ['correlation', task.correlation],

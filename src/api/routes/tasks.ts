@@ -6,13 +6,14 @@ import {
   taskHeartbeatAnswer,
   tasksAnswer,
 } from '../../contract/answers/tasks.ts';
-import { emptyBody, noQuery } from '../../contract/requests/general.ts';
+import { noQuery } from '../../contract/requests/general.ts';
 import {
   completeBody,
   failBody,
   gateBody,
   purgeQuery,
   releaseBody,
+  retryBody,
   submitQuery,
   taskHeartbeatBody,
   taskParams,
@@ -207,10 +208,10 @@ export const taskRoutes = (node: NodeService): Route[] => [
     summary: 'Requeue a dead, expired or cancelled task',
     params: taskParams,
     query: noQuery,
-    body: emptyBody,
+    body: retryBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, idempotencyKey, submit }) =>
-      stateAnswer(id, await submit({ op: 'RetryTask', task: taskId(id) }, idempotencyKey)),
+    handle: async ({ params: { id }, body, idempotencyKey, submit }) =>
+      stateAnswer(id, await submit({ op: 'RetryTask', task: taskId(id), from: body?.from }, idempotencyKey)),
   }),
   taskOutputRoute(node),
   ...taskFileRoutes(node),
@@ -267,7 +268,7 @@ function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
   };
 }
 
-function stateAnswer(id: string, result: CommandResult): RouteAnswer {
+export function stateAnswer(id: string, result: CommandResult): RouteAnswer {
   const { index, value } = resultOf(result);
   return { headers: indexHeader(index), body: { id, state: value.kind === 'task' ? value.state : undefined, index } };
 }

@@ -6,6 +6,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
+import { logbookOf } from '../../tasks/task.ts';
 import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
 import type { SessionCommand } from '../../state/commands.ts';
@@ -14,6 +15,7 @@ import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from '../callers.ts';
+import { knowAssignment, stepsPage, taskHeldBy } from '../saved-steps.ts';
 import { streamRefusal } from './refusal.ts';
 import {
   type Arrived,
@@ -391,6 +393,8 @@ export class ClientConnection {
         check(task && { held: [{ task, fence }], fence });
         return task === undefined ? null : node.taskHeartbeat(task, fence, report);
       }
+      case 'steps':
+        return await this.#steps(id, r, check);
       case 'claim': {
         const claim = claimIn(r);
         const { agent, generation } = claim.request;
@@ -421,6 +425,16 @@ export class ClientConnection {
       default:
         return check();
     }
+  }
+
+  async #steps(id: number, r: FieldReader, check: (subject?: Subject) => void): Promise<unknown> {
+    const node = this.#node;
+    const [task, fence, from] = [r.name(taskId), r.int(), r.int()];
+    if (task === undefined) return check();
+    checkCell(task, node.cells);
+    await knowAssignment(node, fence);
+    check({ held: [{ task, fence }], fence });
+    return this.#replies.inTurn(id, () => stepsPage(logbookOf(taskHeldBy(node, { task, fence })), from));
   }
 
   #beat({ agent, generation, report }: Beat): Promise<BeatAnswer> {

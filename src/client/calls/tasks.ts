@@ -2,6 +2,7 @@ import { rerunOf } from '../../contract/rerun.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
+import { stepLimits } from '../../core/steps.ts';
 import { maxErrorLength, maxOutputBytes, maxProgressNoteLength, maxResultLength, maxStackLength } from '../../state/bounds.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import { keyConflict } from '../../state/submission.ts';
@@ -25,11 +26,13 @@ import type {
   TaskQuery,
   TaskRecord,
   TaskSubmission,
+  Usage,
   WriteOptions,
 } from '../types.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
 import { fileCalls } from './files.ts';
 import { patientReadMs, type Requester, type WritePlan } from './requester.ts';
+import type { TaskSteps } from './steps.ts';
 
 type Changed = TaskAnswer & LegacyAnswer;
 type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
@@ -70,8 +73,17 @@ export function taskCalls(via: Requester) {
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => via.list('/v1/tasks', options, { ...query }),
     cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'CancelTask', task }), options),
-    /** Requeues a dead, expired or cancelled task. */
-    retry: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'RetryTask', task }), options),
+    /** Requeues a dead, expired or cancelled task. It keeps its saved steps, or with `from` those before that one. */
+    retry: (id: string, options: WriteOptions & { readonly from?: string | undefined } = {}): Promise<Changed> =>
+      change(via, id, (task) => ({ op: 'RetryTask', task, from: options.from }), options),
+    /** Sends a signal with up to 64 KiB of JSON to an unfinished task, which keeps it until it waits for it. */
+    signal: (id: string, name: string, value?: unknown, options: WriteOptions = {}): Promise<TaskAnswer> =>
+      change(via, id, (task) => ({ op: 'SignalTask', task, name, value: jsonOf('signal', value, stepLimits.signalLength) }), options),
+    /** The saved steps of a task, also after its end. */
+    steps: (id: string, options: ReadOptions = {}): Promise<TaskSteps> => via.get(`/v1/tasks/${inPath(id)}/steps`, options),
+    /** Changes limits of the budget with which the task was submitted. */
+    setBudget: (id: string, budget: Usage, options: WriteOptions = {}): Promise<TaskAnswer> =>
+      change(via, id, (task) => ({ op: 'PutTaskBudget', task, budget: copied(budget) }), options),
     /** Submits a copy of a task, also of an archived one. It gets a new id, or that of the options. */
     rerun: async (id: string, { id: newId, ...options }: WriteOptions & { readonly id?: string } = {}): Promise<TaskAnswer> =>
       await via.send('POST', '/v1/tasks', { ...rerunOf(await awaitTask(via, id, options)), id: newId }, options),

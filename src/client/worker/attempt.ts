@@ -1,3 +1,4 @@
+import type { WaitRequest } from '../calls/steps.ts';
 import type { ClaimedTask } from '../types.ts';
 import type { HandlerOutcome } from './outcome.ts';
 import { newUpload } from './send-window.ts';
@@ -26,6 +27,8 @@ export type StopReason =
 /** The last word to the cluster about an attempt. */
 export type AttemptReport =
   | HandlerOutcome
+  /** The task leaves the worker until its wait has an outcome. */
+  | { readonly is: 'wait'; readonly wait: WaitRequest }
   /** No handler has seen the task, so its return must cost nothing. */
   | { readonly is: 'untouched' }
   | { readonly is: 'released' }
@@ -39,6 +42,8 @@ export type AttemptPhase =
   /** It has a slot, and waits until its handler may safely begin (`TaskRunner.#start`). */
   | { readonly is: 'starting' }
   | { readonly is: 'running'; readonly sinceMs: number }
+  /** The handler has reached a wait, or a step has failed. Its open steps are saved, and no others begin. */
+  | { readonly is: 'pausing'; readonly sinceMs: number; readonly report: AttemptReport }
   /** The handler's signal has aborted. Whatever it returns is ignored. */
   | { readonly is: 'stopping'; readonly sinceMs: number; readonly reason: StopReason }
   | { readonly is: 'reporting'; readonly report: AttemptReport }
@@ -49,6 +54,10 @@ export type AttemptEvent =
   | { readonly is: 'slot-taken' }
   | { readonly is: 'ready' }
   | { readonly is: 'handler-ended'; readonly outcome: HandlerOutcome }
+  /** The handler awaits a call of its context that will never settle. */
+  | { readonly is: 'pause'; readonly report: AttemptReport }
+  /** Follows each pause, once no step is open. It stands for the end of the handler. */
+  | { readonly is: 'steps-ended' }
   /** The cluster has accepted or refused the report, or the reporter's retries have run out. */
   | { readonly is: 'reported' }
   | { readonly is: 'tick' }
@@ -63,7 +72,7 @@ export type AttemptEvent =
 export type AttemptAction =
   | { readonly is: 'start' }
   | { readonly is: 'call-handler' }
-  | { readonly is: 'abort-handler'; readonly reason: StopReason }
+  | { readonly is: 'abort-handler'; readonly reason: StopReason | 'paused' }
   /** Frees its slot, or its place in the line for one. */
   | { readonly is: 'vacate' }
   | { readonly is: 'report'; readonly report: AttemptReport }
@@ -83,9 +92,22 @@ const overtimeMs = 3000;
 export const isOutcome = (report: AttemptReport): report is HandlerOutcome =>
   report.is === 'result' || report.is === 'failure' || report.is === 'unavailable';
 
+/** True for a report that brings the task further, so that its lease is renewed while it is on its way. */
+export const isProgressReport = (report: AttemptReport): boolean => isOutcome(report) || report.is === 'wait';
+
+const endsHandler = ({ is }: AttemptEvent): boolean => is === 'handler-ended' || is === 'steps-ended';
+
+/** The report of a handler whose branches have paused for two reasons. A failure outranks a wait. */
+function graverOf(first: AttemptReport, second: AttemptReport): AttemptReport {
+  if (first.is !== 'wait' || second.is !== 'wait') return isOutcome(first) || second.is === 'released' ? first : second;
+  const error = `the waits ${first.wait.name} and ${second.wait.name} are open at once; await one after the other, or give one waitFor or join a list`;
+  return { is: 'failure', error, isRetryable: false };
+}
+
 /**
  * One assignment of a task to this worker, as a pure state machine: events and time come in, and actions go out.
  *
+ *                                        ↗ pausing  ↘
  *     received → waiting → starting → running → reporting → done
  *                                        ↘ stopping ↗
  *
@@ -119,6 +141,11 @@ export class Attempt {
     return is === 'received' || is === 'waiting' || is === 'starting';
   }
 
+  /** True while the handler or its steps do work that counts. */
+  get isAtWork(): boolean {
+    return this.#phase.is === 'running' || this.#phase.is === 'pausing';
+  }
+
   step(event: AttemptEvent, nowMs: number): Actions {
     const phase = this.#phase;
     switch (phase.is) {
@@ -131,7 +158,10 @@ export class Attempt {
         if (event.is !== 'ready') return this.#stepUntouched(event);
         return this.#isTimedOut(nowMs) ? this.#giveBack() : this.#become({ is: 'running', sinceMs: nowMs }, { is: 'call-handler' });
       case 'running':
+        if (event.is === 'pause') return this.#become({ is: 'pausing', sinceMs: phase.sinceMs, report: event.report });
         return this.#stepRunning(event, nowMs);
+      case 'pausing':
+        return this.#stepPausing(phase, event, nowMs);
       case 'stopping':
         return this.#stepStopping(phase, event, nowMs);
       case 'reporting':
@@ -153,8 +183,15 @@ export class Attempt {
     return event.is === 'worker-ended' ? [...this.#stop('lost', nowMs), ...this.#finish()] : [];
   }
 
+  #stepPausing({ sinceMs, report }: Phase<'pausing'>, event: AttemptEvent, nowMs: number): Actions {
+    if (event.is === 'pause') return this.#become({ is: 'pausing', sinceMs, report: graverOf(report, event.report) });
+    if (event.is === 'steps-ended') return [{ is: 'abort-handler', reason: 'paused' }, { is: 'vacate' }, ...this.#report(report)];
+    // A handler that has not awaited its wait runs again after it.
+    return event.is === 'handler-ended' ? [] : this.#stepRunning(event, nowMs);
+  }
+
   #stepStopping({ reason, sinceMs }: Phase<'stopping'>, event: AttemptEvent, nowMs: number): Actions {
-    if (event.is === 'handler-ended') return [{ is: 'vacate' }, ...this.#reportStop(reason)];
+    if (endsHandler(event)) return [{ is: 'vacate' }, ...this.#reportStop(reason)];
     if (event.is === 'stop' && event.reason === 'lost') return this.#become({ is: 'stopping', sinceMs, reason: 'lost' });
     if (event.is === 'worker-ended') return this.#finish();
     // The rest ends the attempt although its handler goes on.
@@ -173,7 +210,7 @@ export class Attempt {
 
   /** A handler that has outlasted its attempt takes up its slot until it ends, or until the attempt's timeout. */
   #stepWithoutHandler(event: AttemptEvent, nowMs: number): Actions {
-    return event.is === 'handler-ended' || this.#isOvertime(nowMs) ? [{ is: 'vacate' }] : [];
+    return endsHandler(event) || this.#isOvertime(nowMs) ? [{ is: 'vacate' }] : [];
   }
 
   #isTimedOut(atMs: number): boolean {

@@ -1,17 +1,21 @@
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
+import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
 import type { AttachedFile } from '../types.ts';
-import type { Attempt } from './attempt.ts';
+import type { Attempt, AttemptEvent } from './attempt.ts';
 import type { TaskContext, TaskHandler, WorkerTask } from './handler.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
+import { StepRunner } from './step-runner.ts';
 
-/** The task as the handler will get it. Only one with large predecessors needs more than its claim. */
+/** The task as the handler will get it. Only one with saved steps or large predecessors needs more than its claim. */
 type Input =
   | { readonly is: 'claimed' | 'fetching' }
-  | { readonly is: 'fetched'; readonly task: WorkerTask }
+  | { readonly is: 'fetched'; readonly task: WorkerTask; readonly loaded: LoadedSteps }
   | { readonly is: 'failed'; readonly error: unknown };
+
+const noSteps: LoadedSteps = { items: [] };
 
 export interface HandlerEnd {
   readonly attempt: Attempt;
@@ -22,22 +26,36 @@ export interface HandlerEnd {
 export class HandlerCall {
   readonly #attempt: Attempt;
   readonly #client: QuorateClient;
+  readonly #tell: (attempt: Attempt, event: AttemptEvent) => void;
   #input: Input = { is: 'claimed' };
-  /** Made on first use, because it costs more than a quick handler. */
+  /** Both are made on first use, because they cost more than a quick handler. */
   #abort: AbortController | undefined;
+  #steps: StepRunner | undefined;
 
-  constructor(attempt: Attempt, client: QuorateClient) {
+  constructor(attempt: Attempt, client: QuorateClient, tell: (attempt: Attempt, event: AttemptEvent) => void) {
     this.#attempt = attempt;
     this.#client = client;
+    this.#tell = tell;
   }
 
   get abort(): AbortController {
     return (this.#abort ??= new AbortController());
   }
 
-  /** Undefined if the input is ready. Otherwise resolves once the results that the claim has omitted are read. */
+  get loaded(): LoadedSteps {
+    return this.#input.is === 'fetched' ? this.#input.loaded : noSteps;
+  }
+
+  get steps(): StepRunner {
+    const attempt = this.#attempt;
+    const tell = (event: AttemptEvent): void => this.#tell(attempt, event);
+    return (this.#steps ??= new StepRunner({ attempt, client: this.#client, signal: this.abort.signal, loaded: this.loaded, tell }));
+  }
+
+  /** Undefined if the input is ready. Otherwise resolves once the steps and results that the claim lacks are read. */
   prepare(): Promise<void> | undefined {
-    const isPartial = this.#attempt.task.after?.some(({ state, result }) => isOmitted(state, result)) === true;
+    const { task } = this.#attempt;
+    const isPartial = hasSaved(task) || task.after?.some(({ state, result }) => isOmitted(state, result)) === true;
     return isPartial && this.#input.is === 'claimed' ? this.#fetch() : undefined;
   }
 
@@ -69,12 +87,16 @@ export class HandlerCall {
   async #fetch(): Promise<void> {
     this.#input = { is: 'fetching' };
     try {
-      this.#input = { is: 'fetched', task: await withOmittedResults(workerTask(this.#attempt), this.#client, this.abort.signal) };
+      const { task } = this.#attempt;
+      const loaded = hasSaved(task) ? await this.#client.steps.load(task, this.abort.signal) : noSteps;
+      this.#input = { is: 'fetched', loaded, task: await withOmittedResults(workerTask(this.#attempt), this.#client, this.abort.signal) };
     } catch (error) {
       this.#input = { is: 'failed', error };
     }
   }
 }
+
+const hasSaved = ({ steps = 0, hasCheckpoint = false }: Attempt['task']): boolean => steps > 0 || hasCheckpoint;
 
 const callKey = Symbol('call');
 
@@ -97,6 +119,14 @@ class HandlerContext implements TaskContext {
   readonly progress: TaskContext['progress'];
   readonly output: TaskContext['output'];
   readonly attach: TaskContext['attach'];
+  readonly step: TaskContext['step'];
+  readonly save: TaskContext['save'];
+  readonly sleep: TaskContext['sleep'];
+  readonly waitFor: TaskContext['waitFor'];
+  readonly ask: TaskContext['ask'];
+  readonly spawn: TaskContext['spawn'];
+  readonly join: TaskContext['join'];
+  saved: unknown;
 
   constructor({ task, news }: Attempt, call: HandlerCall) {
     this.attempt = task.attempt;
@@ -106,6 +136,15 @@ class HandlerContext implements TaskContext {
     this.progress = (fraction, note) => news.setProgress(fraction, note);
     this.output = (text) => news.write(text);
     this.attach = (name, content) => call.attach(name, content);
+    this.step = (name, run) => call.steps.step(name, run);
+    this.save = async (value, options) => void (this.saved = await call.steps.save(value, options?.stay === true));
+    this.sleep = (name, time) => call.steps.sleep(name, time);
+    this.waitFor = (name, signals, options) => call.steps.waitFor(name, signals, options?.timeout);
+    this.ask = (name, question) => call.steps.ask(name, question);
+    this.spawn = (name, tasks, options) => call.steps.spawn(name, tasks, options?.detached === true);
+    this.join = (name, spawns, options) => call.steps.join(name, spawns, options?.first === true);
+    const { saved } = call.loaded;
+    this.saved = typeof saved === 'string' ? JSON.parse(saved) : undefined;
     Object.defineProperty(this, callKey, { value: call });
     Object.defineProperty(this, 'signal', lazySignal);
   }

@@ -1,5 +1,6 @@
 import type { TaskState } from '../../tasks/task.ts';
 import type { AttachedFile, Usage } from '../types.ts';
+import type { StepContext } from './step-context.ts';
 
 export interface WorkerTask {
   readonly id: string;
@@ -22,10 +23,10 @@ export interface WorkerTask {
   usage(totals: Usage): void;
 }
 
-export interface TaskContext {
+export interface TaskContext extends StepContext {
   /**
-   * Aborted when the lease is lost, the attempt times out, the task is cancelled or the worker stops. The handler's
-   * result is ignored from then on. Never aborted after the handler has ended.
+   * Aborted when the lease is lost, the attempt times out, the task waits or is cancelled, or the worker stops. The
+   * handler's result is ignored from then on. Never aborted after the handler has ended.
    */
   readonly signal: AbortSignal;
   readonly attempt: number;

@@ -83,7 +83,7 @@ export class WorkerLease {
     if (this.#renewal.is === 'extra') return nowMs >= this.#renewal.atMs;
     // A report usually arrives long before, and renewals would only compete with it.
     if (phase.is === 'reporting') return nowMs >= Math.max(this.#renewAtMs, this.#endsMs - this.#proof.leaseMs / 2);
-    if (phase.is === 'running' && this.#proof.by === 'receipt' && nowMs >= phase.sinceMs + quickMs) return true;
+    if ((phase.is === 'running' || phase.is === 'pausing') && this.#proof.by === 'receipt' && nowMs >= phase.sinceMs + quickMs) return true;
     return !this.isFresh(nowMs) || (hasNews && nowMs >= this.#proof.answeredMs + newsMs);
   }
 

@@ -1,7 +1,7 @@
 import { defined } from '../../core/assert.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { QuorateClient } from '../client.ts';
-import { type Attempt, type AttemptEvent, isOutcome, type HeldRun } from './attempt.ts';
+import { type Attempt, type AttemptEvent, isProgressReport, type HeldRun } from './attempt.ts';
 import { renewalTimeoutMs, WorkerLease } from './lease.ts';
 import { cellOfTask, leaveSilentNode } from './silent-node.ts';
 
@@ -60,7 +60,7 @@ export class Leases {
   /** `pausedMs`: by how much this tick is late. */
   tick(attempt: Attempt, nowMs: number, pausedMs: number): void {
     // Only a running handler has work to lose.
-    if (attempt.phase.is === 'running') this.#ownLeaseOf(attempt).onPause(pausedMs, nowMs);
+    if (attempt.isAtWork) this.#ownLeaseOf(attempt).onPause(pausedMs, nowMs);
     this.#check(attempt, nowMs);
   }
 
@@ -136,12 +136,13 @@ function needsRenewals({ phase }: Attempt): boolean {
       return false;
     case 'starting':
     case 'running':
+    case 'pausing':
       return true;
     // A cancelled task stays held while its handler cleans up. Otherwise its key would go to the next task.
     case 'stopping':
       return phase.reason === 'cancelled';
     case 'reporting':
-      return isOutcome(phase.report);
+      return isProgressReport(phase.report);
     case 'done':
       return false;
   }

@@ -28,11 +28,11 @@ export const bytesOfOutcome = (outcome: HandlerOutcome): number =>
   Buffer.byteLength(outcome.is === 'result' ? (outcome.json ?? '') : JSON.stringify(outcome));
 
 export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings, 'stackOf'>): Thrown {
-  const error = shortened(messageOf(thrown), maxErrorLength);
+  const error = shortenedText(messageOf(thrown), maxErrorLength);
   // Even `instanceof` throws for some values, such as a revoked proxy.
   try {
     if (thrown instanceof WorkerUnavailableError)
-      return { is: 'unavailable', error, rest: { reason: shortened(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs) } };
+      return { is: 'unavailable', error, rest: { reason: shortenedText(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs) } };
     const stack = stackWithCauses(thrown, surroundings);
     return { is: 'failure', error, isRetryable: !(thrown instanceof FatalTaskError), stack: stack === error ? undefined : stack };
   } catch {
@@ -53,11 +53,11 @@ function stackWithCauses(thrown: unknown, { stackOf }: Pick<Surroundings, 'stack
   }
   const between = '\nCaused by: ';
   const textOf = (each: unknown): string => (each instanceof Error ? stackOf?.(each) : undefined) ?? messageOf(each);
-  return [...errors].map((each) => shortened(textOf(each), Math.floor(maxStackLength / errors.size) - between.length)).join(between);
+  return [...errors].map((each) => shortenedText(textOf(each), Math.floor(maxStackLength / errors.size) - between.length)).join(between);
 }
 
 /** Cuts the middle out of a long text, and says so: its end often names the cause. No half surrogate pair stays. */
-function shortened(text: string, maxLength: number): string {
+export function shortenedText(text: string, maxLength: number): string {
   const mark = ` [… cut from ${text.length} characters …] `;
   const tail = Math.floor((maxLength - mark.length) / 2);
   const fitting = text.length <= maxLength ? text : text.slice(0, maxLength - mark.length - tail) + mark + text.slice(-tail);

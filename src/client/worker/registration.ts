@@ -1,7 +1,8 @@
 import { cellOf } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
-import { maxAhead } from '../../state/bounds.ts';
+import { stepsCapability } from '../../core/steps.ts';
+import { maxAhead, maxTags } from '../../state/bounds.ts';
 import { failedWith, isOfEarlierRelease } from '../answers.ts';
 import { isJudge } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
@@ -162,7 +163,8 @@ export class Registration {
     const before = this.#standing;
     // With `resumes`, a process that was frozen yields to one that was started in its place.
     const resumes = before === 'registered' ? this.#generation : undefined;
-    const register = (fields: Partial<AgentRegistration>) => client.agents.register({ ...agent, ...fields }, { signal, cell: this.#cell });
+    const register = (fields: Partial<AgentRegistration>) =>
+      client.agents.register({ ...withSteps(agent), ...fields }, { signal, cell: this.#cell });
     const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) =>
       isOfEarlierRelease(refusal) ? register(fields) : Promise.reject(refusal);
     this.#standing = 'registering';
@@ -252,6 +254,13 @@ export class Registration {
     const detail = `another process has registered the agent ${id}, so this one waits until that is gone; give each an id of its own`;
     return new QuorateError(failure('stale_generation', detail, data), { cause: error });
   }
+}
+
+/** An agent with all the capabilities that it may have does without steps. Anything but a list is refused later. */
+function withSteps(agent: AgentRegistration): AgentRegistration {
+  const { capabilities } = agent;
+  const hasRoom = Array.isArray(capabilities) && capabilities.length < maxTags && !capabilities.includes(stepsCapability);
+  return hasRoom ? { ...agent, capabilities: [...agent.capabilities, stepsCapability] } : agent;
 }
 
 /** The cell doesn't know the agent, or knows a newer registration of its name. */

@@ -1,7 +1,7 @@
 import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { asUnknown, isTemporary } from '../../core/retry.ts';
-import { failedWith, isOfEarlierRelease, messageOf } from '../answers.ts';
+import { failedWith, isOfEarlierRelease, messageOf, reasonIn } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
 import { afterSending, pause } from '../timers.ts';
 import { type Attempt, type AttemptReport, isOutcome } from './attempt.ts';
@@ -100,8 +100,9 @@ export class Reporter {
   /** Ends the reservation of a handler that takes long, and sends its new output. */
   tick(attempt: Attempt, nowMs: number): void {
     const { phase } = attempt;
-    if (phase.is === 'running' || phase.is === 'stopping') this.#window.onRunning(attempt.upload, nowMs - phase.sinceMs);
-    if (phase.is !== 'running' || attempt.news.untaken === 0) return;
+    if (phase.is === 'running' || phase.is === 'pausing' || phase.is === 'stopping')
+      this.#window.onRunning(attempt.upload, nowMs - phase.sinceMs);
+    if (!attempt.isAtWork || attempt.news.untaken === 0) return;
     const sentMs = this.#outputSentMs.get(attempt);
     if (sentMs === undefined || nowMs >= sentMs + outputEveryMs) void this.sendOutput(attempt);
   }
@@ -240,9 +241,12 @@ export class Reporter {
     else this.#send(sending);
   }
 
-  #call({ task: { taskId, fence }, news: { usage } }: Attempt, report: AttemptReport): Promise<unknown> {
-    const { tasks } = this.#parts.client;
+  #call({ task, news: { usage } }: Attempt, report: AttemptReport): Promise<unknown> {
+    const { taskId, fence } = task;
+    const { tasks, steps } = this.#parts.client;
     switch (report.is) {
+      case 'wait':
+        return steps.wait(task, report.wait, usage);
       case 'result':
         return tasks.complete(taskId, fence, report.result, { usage, serialized: report });
       case 'failure':
@@ -284,6 +288,8 @@ export class Reporter {
 /** The failure to report in place of an outcome that would be rejected every time. */
 function substituteFor(report: AttemptReport, error: unknown): AttemptReport | undefined {
   if (report.is === 'unavailable' && isOfEarlierRelease(error)) return { is: 'failure', error: report.error, isRetryable: true };
+  if (report.is === 'wait' && failedWith(error, 'too_large', 'invalid_argument', 'step_conflict'))
+    return { is: 'failure', error: `step ${report.wait.name} can't be saved: ${reasonIn(error)}`, isRetryable: false };
   if (report.is === 'result' && (!(error instanceof QuorateError) || failedWith(error, 'too_large', 'invalid_argument')))
     return { is: 'failure', error: `the result was rejected: ${messageOf(error)}`, isRetryable: false };
   return undefined;

@@ -53,6 +53,12 @@ export class TaskNews {
     this.#usage = usage;
   }
 
+  /** @throws QuorateError if an amount or a unit is not valid. */
+  addUsage(amounts: Usage): void {
+    checkUsage(amounts);
+    this.setUsage(Object.fromEntries(Object.entries(amounts).map(([unit, amount]) => [unit, amount + (this.#usage?.[unit] ?? 0)])));
+  }
+
   setProgress(fraction: unknown, given: unknown): void {
     // A node would reject text, as from `toFixed`, and NaN, as from 0 / 0, and the lease would be lost.
     const progress = Number(fraction);

@@ -46,7 +46,8 @@ interface Slot {
 const release: AttemptEvent = { is: 'stop', reason: 'released' };
 
 /** The reasons of a handler's signal. */
-const stopMessages: Readonly<Record<StopReason, string>> = {
+const stopMessages: Readonly<Record<StopReason | 'paused', string>> = {
+  paused: 'the task waits, or one of its steps has failed',
   cancelled: 'the task was cancelled',
   released: 'the worker stops, is drained or is cut off',
   'cut-off': 'the worker stops, is drained or is cut off',
@@ -71,6 +72,10 @@ export class TaskRunner {
   #line = new Set<Attempt>();
   #slots = new Map<Attempt, Slot>();
   readonly #onHandlerEnd = gathered<HandlerEnd>((ends) => this.#onHandlersEnded(ends));
+  readonly #tell = (attempt: Attempt, event: AttemptEvent): void => {
+    this.#countOutcome(attempt, event);
+    this.#stepAll([attempt], event);
+  };
 
   constructor(parts: TaskRunnerParts) {
     const { client, ttlMs } = parts;
@@ -241,7 +246,7 @@ export class TaskRunner {
       // The last handler may have blocked the process for longer than a lease.
       const nowMs = this.#nowMs;
       this.#line.delete(attempt);
-      this.#slots.set(attempt, { sinceMs: nowMs, call: new HandlerCall(attempt, this.#parts.client) });
+      this.#slots.set(attempt, { sinceMs: nowMs, call: new HandlerCall(attempt, this.#parts.client, this.#tell) });
       this.#step(attempt, { is: 'slot-taken' }, nowMs);
     }
     this.#parts.onChange();
@@ -287,6 +292,11 @@ export class TaskRunner {
       if (!wasSuspended) this.#parts.onBehind();
     }
     this.#fillSlots();
+  }
+
+  /** A failed step counts like a failed handler, so that no tasks are claimed ahead while steps keep failing. */
+  #countOutcome({ phase }: Attempt, event: AttemptEvent): void {
+    if (event.is === 'steps-ended' && phase.is === 'pausing' && isOutcome(phase.report)) this.#prefetch.onOutcome(phase.report);
   }
 
   #vacate(attempt: Attempt, nowMs: number): void {

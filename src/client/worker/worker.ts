@@ -5,6 +5,7 @@ import { isTemporary } from '../../core/retry.ts';
 import { defaultTtlMs, maxTags } from '../../state/bounds.ts';
 import { checkHandler } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
+import type { TaskDefinition } from '../task-definition.ts';
 import { checkLimits, pause } from '../timers.ts';
 import type { AgentCommand, SeatState } from '../types.ts';
 import { Claimer } from './claimer.ts';
@@ -12,6 +13,7 @@ import { Condition } from './condition.ts';
 import type { TaskHandler } from './handler.ts';
 import { Registration, type RegistrationParts } from './registration.ts';
 import { TaskRunner } from './task-runner.ts';
+import { checkedHandler, type TypedHandler } from './typed-handler.ts';
 import { warn, type WorkerOptions } from './worker-options.ts';
 import { type StateChange, WorkerSeat } from './worker-seat.ts';
 
@@ -87,9 +89,16 @@ export class Worker {
     this.#registrations = [new Registration(this.#parts)];
   }
 
+  /** Checks each payload before the handler, and its result afterwards. */
+  onTask<Payload, Returned>(
+    definition: TaskDefinition<unknown, Payload, Returned, unknown>,
+    handler: TypedHandler<NoInfer<Payload>, NoInfer<Returned>>,
+  ): this;
   /** The type `*` handles all tasks that have no handler of their own. */
-  onTask(type: string, handler: TaskHandler): this {
+  onTask(type: string, handler: TaskHandler): this;
+  onTask(type: string | TaskDefinition, handler: TaskHandler): this {
     checkHandler(handler);
+    if (typeof type === 'object') return this.onTask(type.type, checkedHandler(type, handler));
     this.#handlers.set(type, this.#client.surroundings.watched?.(handler) ?? handler);
     // The open claims don't ask for this type.
     this.#claimer.withdraw();

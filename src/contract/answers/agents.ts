@@ -19,6 +19,7 @@ export const agentAnswer = named(
     id: text,
     generation: z.int(),
     capabilities: z.array(text),
+    steps: z.literal(true).optional().describe('it has the capability quorate.steps, which the list leaves out'),
     swarms: z.array(text),
     status: z.enum(['available', 'busy', 'draining', 'suspect', 'down']),
     node,

@@ -41,6 +41,13 @@ export const taskAnswerFields = {
   approvalPayload: text.optional().describe('payload of the vote of the kind task-approve that approves it'),
   key: text.optional(),
   inOrder: z.boolean().optional(),
+  parent: text.optional().describe('the task that has spawned it'),
+  attemptsBefore: z.int().optional().describe("set once it has saved a step: attempts before that don't count towards maxAttempts"),
+  budget: z.record(text, z.number()).optional(),
+  charged: z
+    .record(text, z.number())
+    .optional()
+    .describe('usage of all attempts of the task and its descendants, in the units of its budget'),
   correlation: text.optional(),
   traceparent: text.optional(),
   baggage: text.optional(),

@@ -7,7 +7,7 @@ export const waitingAnswer = listOf(
   named(
     'Waiting',
     z.object({
-      gate: z.enum(['approval', 'after', 'budget', 'outage', 'paused', 'agent', 'rest']),
+      gate: z.enum(['approval', 'after', 'budget', 'task-budget', 'outage', 'paused', 'agent', 'rest']),
       agent: text.optional().describe('the agent that rests'),
       queue: text,
       task: text.optional(),

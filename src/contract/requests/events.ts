@@ -12,6 +12,7 @@ export const eventsQuery = z.strictObject({
       z.array(
         z.enum([
           'task',
+          'step',
           'agent',
           'vote',
           'partition',

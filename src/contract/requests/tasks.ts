@@ -32,9 +32,8 @@ import { recordOf, requestParts } from './parts.ts';
 const { name, taskName, tag, tags, index, duration, consistency, limit } = requestParts;
 
 export const taskLabelsBody = recordOf(taskLabels.most, 'labels', z.string().min(1).max(taskLabels.name), z.string().max(taskLabels.value));
-const usage = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.number().min(0).max(maxAmount))
-  .optional()
-  .describe('totals of this attempt so far, by unit');
+export const amountsBody = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.number().min(0).max(maxAmount));
+const usage = amountsBody.optional().describe('totals of this attempt so far, by unit');
 export const taskParams = z.strictObject({ id: taskName });
 
 export const taskBody = z.strictObject({
@@ -76,6 +75,7 @@ export const taskBody = z.strictObject({
     .describe('tasks that must succeed first: existing ones, or earlier items'),
   afterFailure: z.enum(['wait', 'cancel', 'run']).optional().describe('what to do if one of them fails; by default wait'),
   approval: z.enum(['person', 'vote']).optional(),
+  budget: amountsBody.optional().describe('at this usage of the task, its retries and its children, all of them wait for a person'),
   key: z.string().min(1).max(maxNameLength).optional().describe('of the tasks of a queue with one key, one runs at a time'),
   inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
@@ -86,6 +86,8 @@ export const taskBody = z.strictObject({
 const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
 export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);
 export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });
+
+export const retryBody = z.strictObject({ from: name.optional().describe('forgets this step and all later ones') }).optional();
 
 export const gateBody = z.strictObject({
   open: z.boolean().describe('false cancels the task'),

@@ -1,13 +1,14 @@
 import { createHmac, hash } from 'node:crypto';
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { isDecidedBy } from '../../tasks/graph.ts';
-import { isWaiting } from '../../tasks/task.ts';
+import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
-import { hasFailed, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
+import { hasFailed, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
 import type { Receiver } from './courier.ts';
 import type { TaskChange } from './task-spans.ts';
 
@@ -58,6 +59,8 @@ export class Notifications {
   readonly #gates = new Map<string, readonly string[]>();
   /** When this node saw each open vote begin. */
   readonly #votes = new TransientMap<string, number>();
+  /** The used-up budgets of tasks that were told. Each blocks many tasks. */
+  readonly #budgets = new BoundedMap<string, true>(maxNotices);
 
   constructor(parts: NotificationsParts) {
     this.#parts = parts;
@@ -94,8 +97,16 @@ export class Notifications {
         for (const edge of tasks.graph.after(task)) if (!isDecidedBy(edge.task, task)) this.#noteTask(edge.task.id, 'after', event);
     } else if (state === 'pending') {
       if (task.requires.includes('person')) this.#noteTask(task.id, 'agent', event);
-    } else if (state === 'blocked' && (reason === 'retried' || (reason === undefined && fence === 0)))
+    } else if (reason === 'over_budget') this.#noteBudget(tasks.payerOf(task) ?? task, event);
+    else if (state === 'blocked' && (reason === 'retried' || (reason === undefined && fence === 0)))
       for (const gate of ['approval', 'after']) this.#noteTask(task.id, gate, event);
+  }
+
+  #noteBudget(payer: Task, { ts }: TaskChange): void {
+    const name = `task ${payer.id} ${payer.createdIndex} budget ${Object.values(payer.extras?.budget ?? {}).join()}`;
+    if (this.#budgets.has(name)) return;
+    this.#budgets.set(name, true);
+    this.#parts.send({ name, ts, itemOf: () => waitingAtPayer(this.#parts.state(), payer, this.#ts)[0] });
   }
 
   #noteTask(id: TaskId, gate: string, { index, ts }: TaskChange): void {

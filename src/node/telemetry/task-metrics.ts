@@ -1,6 +1,7 @@
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { Durations } from '../../tasks/figures.ts';
+import { dueTsOf } from '../../tasks/task.ts';
 import type { QueueStats } from '../work/queue-stats.ts';
 import { oldestTasks } from '../work/waiting.ts';
 import { bucketsOf, family, type Sample } from './work-metrics.ts';
@@ -85,9 +86,10 @@ export class TaskMetrics {
   /** Questions are left out, because a person may take days. */
   #oldestReady(state: ClusterState, ts: number): readonly Sample[] {
     const oldest = new Map([...this.#queues.totals.keys()].map((label) => [label, ts]));
-    for (const { queue, notBeforeTs, requires } of oldestTasks(state, 'pending').items) {
+    for (const task of oldestTasks(state, 'pending').items) {
+      const { queue, requires } = task;
       const label = this.#queues.labelOf(queue);
-      if (!requires.includes('person')) oldest.set(label, Math.min(oldest.get(label) ?? ts, notBeforeTs));
+      if (!requires.includes('person')) oldest.set(label, Math.min(oldest.get(label) ?? ts, dueTsOf(task)));
     }
     return [...oldest].map(([queue, dueTs]) => [{ queue }, (ts - dueTs) / 1000]);
   }

@@ -3,6 +3,7 @@ import type { StateEvent } from '../../tasks/events.ts';
 import { indexOfFence, type Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
 import { type Attributes, attributesOf, type SpanName, type TraceSpan } from './otlp.ts';
+import type { StepTime } from './step-times.ts';
 import { sendSpanOf, submitterOf, type TracedTask } from './trace-context.ts';
 import { type IdSeed, spanIdOf } from './trace-ids.ts';
 
@@ -88,6 +89,29 @@ export function taskSpans(task: TracedTask & Pick<Task, 'type' | 'queue'>, stret
     spans.push(stretchSpan(stretch, { send, type, common, ending }));
   }
   return spans;
+}
+
+/** One span for each saved step: below its attempt, or below `send` if it is a wait or that attempt is forgotten. */
+export function stepSpans(
+  task: TracedTask & Pick<Task, 'type' | 'queue'>,
+  stretches: readonly Stretch[],
+  steps: readonly StepTime[],
+): TraceSpan[] {
+  if (steps.length === 0) return [];
+  const { traceId, spanId, seed } = sendSpanOf(task);
+  const common = commonAttributes(task);
+  const fences = new Set(stretches.flatMap((stretch) => (stretch.kind === 'attempt' ? stretch.event.fence : [])));
+  return steps.map(({ name, type, fence, startedTs, ts, failed }) => ({
+    traceId,
+    spanId: spanIdOf(seed, textHash(`step ${name} ${fence}`)),
+    parentSpanId: (type === 'run' || type === 'spawn') && fences.has(fence) ? spanIdOf(seed, fence) : spanId,
+    name: `step ${name}`,
+    kind: 'internal',
+    startTs: startedTs,
+    endTs: ts,
+    attributes: [system, common, attributesOf({ 'quorate.step.name': name, 'quorate.step.kind': type })],
+    error: failed ? 'failed' : undefined,
+  }));
 }
 
 interface Surroundings {

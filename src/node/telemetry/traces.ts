@@ -7,7 +7,8 @@ import { keyGate } from '../../tasks/gates/key.ts';
 import { indexOfFence, isTerminal, type Task } from '../../tasks/task.ts';
 import { voteName, type VoteView } from '../../voting/vote-views.ts';
 import { attributesOf, type SpanSource, type TraceSpan } from './otlp.ts';
-import { attemptOutcomeOf, stretchesOf, type TaskChange, taskSpans, type TraceStep } from './task-spans.ts';
+import { StepTimes } from './step-times.ts';
+import { attemptOutcomeOf, stepSpans, stretchesOf, type TaskChange, taskSpans, type TraceStep } from './task-spans.ts';
 import { isChosen, isInShare, sendSpanOf, soleSpanOf, type TraceShares } from './trace-context.ts';
 
 export interface Sampling {
@@ -28,7 +29,13 @@ interface TracesParts {
 const [maxTasks, maxVotes, maxSteps] = [100_000, 10_000, 64];
 
 /** The reasons of events that end the wait at a gate of the task. */
-const openings: Readonly<Record<string, string>> = { approved: 'approval', unblocked: 'dependency', opened: 'dependency' };
+const openings: Readonly<Record<string, string>> = {
+  approved: 'approval',
+  unblocked: 'dependency',
+  opened: 'dependency',
+  woken: 'step',
+  budget_raised: 'task_budget',
+};
 
 /**
  * Makes traces of the log's events. The history of a task has no times, so it keeps the events of an unfinished task,
@@ -39,6 +46,7 @@ export class Traces {
   readonly #sampling: Sampling;
   readonly #parts: TracesParts;
   readonly #steps = new TransientMap<TaskId, TraceStep[]>();
+  readonly #saved = new StepTimes();
   /** When this node saw each open vote begin. */
   readonly #votes = new TransientMap<string, number>();
   /** The gate of each queue that was closed last, and until when. */
@@ -54,6 +62,7 @@ export class Traces {
     let last: string | undefined;
     for (const event of events) {
       if (event.kind === 'task' && event.progress === undefined) this.#onTask(event);
+      else if (event.kind === 'step') this.#saved.note(event.task, event);
       else if (event.kind === 'vote') this.#onVote(event);
       else if (event.kind === 'key') this.#onKey(event);
       // Tasks may have ended in the gap.
@@ -68,6 +77,8 @@ export class Traces {
     if (isTerminal(state)) return this.#onEnd(event);
     if (ran !== undefined) return this.#note(this.#attemptOf(event));
     if (state === 'assigned') {
+      const assigned = this.#parts.state().tasks.get(event.task);
+      if (assigned !== undefined) this.#saved.onAssigned(assigned);
       const hold = this.#holdOf(event, event.waitedMs ?? 0);
       // Most tasks are assigned once and succeed. Their end says all, so they cost no memory.
       return hold === 'no_agent' && !this.#steps.has(event.task) ? undefined : this.#note({ kind: 'wait', event, why: hold });
@@ -101,12 +112,17 @@ export class Traces {
     const steps = this.#steps.get(event.task) ?? [];
     if (steps.length > 0) this.#steps.delete(event.task);
     const task = this.#parts.state().tasks.get(event.task);
+    const saved = task === undefined ? [] : this.#saved.take(task);
     if (task === undefined || !isChosen(task, this.#shareOf(task, event, steps)) || this.#parts.isOld(event)) return;
     steps.push(event.ran === undefined ? { kind: 'wait', event, why: this.#lastWaitOf(task, event) } : this.#attemptOf(event));
     // A copy, because the task is live and has its payload.
     const { id, type, queue, createdTs, extras } = task;
     const stretches = stretchesOf(createdTs, steps);
-    this.#parts.send(() => taskSpans({ id, type, queue, createdTs, extras }, stretches, event), 1 + stretches.length);
+    const copy = { id, type, queue, createdTs, extras: extras?.logbook === undefined ? extras : { ...extras, logbook: undefined } };
+    this.#parts.send(
+      () => [...taskSpans(copy, stretches, event), ...stepSpans(copy, stretches, saved)],
+      1 + stretches.length + saved.length,
+    );
   }
 
   /** The largest share of the special classes that a task is in; that of `task` if it is in none. */

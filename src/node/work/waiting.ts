@@ -6,6 +6,7 @@ import { type ClosedGate, reasonsOf, restText } from '../../tasks/gates/explain.
 import type { GateReason } from '../../tasks/gates/gate.ts';
 import { hasOutage, outageGate } from '../../tasks/gates/outage.ts';
 import { pausedGate } from '../../tasks/gates/paused.ts';
+import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
 import type { Queue } from '../../tasks/queues.ts';
 import type { TaskPage } from '../../tasks/task-table.ts';
 import { isFailure, type Task } from '../../tasks/task.ts';
@@ -28,6 +29,11 @@ export const oldestTasks = ({ tasks }: ClusterState, state: 'blocked' | 'pending
 
 export function waitingIn(state: ClusterState, ts: number): { readonly items: readonly WaitingItem[]; readonly isCut: boolean } {
   const items = [...state.queues.values()].flatMap((queue) => waitingAtQueue(state, queue, ts));
+  for (const id of state.tasks.families.payers()) {
+    if (items.length >= maxItems) break;
+    const payer = state.tasks.get(id);
+    if (payer !== undefined) items.push(...waitingAtPayer(state, payer, ts));
+  }
   const blocked = oldestTasks(state, 'blocked');
   for (const tasks of [blocked.items, state.tasks.pending.questions()])
     for (const task of tasks) {
@@ -50,6 +56,20 @@ export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): r
     gate ? { gate: gate.name, ...gate.why(queue, state.tasks.of(queue.name).held, ts), queue: queue.name } : [],
   );
 }
+
+/** One item stands for all tasks under a budget. */
+export const waitingAtPayer = (state: ClusterState, payer: Task, ts: number): readonly WaitingItem[] =>
+  taskBudgetGate.isClosed(state, payer, ts)
+    ? [
+        {
+          gate: taskBudgetGate.name,
+          ...taskBudgetGate.why(state, payer, ts),
+          task: payer.id,
+          queue: payer.queue,
+          title: payer.extras?.title,
+        },
+      ]
+    : [];
 
 export function waitingAtTask(state: ClusterState, task: Task, ts: number): readonly WaitingItem[] {
   const about = (reason: ClosedGate): WaitingItem => ({ ...reason, task: task.id, queue: task.queue, title: task.extras?.title });

@@ -96,7 +96,7 @@ class Contradictions {
     const counts = [createdIndex, place, fence, task.priority, task.attempt, task.maxAttempts, task.leaseMs, task.generation];
     expect(counts.every(isCount) && times.every((ms = 0) => isCount(ms) && ms <= maxDateTs), 'a number of a task is out of range');
     expect(place < maxTasksPerCommand && task.priority <= maxPriority && task.leaseMs <= leaseMs.max, 'a task exceeds its limits');
-    expect(task.requires.length <= 2 * maxTags + 1 && backoff.baseMs >= 0 && backoff.factor >= 1, 'a task exceeds its limits');
+    expect(task.requires.length <= 2 * maxTags + 2 && backoff.baseMs >= 0 && backoff.factor >= 1, 'a task exceeds its limits');
     expect(createdIndex <= index && fence < fenceOf(index + 1, 0), 'a task is newer than the state');
     expect(
       waitsFor.every((id, at) => after.includes(id) && waitsFor.indexOf(id) === at),

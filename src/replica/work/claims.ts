@@ -7,7 +7,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
-import { defaultQueue, type Task, timeoutTsOf, wasLost } from '../../tasks/task.ts';
+import { defaultQueue, lastAttemptOf, type Task, timeoutTsOf, wasLost } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Context } from '../context.ts';
@@ -44,6 +44,12 @@ export interface HandedTask extends HandedTexts {
   readonly traceparent?: string | undefined;
   /** The time that is left until the attempt times out. */
   readonly attemptTimeoutMs?: number;
+  /** The number of its saved steps; absent while the cluster knows no steps. */
+  readonly steps?: number;
+  readonly hasCheckpoint?: boolean;
+  /** Both are parts of its steps' keys (`stepKeyOf`). */
+  readonly createdIndex?: LogIndex;
+  readonly rewinds?: number;
 }
 
 /** Its size for the limit of an answer. */
@@ -405,7 +411,11 @@ type Registration = Pick<ClaimRequest, 'agent' | 'generation'>;
 
 const nameOf = ({ agent, generation }: Registration): string => `${generation} ${agent}`;
 
-export function claimed(task: Task, ts: number, { tasks, queues }: Pick<ClusterState, 'tasks' | 'queues'>): HandedTask {
+export function claimed(
+  task: Task,
+  ts: number,
+  { tasks, queues, version }: Pick<ClusterState, 'tasks' | 'queues' | 'version'>,
+): HandedTask {
   const handed = {
     taskId: task.id,
     type: task.type,
@@ -414,11 +424,14 @@ export function claimed(task: Task, ts: number, { tasks, queues }: Pick<ClusterS
     fence: task.fence,
     leaseMs: task.leaseMs,
     deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
-    mustBegin: wasLost(task) || task.attempt === task.maxAttempts || queues.get(task.queue)?.settings.budget !== undefined,
+    mustBegin: wasLost(task) || task.attempt === lastAttemptOf(task) || queues.get(task.queue)?.settings.budget !== undefined,
   };
+  if (version >= versionWith.steps) Object.assign(handed, { steps: 0, createdIndex: task.createdIndex });
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
-  const { correlation, traceparent, attemptTimeoutMs } = task.extras;
+  const { correlation, traceparent, attemptTimeoutMs, logbook } = task.extras;
+  if (logbook !== undefined)
+    Object.assign(handed, { steps: logbook.steps.length, hasCheckpoint: logbook.checkpoint !== undefined, rewinds: logbook.rewinds });
   // Only an attempt that has begun in the log times out.
   if (attemptTimeoutMs !== undefined) Object.assign(handed, { mustBegin: true, attemptTimeoutMs: Math.max(0, timeoutTsOf(task) - ts) });
   return Object.assign(handed, { correlation, traceparent }, textsOf(task, tasks));

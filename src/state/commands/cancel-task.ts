@@ -1,6 +1,6 @@
 import { versionWith } from '../../core/state-rules.ts';
-import { isTerminal, isWaiting } from '../../tasks/task.ts';
-import { become, end } from '../../tasks/transitions.ts';
+import { isTerminal } from '../../tasks/task.ts';
+import { cancel } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { taskName } from '../field.ts';
 import { taskAccepted, unknownTask, wrongState } from '../machine.ts';
@@ -24,8 +24,7 @@ export const cancelTask = command({
     if (task.state === 'cancelling' || task.state === 'cancelled')
       return machine.version < versionWith.repeatableCancel ? wrongState(task) : taskAccepted(task);
     if (isTerminal(task.state)) return wrongState(task);
-    if (isWaiting(task.state)) end(machine, task, 'cancelled', { cancelReason: 'client' }, 'client');
-    else become(machine, task, 'cancelling', { cancelReason: 'client' }, 'client');
+    cancel(machine, task, 'client');
     return taskAccepted(task);
   },
 });

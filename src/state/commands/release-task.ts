@@ -1,6 +1,7 @@
 import { isName } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { type Agent, restAt } from '../../registry/agent.ts';
+import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
 import { handOverMs, maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
 import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
 import { beginRest, type RestRequest } from '../../tasks/resting.ts';
@@ -74,7 +75,8 @@ export const releaseTask = command({
     // An agent that drains or rests gets no other task, so this can't repeat.
     const isDraining = machine.version >= versionWith.freeReturns && giver?.state === 'draining';
     const isResting = giver !== undefined && restAt(giver, machine.ts) !== undefined;
-    const isFree = isDraining || isResting || (release.unsent === true && task.state === 'assigned');
+    const isOverBudget = taskBudgetGate.isClosed(machine, task, machine.ts);
+    const isFree = isDraining || isResting || isOverBudget || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     const isGivenUp = task.state === 'running' && !isUntouched;

@@ -1,24 +1,26 @@
 import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { dismiss } from '../../tasks/children.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
+import { type Logbook, rewound, stepNamed } from '../../tasks/logbook.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { signatureWith } from '../../tasks/signature.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { isFailure } from '../../tasks/task.ts';
+import { isFailure, logbookOf } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
-import { taskName } from '../field.ts';
+import { name, since, taskName } from '../field.ts';
 import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, unknownQueue, unknownTask, wrongState } from '../machine.ts';
 
 /**
- * Revives a dead, expired or cancelled task. It starts from scratch, with its original time to the deadline. Its fence
- * continues to rise, and its approval is asked again.
+ * Revives a dead, expired or cancelled task. It has all its attempts again, and its original time to the deadline.
+ * Its fence continues to rise, and its approval is asked again. It keeps its steps, or those before `from`.
  */
 export const retryTask = command({
   op: 'RetryTask',
   number: 9,
-  fields: { task: taskName },
+  fields: { task: taskName, from: since(6, name()) },
   growth: 'work',
   subject: ({ task }) => ({ tasks: [task] }),
   cell: ({ task }) => ({ name: task }),
@@ -26,13 +28,17 @@ export const retryTask = command({
   streamScope: 'submit',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id }) {
+  apply(machine, { task: id, from }) {
     const { tasks, index, ts } = machine;
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
     const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
+    if (from !== undefined && stepNamed(logbookOf(task), from) === undefined)
+      return refused('not_found', `task ${id} has saved no step ${from}; quorate task steps lists them`);
+    const logbook = task.extras?.logbook && logbookForRetry(task.extras.logbook, from);
+    dismiss(machine, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
       ...task.extras,
@@ -42,6 +48,10 @@ export const retryTask = command({
         task.extras.attemptTimeoutMs && Math.max(task.extras.attemptTimeoutMs, machine.queues.of(task).settings.task.attemptTimeoutMs ?? 0),
       usage: machine.version < versionWith.history ? task.extras.usage : undefined,
       spent: undefined,
+      logbook,
+      attemptsBefore: task.extras.attemptsBefore && 0,
+      dismissal: undefined,
+      parent: task.extras.parent?.payer === undefined ? task.extras.parent : { ...task.extras.parent, payer: tasks.payerOf(task)?.id },
       losses: undefined,
       trials: undefined,
       stack: undefined,
@@ -66,6 +76,20 @@ export const retryTask = command({
     return taskAccepted(task);
   },
 });
+
+/** Without `from`, only a last step that has failed runs again, and with the same key. */
+function logbookForRetry(logbook: Logbook, from: string | undefined): Logbook {
+  const { steps, rewinds } = logbook;
+  if (from !== undefined)
+    return {
+      ...rewound(
+        logbook,
+        steps.findIndex((step) => step.name === from),
+      ),
+      rewinds: rewinds + 1,
+    };
+  return steps.at(-1)?.error === undefined ? logbook : rewound(logbook, steps.length - 1);
+}
 
 /** Retries may fill the graph to this multiple of what submissions may. */
 const retriedEdges = 1.25;

@@ -4,7 +4,7 @@ import { dueForRemoval, nextForgotten } from '../../tasks/retention.ts';
 import { done, type Machine } from '../machine.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { timeoutTsOf } from '../../tasks/task.ts';
-import { become, end, purge, purgeExcess } from '../../tasks/transitions.ts';
+import { become, cancel, end, purge, purgeExcess, wakeIfDue } from '../../tasks/transitions.ts';
 import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { timeOut } from '../failing.ts';
 import { expireMessages, expireReservations } from '../lapses.ts';
@@ -65,8 +65,12 @@ export const tick = command({
 });
 
 function moveDue(machine: Machine, task: StoredTask): void {
+  if (task.extras?.dismissal !== undefined) return cancel(machine, task, task.extras.dismissal);
   switch (task.state) {
     case 'blocked':
+      if ((task.deadlineTs ?? Infinity) <= machine.ts) end(machine, task, 'expired', {}, 'deadline');
+      else wakeIfDue(machine, task);
+      break;
     case 'pending':
       end(machine, task, 'expired', {}, 'deadline');
       break;

@@ -3,7 +3,7 @@ import { type AgentId, agentId, taskId } from '../../core/ids.ts';
 import { checkJsonDepth } from '../../core/json-text.ts';
 import { isObject, objectOf } from '../../core/object-of.ts';
 import { type Field, Flaw } from '../field.ts';
-import type { CommandResult, ResultValue } from '../results.ts';
+import { type CommandResult, movesAfterSave, type ResultValue } from '../results.ts';
 import { isTaskState } from '../../tasks/task-table.ts';
 import type { Amounts, TaskState } from '../../tasks/task.ts';
 
@@ -153,6 +153,8 @@ function writeValue(value: ResultValue): readonly SnapshotValue[] {
       return [value.kind, value.version];
     case 'agent':
       return [value.kind, value.generation];
+    case 'saved':
+      return [value.kind, value.next];
     case 'task':
       return [value.kind, value.task, value.state, value.created];
     case 'decision':
@@ -171,7 +173,7 @@ export function readStoredResult(fields: RecordFields): CommandResult {
 }
 
 function readValue(fields: RecordFields): ResultValue {
-  const kind = fields.word(['session', 'key', 'agent', 'task', 'decision', 'batch', 'none']);
+  const kind = fields.word(['session', 'key', 'agent', 'saved', 'task', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: fields.number() };
@@ -179,6 +181,8 @@ function readValue(fields: RecordFields): ResultValue {
       return { kind, version: fields.number() };
     case 'agent':
       return { kind, generation: fields.number() };
+    case 'saved':
+      return { kind, next: fields.word(movesAfterSave) };
     case 'task':
       return { kind, task: taskId(fields.text()), state: fields.taskState(), created: fields.boolean() };
     case 'decision':

@@ -15,6 +15,7 @@ import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
 import { readBatch, writeBatch } from './batch-record.ts';
+import { readLogbook } from './logbook-records.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
 import { copyRecords, readCopy } from './copy-records.ts';
@@ -60,6 +61,7 @@ export const recordKinds = [
   'purged',
   'orphan',
   'batch',
+  'logbook',
   'task',
   'sibling',
   'session',
@@ -69,7 +71,7 @@ export const recordKinds = [
 ] as const;
 type PartKind = Exclude<
   (typeof recordKinds)[number],
-  'state' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
+  'state' | 'logbook' | 'task' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
 >;
 
 const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kind is Kind => kinds.some((one) => one === kind);
@@ -295,6 +297,8 @@ export class RecordReader {
   #session: Session | undefined;
   /** The siblings of the newest task. They join the table together, at the next record of another kind. */
   #siblings: [StoredTask, ...StoredTask[]] | undefined;
+  /** The records of the next task's logbook. */
+  readonly #logbook: SnapshotRecord[] = [];
 
   /** @param begin receives the snapshot's index, time and state version before all other records. */
   constructor(parts: Parts, begin: Begin) {
@@ -309,6 +313,7 @@ export class RecordReader {
     if (this.#hasEnded || (kind === 'state') !== (this.#count === 0))
       throw new RangeError(`unexpected ${kind} record: a snapshot begins with one state record and ends with one end record`);
     if (kind === 'sibling') this.#takeSibling(fields);
+    else if (kind === 'logbook') this.#logbook.push(record);
     else this.#takeOther(kind, fields);
     this.#count += 1;
   }
@@ -319,7 +324,7 @@ export class RecordReader {
     else this.#siblings.push(task);
   }
 
-  #takeOther(kind: Exclude<(typeof recordKinds)[number], 'sibling'>, fields: RecordFields): void {
+  #takeOther(kind: Exclude<(typeof recordKinds)[number], 'sibling' | 'logbook'>, fields: RecordFields): void {
     if (this.#siblings !== undefined) restoreRun(this.#parts, this.#siblings);
     this.#siblings = undefined;
     if (kind === 'results') {
@@ -329,11 +334,16 @@ export class RecordReader {
       this.#session = kind === 'session' ? readSession(fields) : undefined;
     }
     if (kind === 'state') readHeader(fields, this.#begin);
+    else if (kind === 'task') restoreRun(this.#parts, [this.#withLogbook(readTask(fields))]);
     else if (kind === 'end') this.#hasEnded = fields.number() === this.#count;
     else if (isAmong(workKinds, kind)) readWork(this.#parts, kind, fields);
     else if (isAmong(teamworkKinds, kind)) readTeamwork(this.#parts, kind, fields);
     else if (isAmong(historyKinds, kind)) readHistoryTable(this.#parts.history, kind, fields);
     else readPart(this.#parts, kind, fields);
+  }
+
+  #withLogbook(task: StoredTask): StoredTask {
+    return this.#logbook.length === 0 ? task : task.with({ extras: { ...task.extras, logbook: readLogbook(this.#logbook.splice(0)) } });
   }
 
   /** @throws RangeError if records are missing. */
@@ -404,9 +414,6 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       break;
     case 'batch':
       parts.batches.put(readBatch(fields));
-      break;
-    case 'task':
-      restoreRun(parts, [readTask(fields)]);
       break;
     case 'idempotent':
       idempotency.restore(fields.text(), readFirstAnswer(fields));

@@ -3,10 +3,11 @@ import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
-import { defaultQueue, historyItem, maxTasksPerCommand, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
+import { defaultQueue, dismissals, historyItem, maxTasksPerCommand, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
 import { json } from '../json-field.ts';
 import { optionsShape } from '../work-fields.ts';
+import { logbookRecords } from './logbook-records.ts';
 import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 const optionsField = json(Infinity, optionsShape);
@@ -21,6 +22,7 @@ export function* writeRuns(tasks: Iterable<StoredTask>): Generator<SnapshotRecor
     const record = before !== undefined && isSibling(before, task) ? writeSibling(before, task) : writeTask(task);
     // A copy, because the task may change before the next record is read.
     before = new StoredTask(task, task.shared);
+    if (before.extras?.logbook !== undefined) yield* logbookRecords(before.extras.logbook);
     yield record;
   }
 }
@@ -175,6 +177,7 @@ function optionsText(options: TaskOptions = {}): string {
     baggage,
     attemptTimeoutMs,
     batch: options.batch,
+    budget: options.budget,
   });
 }
 
@@ -198,6 +201,7 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
       spent === undefined ? null : [...spent],
       files ?? null,
       extras.rowOffset ?? null,
+      writeFamily(extras),
     ]),
   ];
 }
@@ -224,6 +228,22 @@ const readGained = (fields: RecordFields): TaskExtras => ({
     all.each((file) => ({ name: file.text(), size: file.number(), sha256: file.text(), received: file.number() })),
   ),
   rowOffset: fields.maybe(asNumber),
+  ...fields.within(readFamily),
+});
+
+/** Null for a task without steps, parent or charges. */
+function writeFamily({ attemptsBefore, wokenTs, parent, dismissal, charged }: TaskExtras): SnapshotRecord | null {
+  const link = parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null];
+  const fields = trimmed([attemptsBefore ?? null, wokenTs ?? null, link, dismissal ?? null, charged === undefined ? null : [...charged]]);
+  return fields.length === 0 ? null : fields;
+}
+
+const readFamily = (fields: RecordFields): TaskExtras => ({
+  attemptsBefore: fields.maybe(asNumber),
+  wokenTs: fields.maybe(asNumber),
+  parent: fields.within((link) => ({ id: taskId(link.text()), level: link.number(), payer: link.maybe(() => taskId(link.text())) })),
+  dismissal: fields.maybe(() => fields.word(dismissals)),
+  charged: fields.maybe(asAmounts),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -1,11 +1,9 @@
 import { taskArgument } from '../../core/ids.ts';
 import type { StoredTask } from '../stored-task.ts';
 import { isFailure, type Task } from '../task.ts';
-import { type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
+import { firstOf, type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
 
-/** Predecessors that an explanation names. */
-const maxNamed = 3;
-/** Failed tasks in a row that it follows back. */
+/** Failed tasks in a row that an explanation follows back. */
 const maxChain = 16;
 
 /** Closed while a predecessor has not succeeded. */
@@ -37,6 +35,3 @@ function causeOf(tables: GateTables, failed: Task, steps = maxChain): Task {
   const before = steps === 0 ? undefined : awaitedBy(tables, failed).find(({ state }) => isFailure(state));
   return before === undefined ? failed : causeOf(tables, before, steps - 1);
 }
-
-const firstOf = (tasks: readonly Task[], textOf: (task: Task) => string): string =>
-  tasks.slice(0, maxNamed).map(textOf).join(', ') + (tasks.length > maxNamed ? ` and ${tasks.length - maxNamed} more` : '');

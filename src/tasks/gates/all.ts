@@ -12,10 +12,12 @@ import { outageGate } from './outage.ts';
 import { pausedGate } from './paused.ts';
 import { rateGate } from './rate.ts';
 import { runningGate } from './running.ts';
+import { taskBudgetGate } from './task-budget.ts';
 import { timeGate } from './time.ts';
+import { waitGate } from './wait.ts';
 
 // A new gate is a file and a name in one of these lists.
-export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, timeGate, keyGate, batchGate];
+export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, waitGate, taskBudgetGate, timeGate, keyGate, batchGate];
 export const queueGates: readonly QueueGate[] = [pausedGate, runningGate, rateGate, budgetGate, outageGate];
 
 export type GateName = TaskGate['name'] | QueueGate['name'] | 'agent';

@@ -29,7 +29,7 @@ export interface GateReason {
 
 /** A condition of a task's own. */
 export interface TaskGate {
-  readonly name: 'after' | 'approval' | 'time' | 'key' | 'batch';
+  readonly name: 'after' | 'approval' | 'wait' | 'task-budget' | 'time' | 'key' | 'batch';
   isClosed(tables: GateTables, task: Task, ts: number): boolean;
   why(tables: GateTables, task: Task, ts: number): GateReason;
 }
@@ -61,3 +61,9 @@ export function whereText({ state, agent, assignedTs, endedTs }: Task, ts: numbe
 /** Returns the text in quotes after a separator, shortened; nothing if there is none. */
 export const quoted = (before: string, text: string | undefined): string =>
   text === undefined ? '' : `${before}${JSON.stringify(text.slice(0, 200))}`;
+
+/** Tasks that an explanation names. */
+const maxNamed = 3;
+
+export const firstOf = (tasks: readonly Task[], textOf: (task: Task) => string): string =>
+  tasks.slice(0, maxNamed).map(textOf).join(', ') + (tasks.length > maxNamed ? ` and ${tasks.length - maxNamed} more` : '');

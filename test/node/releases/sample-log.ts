@@ -112,6 +112,22 @@ function addTokens(log: Writer): void {
   );
 }
 
+/** Leaves a task with every kind of entry in its logbook. */
+function addSteps(log: Writer): void {
+  const generation = log.add(registration({ agent: agentId('stepper'), capabilities: ['quorate.steps'] }));
+  log.add({ ...work('parent'), options: { budget: { usd: 5 } } });
+  const held = { ...assign(log, 'stepper', generation, ['parent'])('parent'), usage: { usd: 1 } };
+  log.add(
+    { op: 'SaveStep', ...held, name: 'charge', value: '{"id":1}', error: undefined, ms: 0 },
+    { op: 'SaveCheckpoint', ...held, value: '["hello"]', seq: 1, stay: true },
+    { op: 'SpawnTasks', ...held, name: 'mails', detached: false, tasks: [work('child-1'), work('child-2')] },
+    { op: 'WaitTask', ...held, name: 'sent', kind: 'join', names: ['mails'], ms: dayMs },
+    { op: 'CancelTask', task: taskId('child-1') },
+    { op: 'SignalTask', task: held.task, name: 'packed', value: '"X1"' },
+    { op: 'PutTaskBudget', task: held.task, budget: { usd: 1 } },
+  );
+}
+
 /** Leaves a task in each state. */
 function addTasks(log: Writer): void {
   const generation = log.add(join('worker'), join('lost'), join('draining'), join('deregistered'));
@@ -300,7 +316,18 @@ export function sampleLog(): readonly Entry[] {
   log.add(work('purged'), { op: 'CancelTask', task: taskId('purged') });
   log.ts += 2 * 3_600_000;
   log.add({ op: 'Tick' });
-  for (const add of [addKeys, addTokens, addTasks, addQueues, addTeamwork, addMembers, addEpoch, addPlainSecrets, addSealedSecret])
+  for (const add of [
+    addKeys,
+    addTokens,
+    addTasks,
+    addSteps,
+    addQueues,
+    addTeamwork,
+    addMembers,
+    addEpoch,
+    addPlainSecrets,
+    addSealedSecret,
+  ])
     add(log);
   log.add({ op: 'Batch', commands: [work('batched-1'), work('batched-2')] });
   log.ts += 600;

@@ -4,7 +4,7 @@ import { duration, durationFrom, seedNumber, wholeNumber } from '../../../cli/ar
 import type { Context } from '../../../cli/context.ts';
 import { example } from '../../../cli/example.ts';
 import { writeNewFile } from '../../../cli/files.ts';
-import { millisecondsIn } from '../../../cli/quantities.ts';
+import { millisecondsIn } from '../../../../src/core/quantities.ts';
 import { printerOf } from '../../../cli/session.ts';
 import type { WhatIfFlags } from './flags.ts';
 

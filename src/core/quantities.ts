@@ -32,10 +32,10 @@ const times = units({
 });
 
 /** Reads `0.5`, `10_000`, `10k` or `5M`. */
-export const countIn = (text: string): number | undefined => scaled(text, counts);
+export const quantityIn = (text: string): number | undefined => scaled(text, counts);
 
 /** Reads a whole number with the units of `read`. It refuses `1.000`, which may mean one or a thousand. */
-export function wholeIn(text: string, read = countIn): number | undefined {
+export function wholeIn(text: string, read = quantityIn): number | undefined {
   const value = read(text);
   return Number.isInteger(value) && !/\.\d{3}\s*$/.test(text) ? value : undefined;
 }
@@ -62,7 +62,7 @@ export const mayBeMonths = (text: string): boolean => /^[\d.]+\s*M$/.test(text.t
 
 /** Reads `500ms`, `5 min`, `1h30m`, `PT5M` or a bare number as milliseconds. */
 export function millisecondsIn(text: string): number | undefined {
-  if (isBareNumber(text)) return countIn(text);
+  if (isBareNumber(text)) return quantityIn(text);
   if (mayBeMonths(text)) return undefined;
   const parts = text
     .trim()

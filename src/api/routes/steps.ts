@@ -1,0 +1,208 @@
+import { hash } from 'node:crypto';
+import { taskChangeAnswer } from '../../contract/answers/tasks.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { type TaskRequest, taskParams } from '../../contract/requests/tasks.ts';
+import {
+  childrenBody,
+  savedAnswer,
+  signalBody,
+  signalParams,
+  stepBody,
+  stepsAnswer,
+  stepsQuery,
+  taskBudgetBody,
+  taskCheckpointBody,
+  waitBody,
+} from '../../contract/steps.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { taskId } from '../../core/ids.ts';
+import { childIdOf, stepKeyOf, stepLimits, stepsCapability } from '../../core/steps.ts';
+import type { NodeService, TokenBounds } from '../../node/service.ts';
+import type { SingleCommand } from '../../state/commands.ts';
+import type { Holding } from '../../state/holding.ts';
+import type { CommandResult } from '../../state/results.ts';
+import type { Submission } from '../../state/work-fields.ts';
+import { logbookOf, type Task } from '../../tasks/task.ts';
+import { findTask } from '../find-task.ts';
+import { gapsView } from '../history-views.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
+import { knowAssignment, stepsView, taskHeldBy } from '../saved-steps.ts';
+import { submissionFor } from '../submitting.ts';
+import { stateAnswer } from './tasks.ts';
+
+const ofHolder = { method: 'POST', needs: 'work', params: taskParams, query: noQuery, answers: { 200: savedAnswer } } as const;
+
+export const stepRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/tasks/:id/steps',
+    needs: 'token',
+    summary: 'The saved steps of a task, its checkpoint, wait, unread signals and children; needs the scope read, or work with a fence',
+    params: taskParams,
+    query: stepsQuery,
+    answers: { 200: stepsAnswer },
+    handle: async ({ params: { id }, query: { consistency, fence }, read, check, signal, by }) => {
+      check(undefined, fence === undefined ? 'read' : 'work');
+      await read(consistency);
+      if (fence === undefined) return { body: await anyStepsOf(node, id, { signal, by }) };
+      const held = { task: taskId(id), fence };
+      await knowAssignment(node, fence, signal);
+      check({ held: [held], fence }, 'work');
+      return { body: stepsView(logbookOf(taskHeldBy(node, held))) };
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/steps',
+    summary: 'Save a step, as the holder of the task',
+    body: stepBody,
+    handle: async ({ params: { id }, body: { fence, usage, name, value, error, ms }, ...context }) => {
+      const held = { task: taskId(id), fence, usage };
+      return savedView(
+        await save(context, held, `step ${name}`, () => ({
+          op: 'SaveStep',
+          ...held,
+          name,
+          value: textOf(value, stepLimits.valueLength),
+          error,
+          ms,
+        })),
+      );
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/checkpoint',
+    summary: 'Replace the checkpoint of a task, as its holder',
+    body: taskCheckpointBody,
+    handle: async ({ params: { id }, body: { fence, usage, value, seq, stay }, ...context }) => {
+      const held = { task: taskId(id), fence, usage };
+      return savedView(
+        await save(context, held, 'the checkpoint', () => ({
+          op: 'SaveCheckpoint',
+          ...held,
+          value: textOf(value, stepLimits.valueLength),
+          seq,
+          stay,
+        })),
+      );
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/children',
+    summary: 'Spawn children and save their ids as a step, as the holder of the task; also needs the scope submit',
+    body: childrenBody,
+    handle: async ({ params: { id }, body: { fence, usage, name, tasks: bodies, detached }, submit, idempotencyKey, signal }) => {
+      const held = { task: taskId(id), fence, usage };
+      await knowAssignment(node, fence, signal);
+      const tasks = childrenOf(node, taskHeldBy(node, held), name, bodies);
+      const result = await submit({ op: 'SpawnTasks', ...held, name, detached, tasks }, idempotencyKey);
+      return savedView(
+        result,
+        tasks.map(({ task }) => task),
+      );
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/wait',
+    summary: 'Leave a task until a time, a signal or the end of children, as its holder; the outcome becomes a step',
+    body: waitBody,
+    answers: { 200: taskChangeAnswer },
+    handle: async ({ params: { id }, body: { fence, usage, name, ms, signals, join, first }, ...context }) => {
+      const held = { task: taskId(id), fence, usage };
+      const kind = signals !== undefined ? 'signal' : join === undefined ? 'sleep' : first ? 'race' : 'join';
+      const names = signals ?? [join ?? []].flat();
+      return stateAnswer(id, await save(context, held, `step ${name}`, () => ({ op: 'WaitTask', ...held, name, kind, names, ms })));
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/tasks/:id/signals/:name',
+    needs: 'submit',
+    summary: 'Send a signal to an unfinished task, which keeps it until it waits for it',
+    params: signalParams,
+    query: noQuery,
+    body: signalBody,
+    answers: { 200: taskChangeAnswer },
+    handle: async ({ params: { id, name }, body, submit, idempotencyKey }) =>
+      stateAnswer(
+        id,
+        await submit({ op: 'SignalTask', task: taskId(id), name, value: textOf(body?.value, stepLimits.signalLength) }, idempotencyKey),
+      ),
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/tasks/:id/budget',
+    needs: 'approve',
+    summary: 'Change the budget of a task and its children',
+    params: taskParams,
+    query: noQuery,
+    body: taskBudgetBody,
+    answers: { 200: taskChangeAnswer },
+    handle: async ({ params: { id }, body: { budget }, submit, idempotencyKey }) =>
+      stateAnswer(id, await submit({ op: 'PutTaskBudget', task: taskId(id), budget }, idempotencyKey)),
+  }),
+];
+
+/** @throws QuorateError if the value is too long. */
+function textOf(value: unknown, maxLength: number): string {
+  const text = JSON.stringify(value ?? null);
+  if (text.length <= maxLength) return text;
+  throw new QuorateError(failure('too_large', `the value has ${text.length} characters of JSON; the limit is ${maxLength}`));
+}
+
+/** Kills a task whose step is beyond the limits. Each further attempt would repeat its effect, and fail to save it. */
+async function save(
+  { submit, idempotencyKey }: Pick<RouteContext, 'submit' | 'idempotencyKey'>,
+  held: Holding,
+  what: string,
+  commandOf: () => SingleCommand,
+): Promise<CommandResult> {
+  try {
+    return resultOf(await submit(commandOf(), idempotencyKey));
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.code !== 'too_large') throw error;
+    const detail = `${what} can't be saved: ${error.failure.detail}`;
+    await submit({ op: 'FailTask', ...held, error: detail, retryable: false });
+    throw new QuorateError(failure('too_large', detail), { cause: error });
+  }
+}
+
+function savedView(result: CommandResult, ids?: readonly string[]): RouteAnswer {
+  const { index, value } = resultOf(result);
+  return { headers: indexHeader(index), body: { index, next: value.kind === 'saved' ? value.next : undefined, ids } };
+}
+
+function childrenOf(node: NodeService, parent: Task, name: string, bodies: readonly TaskRequest[]): readonly Submission[] {
+  if (bodies.length > stepLimits.childrenAtOnce)
+    throw new QuorateError(
+      failure('too_large', `step ${name} has ${bodies.length} children; the limit is ${stepLimits.childrenAtOnce}; use several spawns`),
+    );
+  const key = stepKeyOf({ taskId: parent.id, createdIndex: parent.createdIndex, rewinds: logbookOf(parent).rewinds }, name);
+  return bodies.map((body, at) => {
+    const id = body.id ?? childIdOf(parent.id, hash('sha256', `${key}/${at}`), node.cells);
+    return submissionFor(node, { ...body, id }, undefined, `tasks.${at}.payload`);
+  });
+}
+
+/** Only the history has the steps of a task that has succeeded. @throws QuorateError if it doesn't. */
+async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): Promise<unknown> {
+  const { task, isArchived, gaps } = await findTask(node, id, bounds);
+  if (isArchived || task.state !== 'succeeded' || !task.requires.includes(stepsCapability))
+    return { ...stepsView(logbookOf(task)), gaps: gapsView(gaps) };
+  const ends: Task[] = [];
+  const query = { key: id, order: 'newest', full: true, since: task.endedTs } as const;
+  const found = await node.history.lookup(
+    { ...query, where: ({ kind }) => kind === 'end' },
+    (record) => {
+      if (record.kind === 'end') ends.push(record.task);
+      return 'stop';
+    },
+    bounds,
+  );
+  if (ends[0] !== undefined) return stepsView(logbookOf(ends[0]));
+  const detail = `task ${id} has succeeded, and the history has not kept its steps; see the setting history of queue ${task.queue}`;
+  throw new QuorateError(failure('not_found', detail, { gaps: gapsView(found.gaps) }));
+}

@@ -1,0 +1,64 @@
+import type * as z from 'zod';
+import type { stepsAnswer } from '../contract/steps.ts';
+import { failure, QuorateError } from '../core/errors.ts';
+import { stepLimits } from '../core/steps.ts';
+import type { LargeValue } from '../intake/stream-room.ts';
+import type { Interruption, NodeService } from '../node/service.ts';
+import type { Holding } from '../state/holding.ts';
+import { type Logbook, stepLength } from '../tasks/logbook.ts';
+import { isHeld, type Task } from '../tasks/task.ts';
+import { lacksAssignment } from './callers.ts';
+import { shownJson } from './text.ts';
+
+// How HTTP and the stream read the steps of a task.
+
+type Reader = Pick<NodeService, 'state' | 'readPoint'>;
+
+/** Resolves once this node has applied the assignment, and so every step of the earlier holders. */
+export async function knowAssignment(node: Reader, fence: number, signal?: Interruption): Promise<void> {
+  if (lacksAssignment(node, fence)) await node.readPoint('linearizable', { signal });
+}
+
+/** @throws QuorateError unless the fence holds the task. */
+export function taskHeldBy(node: Reader, { task: id, fence }: Holding): Task {
+  const task = node.state().tasks.get(id);
+  if (task?.fence === fence && isHeld(task.state)) return task;
+  throw new QuorateError(failure('stale_fence', `task ${id} is no longer held under fence ${fence}`));
+}
+
+/** The steps after the first `from`, as many as suit one reply of a stream. The first page has the checkpoint. */
+export function stepsPage({ steps, checkpoint }: Logbook, from: number): LargeValue {
+  const saved = from === 0 ? checkpoint?.value : undefined;
+  const items = [];
+  let length = saved?.length ?? 0;
+  for (const { name, kind, value, error } of steps.slice(from)) {
+    if (length > stepLimits.valueLength) break;
+    items.push({ name, kind, value, error });
+    length += stepLength({ name, value, error });
+  }
+  return [{ items, saved, total: steps.length }, length];
+}
+
+const iso = (ts: number): string => new Date(ts).toISOString();
+
+export function stepsView({ steps, checkpoint, wait, inbox, children, ends }: Logbook): z.infer<typeof stepsAnswer> {
+  const states = new Map(ends.map(({ id, state }) => [id, state]));
+  return {
+    items: steps.map(({ value, startedTs, endedTs, ...step }) => ({
+      ...step,
+      value: shownJson(value),
+      startedAt: iso(startedTs),
+      endedAt: iso(endedTs),
+    })),
+    saved: checkpoint && shownJson(checkpoint.value),
+    wait: wait && {
+      name: wait.name,
+      kind: wait.kind,
+      names: [...wait.names],
+      startedAt: iso(wait.startedTs),
+      until: wait.untilTs === undefined ? undefined : iso(wait.untilTs),
+    },
+    signals: inbox.map(({ name, value, ts }) => ({ name, value: shownJson(value), sentAt: iso(ts) })),
+    children: children.map(({ id, spawn }) => ({ id, spawn, ended: states.get(id) })),
+  };
+}

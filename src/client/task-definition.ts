@@ -1,0 +1,59 @@
+import { failure, QuorateError } from '../core/errors.ts';
+import { jsonOf } from './arguments.ts';
+
+interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+type Validation<Output> = { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
+
+/** A schema of zod, Valibot, ArkType or any other library that implements Standard Schema (standardschema.dev). */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+/** A type of tasks. The submitter gives `Given`, which the handler gets as `Payload`. Its `Returned` is `Result`. */
+export interface TaskDefinition<Given = unknown, Payload = Given, Returned = unknown, Result = Returned> {
+  readonly type: string;
+  readonly payload?: StandardSchema<Given, Payload> | undefined;
+  readonly result?: StandardSchema<Returned, Result> | undefined;
+}
+
+/** Describes a type of tasks for `worker.onTask` and `client.task`, which check its payloads and results. */
+export function defineTask<Given = unknown, Payload = Given, Returned = unknown, Result = Returned>(
+  definition: TaskDefinition<Given, Payload, Returned, Result>,
+): TaskDefinition<Given, Payload, Returned, Result> {
+  const isSchema = (schema: StandardSchema | undefined): boolean =>
+    schema === undefined || typeof schema?.['~standard']?.validate === 'function';
+  if (typeof definition?.type === 'string' && isSchema(definition.payload) && isSchema(definition.result)) return definition;
+  throw new QuorateError(failure('invalid_argument', 'defineTask takes a type, and Standard Schemas as payload and result'));
+}
+
+const maxIssues = 10;
+
+/**
+ * The schema's output for a value as JSON carries it. So the sender finds each flaw that the receiver would.
+ * @throws QuorateError that names the paths of the wrong fields.
+ */
+export async function validated<Output>(
+  what: 'payload' | 'result',
+  schema: StandardSchema<unknown, Output> | undefined,
+  value: unknown,
+): Promise<Output> {
+  const text = jsonOf(what, value, Infinity);
+  if (schema === undefined) return JSON.parse(text);
+  const found = await schema['~standard'].validate(JSON.parse(text));
+  if (found.issues === undefined) return found.value;
+  // JSON has null for a missing value.
+  const absent = text === 'null' ? await schema['~standard'].validate(undefined) : found;
+  if (absent.issues === undefined) return absent.value;
+  const pathOf = ({ path = [] }: SchemaIssue): string =>
+    [what, ...Array.from(path, (part) => String(typeof part === 'object' ? part.key : part))].join('.');
+  const flaws = Array.from(found.issues, (issue) => `${pathOf(issue)}: ${issue.message}`);
+  const more = flaws.length > maxIssues ? `; and ${flaws.length - maxIssues} more` : '';
+  throw new QuorateError(failure('invalid_argument', flaws.slice(0, maxIssues).join('; ') + more));
+}

@@ -1,0 +1,95 @@
+import * as z from 'zod';
+import { stepKinds, stepLimits } from '../core/steps.ts';
+import { maxDelayMs, maxErrorLength } from '../state/bounds.ts';
+import { movesAfterSave } from '../state/results.ts';
+import { answerParts } from './answers/parts.ts';
+import { requestParts } from './requests/parts.ts';
+import { amountsBody, completeBody, taskBody, taskParams } from './requests/tasks.ts';
+
+const { name, index, whole, count, consistency } = requestParts;
+const { text, date, named, gaps } = answerParts;
+
+const holder = completeBody.pick({ fence: true, usage: true });
+const value = z.unknown().optional().describe('any JSON value; null if absent');
+const names = z.array(name).min(1).max(stepLimits.awaitedNames);
+
+export const stepsQuery = z.strictObject({
+  consistency,
+  fence: count(Number.MAX_SAFE_INTEGER).optional().describe('for the holder of the task, which needs the scope work in place of read'),
+});
+
+export const stepBody = holder.extend({
+  name,
+  value,
+  error: z.string().max(maxErrorLength).optional().describe('in place of a value, if the step would fail again'),
+  ms: index.default(0).describe('how long it took'),
+});
+
+export const taskCheckpointBody = holder.extend({
+  value,
+  seq: index.default(0).describe('under one fence, a checkpoint replaces none with a higher number'),
+  stay: z.boolean().default(false).describe('after a wait or a loss, the task prefers this agent'),
+});
+
+export const childrenBody = holder.extend({
+  name,
+  tasks: z.array(taskBody).describe(`at most ${stepLimits.childrenAtOnce}`),
+  detached: z.boolean().default(false).describe('they outlive their parent'),
+});
+
+export const waitBody = holder
+  .extend({
+    name,
+    ms: whole(0, maxDelayMs).optional().describe('alone, a sleep; otherwise a timeout, after which the outcome is null'),
+    signals: names.optional().describe('waits for the oldest signal with one of these names'),
+    join: z.union([name, names]).optional().describe('waits for the children of these spawns'),
+    first: z.boolean().default(false).describe('with join: ends with the first child that succeeds, and cancels the others'),
+  })
+  .refine(({ signals, join }) => signals === undefined || join === undefined, { path: ['join'], error: "can't go with signals" })
+  .refine(({ first, join }) => !first || join !== undefined, { path: ['first'], error: 'needs join' });
+
+export const signalParams = taskParams.extend({ name });
+export const signalBody = z.strictObject({ value }).optional();
+export const taskBudgetBody = z.strictObject({ budget: amountsBody });
+
+export const savedAnswer = named(
+  'Saved',
+  z.object({
+    index: answerParts.index,
+    next: z
+      .enum(movesAfterSave)
+      .describe('release: its budget is used up, so release the task before a further step; cancel: it is cancelled'),
+    ids: z.array(text).optional().describe('of the children'),
+  }),
+);
+
+export const stepsAnswer = named(
+  'TaskSteps',
+  z.object({
+    items: z.array(
+      z.object({
+        name: text,
+        kind: z.enum(stepKinds),
+        value: z.unknown(),
+        error: text.optional(),
+        fence: z.int().describe('of the attempt in which it began'),
+        startedAt: date,
+        endedAt: date,
+      }),
+    ),
+    saved: z.unknown().optional().describe('its checkpoint'),
+    wait: z
+      .object({
+        name: text,
+        kind: z.enum(['sleep', 'signal', 'join', 'race']),
+        names: z.array(text),
+        startedAt: date,
+        until: date.optional(),
+      })
+      .optional()
+      .describe('its open wait, with the names of signals or spawns'),
+    signals: z.array(z.object({ name: text, value: z.unknown(), sentAt: date })).describe('those that no wait has taken'),
+    children: z.array(z.object({ id: text, spawn: text, ended: text.optional().describe('the state of its first end') })),
+    gaps,
+  }),
+);

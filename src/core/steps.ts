@@ -1,0 +1,44 @@
+import { type Cell, drawnId } from './cell.ts';
+
+// The words of steps that nodes, clients and tools share (docs/guide/steps.md).
+
+/** An agent with this capability reads a task's saved steps before it works. No other gets such a task. */
+export const stepsCapability = 'quorate.steps';
+
+/** A `run` has a value of the handler, and a `spawn` the ids of its children. The others are waits that have ended. */
+export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join'] as const;
+export type StepKind = (typeof stepKinds)[number];
+
+/** Lengths count UTF-16 code units. */
+export const stepLimits = {
+  steps: 1000,
+  /** All text of a task's steps, signals, children and checkpoint. */
+  length: 4 * 1024 * 1024,
+  valueLength: 256 * 1024,
+  unreadSignals: 100,
+  signalLength: 64 * 1024,
+  /** Signals or spawns that one wait names. */
+  awaitedNames: 64,
+  childrenAtOnce: 256,
+  children: 1000,
+  levels: 8,
+  /** Unfinished tasks under one budget. One command holds all of them back. */
+  family: 10_000,
+} as const;
+
+/** Tells apart the tasks that have had one id, and the runs of a step before and after `retry --from`. */
+export interface StepOrigin {
+  readonly taskId: string;
+  readonly createdIndex?: number | undefined;
+  readonly rewinds?: number | undefined;
+}
+
+/** Equal for all runs of one step, and for no other step. */
+export const stepKeyOf = ({ taskId, createdIndex = 0, rewinds = 0 }: StepOrigin, name: string): string =>
+  `${taskId}/${createdIndex}/${rewinds}/${name}`;
+
+/** The id of a child that names none. `digest` is that of its step's key and its place, so a repeat has the same. */
+export function childIdOf(parent: string, digest: string, cells: Cell | undefined): string {
+  const drawn = digest.slice(0, 32);
+  return cells === undefined ? drawn : drawnId(drawn, cells, [parent]);
+}

@@ -1,0 +1,46 @@
+import { stepLimits } from '../../core/steps.ts';
+import { afterWait, amended } from '../../tasks/logbook.ts';
+import { isTerminal, logbookOf } from '../../tasks/task.ts';
+import { wakeIfDue } from '../../tasks/transitions.ts';
+import { command } from '../command.ts';
+import { name, taskName, text } from '../field.ts';
+import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { lackInLogbook } from '../saving.ts';
+
+/** Puts a signal into the inbox of an unfinished task. It stays there until a wait takes it. */
+export const signalTask = command({
+  op: 'SignalTask',
+  number: 92,
+  since: 6,
+  /** `value` is JSON text. */
+  fields: { task: taskName, name: name(), value: text(1, stepLimits.signalLength) },
+  growth: 'work',
+  subject: ({ task }) => ({ tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'submit',
+  steps: 'usual',
+  check: 'none',
+  json: ({ value }) => ({ field: 'value', text: value }),
+  apply(machine, signal) {
+    const { tasks, ts } = machine;
+    const task = tasks.record(signal.task);
+    if (task === undefined) return unknownTask(signal.task);
+    if (isTerminal(task.state)) return wrongState(task);
+    const before = logbookOf(task);
+    const logbook = amended(before, { inbox: [...before.inbox, { name: signal.name, value: signal.value, ts }] });
+    // The awaited signal always gets through, whatever others have filled the inbox.
+    const staysUnread = (afterWait(logbook, ts) ?? logbook).inbox.length > before.inbox.length;
+    if (
+      staysUnread &&
+      (logbook.inbox.length > stepLimits.unreadSignals || lackInLogbook(machine, task, logbook, 'the signal') !== undefined)
+    )
+      return refused(
+        'overloaded',
+        `task ${task.id} has no room for more unread signals: it has ${before.inbox.length} of at most ${stepLimits.unreadSignals}`,
+      );
+    tasks.move(task, { extras: { ...task.extras, logbook } });
+    wakeIfDue(machine, task);
+    return taskAccepted(task);
+  },
+});

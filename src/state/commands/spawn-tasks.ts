@@ -1,0 +1,113 @@
+import { stepLimits } from '../../core/steps.ts';
+import { amended, type SavedStep, stepNamed } from '../../tasks/logbook.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import { emitStep } from '../../tasks/task-machine.ts';
+import { logbookOf, type ParentLink } from '../../tasks/task.ts';
+import { admit } from '../admission.ts';
+import { command } from '../command.ts';
+import { flag, list, name } from '../field.ts';
+import { isRefusal } from '../holding.ts';
+import { flawOfTasks } from '../input-rules.ts';
+import { type CommandOutcome, type Machine, refused, wrongState } from '../machine.ts';
+import { afterProgress, lackInLogbook, saving, savingAccepted, savingFacts, stepConflict, writableTask, writeLogbook } from '../saving.ts';
+import { type Submission, taskFields } from '../work-fields.ts';
+import { excessOfTied, stepsOfTied, subjectOfTied } from '../tied-tasks.ts';
+
+/** Adds children and saves their ids as a step, or does nothing. `detached` ones outlive their parent. */
+export const spawnTasks = command({
+  op: 'SpawnTasks',
+  number: 90,
+  fields: { ...saving, name: name(), detached: flag, tasks: list(stepLimits.childrenAtOnce, taskFields) },
+  ...savingFacts,
+  growth: 'data',
+  // A child without a swarm gets that of its parent.
+  subject: (spawn) => ({
+    ...subjectOfTied(spawn),
+    swarms: spawn.tasks.flatMap(({ swarm }) => swarm ?? []),
+    held: [spawn],
+    scope: 'submit',
+  }),
+  cell: ({ task, tasks }) => ({ tasks: [task, ...tasks.map((child) => child.task)] }),
+  steps: stepsOfTied,
+  check: ({ tasks }) =>
+    flawOfTasks(tasks) ?? (tasks.some(({ options }) => options?.batch !== undefined) ? 'a child is in no batch' : undefined),
+  submissions: ({ tasks }) => tasks,
+  audited: ({ task, tasks }) => ({ task, taskIds: tasks.map((child) => child.task) }),
+  apply(machine, given) {
+    const parent = writableTask(machine, given);
+    if (isRefusal(parent)) return parent;
+    const { name: spawn, fence, usage, tasks } = given;
+    const logbook = logbookOf(parent);
+    const value = JSON.stringify(tasks.map(({ task }) => task));
+    const known = stepNamed(logbook, spawn);
+    if (known !== undefined)
+      return known.kind === 'spawn' && known.value === value ? savingAccepted(machine, parent, usage) : stepConflict(known);
+    if (parent.state === 'cancelling') return wrongState(parent);
+    const step: SavedStep = { name: spawn, kind: 'spawn', value, error: undefined, fence, startedTs: machine.ts, endedTs: machine.ts };
+    const children = [...logbook.children, ...tasks.map(({ task: id }) => ({ id, spawn }))];
+    const next = amended(logbook, { steps: [...logbook.steps, step], children });
+    const link = {
+      id: parent.id,
+      level: given.detached ? 0 : (parent.extras?.parent?.level ?? 0) + 1,
+      payer: machine.tasks.payerOf(parent)?.id,
+    };
+    const added =
+      excessOfFamily(machine, parent, link, tasks.length) ??
+      flawOfChildren(machine, parent, link, tasks) ??
+      excessOfTied(machine, tasks) ??
+      lackInLogbook(machine, parent, next, `step ${spawn}`) ??
+      admit(
+        machine,
+        tasks.map((child) => inheriting(parent, child)),
+        { link, turnTs: given.detached ? machine.ts : parent.notBeforeTs },
+      );
+    if ('ok' in added) return added;
+    writeLogbook(machine, parent, afterProgress(parent, next));
+    emitStep(machine, parent);
+    return savingAccepted(machine, parent, usage);
+  },
+});
+
+function inheriting({ swarm, extras = {} }: StoredTask, child: Submission): Submission {
+  const { correlation = extras.correlation, traceparent = extras.traceparent, baggage = extras.baggage } = child.options ?? {};
+  return { ...child, swarm: child.swarm ?? swarm, options: { ...child.options, correlation, traceparent, baggage } };
+}
+
+function excessOfFamily({ tasks }: Machine, parent: StoredTask, { level }: ParentLink, count: number): CommandOutcome | undefined {
+  const { children, levels, family } = stepLimits;
+  const payer = tasks.payerOf(parent);
+  if (logbookOf(parent).children.length + count > children) return refused('too_large', `a task may have ${children} children`);
+  if (level > levels) return refused('too_large', `a task may have ${levels} levels of children; spawn a detached one`);
+  if (payer !== undefined && tasks.families.sizeOf(payer) + count > family)
+    return refused('overloaded', `the budget of task ${payer.id} may have ${family} unfinished tasks`);
+  return undefined;
+}
+
+function flawOfChildren(
+  machine: Machine,
+  parent: StoredTask,
+  link: ParentLink,
+  children: readonly Submission[],
+): CommandOutcome | undefined {
+  const ids = new Set<string>();
+  const ancestors = link.level === 0 ? [] : lineOf(machine, parent);
+  for (const { task: id, options: { budget, key, inOrder, after } = {} } of children) {
+    const isTaken =
+      (machine.tasks.get(id) ?? machine.tasks.purged(id) ?? logbookOf(parent).children.find((child) => child.id === id)) !== undefined;
+    if (isTaken || ids.has(id)) return refused('id_conflict', `a child needs a new id, and ${id} is taken; leave the id out`);
+    ids.add(id);
+    if (budget !== undefined && link.payer !== undefined)
+      return refused('invalid_argument', `a child can't have a budget within that of task ${link.payer}`);
+    const awaited = ancestors.find((each) => after?.includes(each.id) === true || (inOrder === true && key === each.extras?.key));
+    if (awaited !== undefined)
+      return refused('invalid_argument', `a child and task ${awaited.id} would wait for each other, by after or by a key with inOrder`);
+  }
+  return undefined;
+}
+
+/** The task, and the ancestors that may wait for it. */
+function lineOf(machine: Machine, task: StoredTask): readonly StoredTask[] {
+  const link = task.extras?.parent;
+  const parent = link === undefined || link.level === 0 ? undefined : machine.tasks.predecessor(task, link.id);
+  return parent === undefined ? [task] : [task, ...lineOf(machine, parent)];
+}

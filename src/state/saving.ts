@@ -1,0 +1,75 @@
+import { stepLimits, stepsCapability } from '../core/steps.ts';
+import { hasRoomForSteps } from '../tasks/children.ts';
+import { taskBudgetGate } from '../tasks/gates/task-budget.ts';
+import type { Logbook, SavedStep } from '../tasks/logbook.ts';
+import { signatureOf, signatureWith } from '../tasks/signature.ts';
+import type { StoredTask } from '../tasks/stored-task.ts';
+import { isHeld, logbookOf, type TaskExtras } from '../tasks/task.ts';
+import { become } from '../tasks/transitions.ts';
+import { recordUsage, type UsageReport } from '../tasks/usage.ts';
+import { optional } from './field.ts';
+import { heldTask, type Holding, holding, isRefusal } from './holding.ts';
+import { accepted, type CommandOutcome, type Machine, refused, wrongState } from './machine.ts';
+import { usageField } from './work-fields.ts';
+
+// The rules of all commands with which a task's holder writes into its logbook.
+
+/** The first fields of these commands. */
+export const saving = { ...holding, usage: optional(usageField) };
+
+/** Their facts. */
+export const savingFacts = {
+  since: 6,
+  growth: 'work',
+  subject: (held: Holding) => ({ held: [held] }),
+  cell: ({ task }: Holding) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'work',
+  steps: 'usual',
+} as const;
+
+/** The task if its holder may write, or the rejection. */
+export function writableTask(machine: Machine, held: Holding): StoredTask | CommandOutcome {
+  const task = heldTask(machine, held);
+  if (isRefusal(task)) return task;
+  if (!isHeld(task.state) || task.agent === undefined) return wrongState(task);
+  if (machine.registry.get(task.agent)?.capabilities.includes(stepsCapability) === true) return task;
+  return refused('invalid_argument', `agent ${task.agent} can't use steps: register it with the capability ${stepsCapability}`);
+}
+
+/** Why the task can't have this logbook, in which `what` is new. An open wait counts as its step. */
+export function lackInLogbook(machine: Machine, task: StoredTask, next: Logbook, what: string): CommandOutcome | undefined {
+  const growth = next.length - logbookOf(task).length;
+  if (next.steps.length + Number(next.wait !== undefined) > stepLimits.steps)
+    return refused('too_large', `${what} exceeds the limit of ${stepLimits.steps} steps; use a checkpoint, or spawn a detached successor`);
+  if (growth <= 0) return undefined;
+  if (next.length > stepLimits.length)
+    return refused('too_large', `with ${what} the task has saved ${next.length} characters; the limit is ${stepLimits.length}`);
+  return hasRoomForSteps(machine, growth) ? undefined : refused('overloaded', 'the steps of unfinished tasks fill the room they have');
+}
+
+export const stepConflict = ({ name, kind }: SavedStep): CommandOutcome =>
+  refused('step_conflict', `step ${name} is already saved, as a ${kind} with another content; give each step a name of its own`);
+
+/** The extras of a task that has come a step further. Its earlier failures and losses no longer count against it. */
+export const afterProgress = ({ attempt }: StoredTask, logbook: Logbook): TaskExtras => ({
+  logbook,
+  attemptsBefore: attempt - 1,
+  losses: 0,
+});
+
+/** Changes the extras of a held task, which has begun now at the latest. From now on it needs an agent with steps. */
+export function writeLogbook(machine: Machine, task: StoredTask, changes: TaskExtras): void {
+  if (task.state === 'assigned') become(machine, task, 'running', {}, undefined);
+  const extras = { ...task.extras, ...changes };
+  if (task.requires.includes(stepsCapability)) return machine.tasks.move(task, { extras, signature: signatureWith(task, extras) });
+  const requires = [...task.requires, stepsCapability];
+  return machine.tasks.move(task, { extras, requires, signature: signatureOf(task.with({ extras, requires })) });
+}
+
+/** Records the usage, and tells the holder whether to go on. */
+export function savingAccepted(machine: Machine, task: StoredTask, usage: UsageReport | undefined): CommandOutcome {
+  recordUsage(machine, task, usage, false);
+  const isOverBudget = taskBudgetGate.isClosed(machine, task, machine.ts);
+  return accepted({ kind: 'saved', next: task.state === 'cancelling' ? 'cancel' : isOverBudget ? 'release' : 'continue' });
+}

@@ -1,0 +1,44 @@
+import { stepLimits } from '../core/steps.ts';
+import { amended, type SpawnedChild } from './logbook.ts';
+import type { StoredTask } from './stored-task.ts';
+import type { TaskMachine } from './task-machine.ts';
+import { type Dismissal, isTerminal, logbookOf, type Task } from './task.ts';
+
+// How the ends of parents and children reach each other.
+
+type Tables = Pick<TaskMachine, 'tasks'>;
+
+/** Undefined if the parent was removed. */
+const parentOf = ({ tasks }: Tables, child: Task): StoredTask | undefined =>
+  child.extras?.parent && tasks.predecessor(child, child.extras.parent.id);
+
+/** Those of a task's children that are still in the state. A later task may have the id of a removed one. */
+export const presentChildren = (tables: Tables, parent: Task, children: readonly SpawnedChild[]): readonly StoredTask[] =>
+  children.flatMap(({ id }) => tables.tasks.record(id) ?? []).filter((child) => parentOf(tables, child) === parent);
+
+/** Has a `Tick` cancel these children, unless they are detached. So no command walks a whole tree. */
+export function dismiss(tables: Tables, parent: Task, children: readonly SpawnedChild[], dismissal: Dismissal): void {
+  for (const child of presentChildren(tables, parent, children))
+    if (!isTerminal(child.state) && child.extras?.parent?.level !== 0 && child.extras?.dismissal === undefined)
+      tables.tasks.move(child, { extras: { ...child.extras, dismissal } });
+}
+
+/** Whether unfinished tasks may keep so much more text of steps. They have more room than submissions. */
+export const hasRoomForSteps = ({ tasks, limits }: Pick<TaskMachine, 'tasks' | 'limits'>, length: number): boolean =>
+  tasks.liveText + tasks.liveOtherText + length <= limits.maxTaskText + limits.maxTerminalText;
+
+/** Copies the first end of a child into the logbook of its parent, and returns that parent. */
+export function tellParent(machine: TaskMachine, child: StoredTask): StoredTask | undefined {
+  const { id, state, result } = child;
+  const parent = parentOf(machine, child);
+  if (parent === undefined) return undefined;
+  const logbook = logbookOf(parent);
+  if (!logbook.children.some((each) => each.id === id) || logbook.ends.some((each) => each.id === id)) return undefined;
+  const error = state === 'succeeded' ? undefined : ((state === 'dead' ? child.error : undefined) ?? child.history.at(-1)?.reason ?? state);
+  const { length } = result ?? error ?? '';
+  // Half of the room stays for the parent's own steps.
+  const fits = logbook.length + length <= stepLimits.length / 2 && hasRoomForSteps(machine, length);
+  const end = fits ? { id, state, result, error } : { id, state, result: undefined, error: undefined };
+  machine.tasks.move(parent, { extras: { ...parent.extras, logbook: amended(logbook, { ends: [...logbook.ends, end] }) } });
+  return parent;
+}

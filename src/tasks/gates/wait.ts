@@ -1,0 +1,41 @@
+import { defined } from '../../core/assert.ts';
+import { taskArgument } from '../../core/ids.ts';
+import { joinedChildren, type OpenWait } from '../logbook.ts';
+import { logbookOf, type Task } from '../task.ts';
+import { firstOf, type GateReason, type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
+
+/** Closed while the task's handler sleeps, or waits for a signal or for children. */
+export const waitGate: TaskGate = {
+  name: 'wait',
+  isClosed: (_tables, { extras }) => extras?.logbook?.wait !== undefined,
+  why(tables, task, ts) {
+    const wait = defined(logbookOf(task).wait, 'the gate is closed');
+    const left = wait.untilTs === undefined ? undefined : spanText(wait.untilTs - ts);
+    if (wait.kind === 'sleep') return { detail: `step ${wait.name} sleeps for ${left} more` };
+    const { detail, next } = wait.kind === 'signal' ? awaitedSignal(task, wait) : awaitedChildren(tables, task, wait, ts);
+    return { detail: `step ${wait.name} waits for ${detail}${left === undefined ? '' : `, at most ${left} more`}`, next };
+  },
+};
+
+const awaitedSignal = ({ id }: Task, { names }: OpenWait): GateReason => ({
+  detail: `the signal ${names.join(' or ')}`,
+  next: `quorate task signal ${taskArgument(id)} ${names[0]}`,
+});
+
+function awaitedChildren({ tasks }: GateTables, task: Task, wait: OpenWait, ts: number): GateReason {
+  const logbook = logbookOf(task);
+  const ended = new Set(logbook.ends.map(({ id }) => id));
+  const all = joinedChildren(logbook, wait);
+  const open = all.flatMap(({ id }) => (ended.has(id) ? [] : (tasks.get(id) ?? [])));
+  const [first = task] = open;
+  if (open.length === 1 && first.state === 'pending' && first.requires.includes('person'))
+    return {
+      detail: `the answer of a person${quoted(' to ', first.extras?.title)}`,
+      next: `quorate answer ${taskArgument(first.id)} TEXT`,
+    };
+  const which = `${wait.kind === 'race' ? 'the first success of ' : ''}${open.length} of its ${all.length} children`;
+  return {
+    detail: `${which}: ${firstOf(open, (child) => `${child.id} (${whereText(child, ts)})`)}`,
+    next: `quorate explain task ${taskArgument(first.id)}`,
+  };
+}

@@ -1,0 +1,308 @@
+import { expect } from 'chai';
+import { taskId } from '../../src/core/ids.ts';
+import { stepLimits, stepsCapability } from '../../src/core/steps.ts';
+import { waitingIn } from '../../src/node/work/waiting.ts';
+import type { CommandOf } from '../../src/state/commands.ts';
+import { reasonsOf } from '../../src/tasks/gates/explain.ts';
+import { logbookOf } from '../../src/tasks/task.ts';
+import { settings, work, WorkLog } from './work-log.ts';
+
+/** The task `p` is assigned to an agent with steps. Each check is made on a state that was restored from a snapshot. */
+class StepLog extends WorkLog {
+  constructor(parent = work('p'), ...limits: ConstructorParameters<typeof WorkLog>) {
+    super(...limits);
+    this.join('a1', { concurrency: 1000, capabilities: [...parent.requires, stepsCapability] });
+    this.must(parent);
+    this.starts('p');
+  }
+
+  step = (name: string, fields: Partial<CommandOf<'SaveStep'>> = {}, id = 'p') =>
+    ({ op: 'SaveStep', ...this.holding(id), usage: undefined, name, value: '1', error: undefined, ms: 0, ...fields }) as const;
+
+  checkpoint = (value: string, seq = 0, stay = false) =>
+    ({ op: 'SaveCheckpoint', ...this.holding('p'), usage: undefined, value, seq, stay }) as const;
+
+  wait = (name: string, kind: CommandOf<'WaitTask'>['kind'], names: string[], ms?: number, id = 'p') =>
+    ({ op: 'WaitTask', ...this.holding(id), usage: undefined, name, kind, names, ms }) as const;
+
+  spawn(name: string, children: (string | CommandOf<'SubmitTask'>)[], id = 'p', detached = false) {
+    const tasks = children.map((child) => (typeof child === 'string' ? work(child) : child));
+    return { op: 'SpawnTasks', ...this.holding(id), usage: undefined, name, detached, tasks } as const;
+  }
+
+  finish(id: string, result = '1', usd?: number) {
+    this.starts(id);
+    this.must({ op: 'CompleteTask', ...this.holding(id), result, usage: usd === undefined ? undefined : { usd } });
+  }
+
+  pass(ms = 0) {
+    const hash = this.state.hash();
+    this.restore();
+    expect(this.state.hash()).to.equal(hash);
+    this.later(ms);
+    while ((this.state.nextDueTs() ?? Infinity) <= this.ts) this.tick();
+  }
+
+  states(...ids: string[]) {
+    this.pass();
+    return ids.map((id) => this.stateOf(id));
+  }
+
+  get parent() {
+    this.pass();
+    return this.task(taskId('p'));
+  }
+
+  get values() {
+    return Object.fromEntries(logbookOf(this.parent).steps.map(({ name, value }) => [name, JSON.parse(value)]));
+  }
+}
+
+const signal = (name: string, value = 'null') => ({ op: 'SignalTask', task: taskId('p'), name, value }) as const;
+const retry = (from?: string, id = 'p') => ({ op: 'RetryTask', task: taskId(id), from }) as const;
+const large = JSON.stringify('x'.repeat(stepLimits.valueLength - 100));
+
+describe('state: steps', () => {
+  it('are saved once, and only under the current fence', () => {
+    const log = new StepLog();
+    const late = log.step('b');
+    log.must(log.step('a'));
+    log.must(log.step('a'));
+
+    expect(log.refusal(log.step('a', { value: '2' }))).to.equal('step_conflict');
+    expect(log.refusal(log.wait('a', 'sleep', [], 1))).to.equal('step_conflict');
+    log.fail('p', true);
+    expect(log.refusal(late)).to.equal('stale_fence');
+    expect(log.values).to.deep.equal({ a: 1 });
+  });
+
+  it('keep their task from an agent that would repeat them, which saves none either', () => {
+    const log = new StepLog();
+    log.join('old');
+    log.submit('plain');
+    log.must(log.wait('nap', 'sleep', [], 0));
+
+    expect([log.starts('p', 'old'), log.starts('plain', 'old'), log.starts('p')]).to.deep.equal([false, true, true]);
+    expect(log.refusal(log.step('a', {}, 'plain'))).to.equal('invalid_argument');
+  });
+
+  it('give the task all its attempts again', () => {
+    const log = new StepLog(work('p', { maxAttempts: 2 }));
+
+    const states = ['a', 'b', 'c', 'c'].map((name) => {
+      log.must(log.step(name));
+      log.fail('p', true);
+      log.pass(60_000);
+      log.starts('p');
+      return log.stateOf('p');
+    });
+
+    expect(states).to.deep.equal(['assigned', 'assigned', 'assigned', 'dead']);
+  });
+
+  it('are limited for each task and for all, and leave the state with a success', () => {
+    const [log, small] = [new StepLog(), new StepLog(work('p'), { maxTaskText: 1000, maxTerminalText: 1000 })];
+    for (let k = 0; k < 16; k++) log.must(log.step(`s${k}`, { value: large }));
+
+    expect([log, small].map((each) => each.refusal(each.step('more', { value: large })))).to.deep.equal(['too_large', 'overloaded']);
+    log.complete('p');
+    expect([log.values, log.state.tasks.liveOtherText]).to.deep.equal([{}, 0]);
+  });
+
+  it('stay for a retry, but for a last one that failed', () => {
+    const log = new StepLog();
+    log.must(log.step('a'));
+    log.must(log.step('b', { error: 'declined' }));
+    log.fail('p');
+
+    log.must(retry());
+
+    expect([log.values, logbookOf(log.parent).rewinds]).to.deep.equal([{ a: 1 }, 0]);
+  });
+
+  it('are forgotten from one on, with their children and a later checkpoint', () => {
+    const log = new StepLog();
+    for (const command of [log.spawn('a', ['c1']), log.spawn('b', ['c2']), log.checkpoint('1'), log.step('c')]) log.must(command);
+    log.fail('p');
+
+    expect(log.refusal(retry('z'))).to.equal('not_found');
+    log.must(retry('b'));
+
+    expect([log.values, log.states('c1', 'c2')]).to.deep.equal([{ a: ['c1'] }, ['pending', 'cancelled']]);
+    expect(logbookOf(log.parent)).to.deep.include({ rewinds: 1, checkpoint: undefined, ends: [] });
+  });
+
+  it('have one checkpoint, which no late copy replaces, and which may keep the task at its agent', () => {
+    const log = new StepLog();
+    log.join('a2', { capabilities: [...log.parent.requires, stepsCapability] });
+
+    for (const command of [log.checkpoint('2', 2, true), log.checkpoint('1', 1), log.wait('nap', 'sleep', [], 0)]) log.must(command);
+
+    expect([logbookOf(log.parent).checkpoint?.value, log.starts('p', 'a2'), log.starts('p')]).to.deep.equal(['2', false, true]);
+  });
+});
+
+describe('state: a wait', () => {
+  it('holds no slot or key, costs no attempt, and ends on time', () => {
+    const log = new StepLog(work('p', { key: 'k', maxAttempts: 1 }));
+    log.submit('other', { key: 'k' });
+    const nap = log.wait('nap', 'sleep', [], 5000);
+    log.must(nap);
+    log.must(nap);
+
+    expect([log.load(), log.parent.attempt, log.starts('other')]).to.deep.equal([0, 0, true]);
+    log.pass(4999);
+    expect(reasonsOf(log.state, log.parent, log.ts)[0]?.detail).to.equal('step nap sleeps for 1 ms more');
+    log.pass(1);
+    expect([log.stateOf('p'), log.values]).to.deep.equal(['pending', { nap: null }]);
+  });
+
+  it('lets the deadline run on', () => {
+    const log = new StepLog(work('p', { deadlineMs: 1000 }));
+    log.must(log.wait('nap', 'sleep', [], 5000));
+
+    log.pass(9000);
+
+    expect([log.stateOf('p'), log.refusal(signal('go'))]).to.deep.equal(['expired', 'wrong_state']);
+    log.must(retry());
+    expect(log.states('p')).to.deep.equal(['pending']);
+  });
+
+  it('takes the oldest signal that fits, also an early one, and each once', () => {
+    const log = new StepLog();
+    for (const early of [signal('other'), signal('b', '1'), signal('a', '2')]) log.must(early);
+
+    for (const name of ['w1', 'w2', 'w3']) {
+      log.must(log.wait(name, 'signal', ['a', 'b'], 1000));
+      log.pass(1000);
+      log.starts('p');
+    }
+
+    expect(log.values).to.deep.equal({ w1: { name: 'b', value: 1 }, w2: { name: 'a', value: 2 }, w3: null });
+  });
+
+  it('gets its signal although others fill the inbox', () => {
+    const log = new StepLog();
+    log.must(log.wait('w', 'signal', ['go']));
+    for (let k = 0; k < stepLimits.unreadSignals; k++) log.must(signal('noise'));
+
+    expect(log.refusal(signal('noise'))).to.equal('overloaded');
+    expect(log.must(signal('go'))).to.include({ state: 'pending' });
+  });
+});
+
+describe('state: children', () => {
+  it('are joined in their order, with their first ends, also after their removal', () => {
+    const log = new StepLog(work('p'), { maxTerminal: 1 });
+    log.must(log.spawn('s', ['c1', 'c2', 'c3']));
+    log.must(log.wait('j', 'join', ['s']));
+    log.starts('c3');
+    log.fail('c3');
+    log.must(retry(undefined, 'c3'));
+
+    for (const id of ['c3', 'c2', 'c1']) log.finish(id, large);
+
+    expect(log.values['j']).to.deep.equal([
+      { id: 'c1', state: 'succeeded', result: JSON.parse(large) },
+      { id: 'c2', state: 'succeeded', omitted: true },
+      { id: 'c3', state: 'dead', error: 'broken' },
+    ]);
+  });
+
+  it('race until the first success, which cancels the others', () => {
+    const log = new StepLog();
+    log.must(log.spawn('s', ['c1', 'c2', 'c3', 'c4']));
+    log.must(log.wait('j', 'race', ['s']));
+    for (const id of ['c1', 'c2']) log.starts(id);
+
+    log.fail('c1');
+    log.finish('c3');
+
+    expect(log.states('p', 'c2', 'c4')).to.deep.equal(['pending', 'cancelling', 'cancelled']);
+    log.complete('c2');
+    expect(log.values['j']).to.deep.equal([{ id: 'c3', state: 'succeeded', result: 1 }]);
+  });
+
+  it('end with their parent at every level, unless they are detached', () => {
+    const log = new StepLog();
+    log.must(log.spawn('s', ['c']));
+    log.must(log.spawn('d', ['free'], 'p', true));
+    log.starts('c');
+    log.must(log.spawn('s', ['g'], 'c'));
+    log.must(log.wait('j', 'join', ['s'], undefined, 'c'));
+
+    log.complete('p');
+
+    expect(log.states('c', 'g', 'free')).to.deep.equal(['cancelled', 'cancelled', 'pending']);
+  });
+
+  it('are added all or none, may fill twice the queue, and keep the turn of their parent', () => {
+    const log = new StepLog(work('p', { key: 'k' }));
+    log.must(settings('default', { maxWaiting: 1 }));
+    log.later(1000);
+    const others = [
+      work('p'),
+      work('c1'),
+      work('c2', { key: 'k', inOrder: true }),
+      work('c2', { after: ['p'] }),
+      work('c2', { queue: 'none' }),
+    ];
+
+    const codes = others.map((other) => log.refusal(log.spawn('s', ['c1', other])));
+
+    expect(codes).to.deep.equal(['id_conflict', 'id_conflict', 'invalid_argument', 'invalid_argument', 'not_found']);
+    expect([log.values, log.state.tasks.size]).to.deep.equal([{}, 1]);
+    log.must(log.spawn('s', ['c1', 'c2']));
+    expect(log.task(taskId('c2')).notBeforeTs).to.equal(log.parent.notBeforeTs);
+  });
+
+  it('have eight levels', () => {
+    const log = new StepLog();
+    for (let level = 1; level <= 8; level++) {
+      log.must(log.spawn('s', [`c${level}`], level === 1 ? 'p' : `c${level - 1}`));
+      log.starts(`c${level}`);
+    }
+
+    expect(log.refusal(log.spawn('s', ['c9'], 'c8'))).to.equal('too_large');
+    log.must(log.spawn('s', ['c9'], 'c8', true));
+  });
+});
+
+describe('state: the budget of a task', () => {
+  const root = { ...work('p'), options: { budget: { usd: 5 } } };
+  const raise = { op: 'PutTaskBudget', task: taskId('p'), budget: { usd: 9 } } as const;
+
+  it('counts retries and children, and holds the family until it is raised', () => {
+    const log = new StepLog(root);
+    expect(log.must(log.step('a', { usage: { USD: 2 } }))).to.include({ next: 'continue' });
+    log.fail('p');
+    log.must(retry());
+    log.starts('p');
+    log.must(log.spawn('s', ['c1', 'c2']));
+
+    log.finish('c1', '1', 3);
+    expect(log.must(log.spawn('t', ['c3']))).to.include({ next: 'release' });
+    log.must({ op: 'ReleaseTask', ...log.holding('p') });
+
+    expect(log.states('p', 'c2', 'c3')).to.deep.equal(['blocked', 'blocked', 'blocked']);
+    expect(waitingIn(log.state, log.ts).items.map(({ next }) => next)).to.deep.equal(['quorate task budget p usd=10']);
+    log.must(raise);
+    expect(log.states('p', 'c2', 'c3')).to.deep.equal(['pending', 'pending', 'pending']);
+  });
+
+  it('outlasts its task for as long as detached successors run', () => {
+    const log = new StepLog(root);
+    log.must(log.spawn('next', ['n1'], 'p', true));
+    log.complete('p');
+    log.pass(30 * 86_400_000);
+    log.starts('n1');
+
+    log.must({ ...log.spawn('next', ['n2'], 'n1', true), usage: { usd: 5 } });
+    log.complete('n1');
+
+    expect(log.states('n2')).to.deep.equal(['blocked']);
+    log.must(raise);
+    log.finish('n2');
+    expect(log.states('p')).to.deep.equal([undefined]);
+  });
+});
