@@ -1,18 +1,33 @@
 import { dashboardPages } from '../src/contract/dashboard-page.ts';
 import { linkTo } from './data/place.ts';
 
-/** `1` to `7` open the pages, `j` and `k` move through the items of a page, and `/` goes to the search. */
+export const pageKeys: Readonly<Record<(typeof dashboardPages)[number], string>> = {
+  now: '1',
+  tasks: '2',
+  batches: 'b',
+  queues: 'q',
+  schedules: 's',
+  errors: 'e',
+  agents: '3',
+  cluster: '4',
+  decisions: '5',
+  splits: '6',
+  keys: '7',
+};
+
+/** Each page has a key, `j` and `k` move through its items, `x` selects one, and `/` goes to the search. */
 export function onKey(event: KeyboardEvent): void {
   const { key, target, ctrlKey, metaKey, altKey } = event;
-  if (target instanceof HTMLInputElement) {
+  if (target instanceof HTMLSelectElement || (target instanceof HTMLInputElement && target.type !== 'checkbox')) {
     if (key === 'Escape') document.querySelector('main')?.focus();
     return;
   }
   if (ctrlKey || metaKey || altKey) return;
-  const page = /^[1-9]$/.test(key) ? dashboardPages[Number(key) - 1] : undefined;
+  const page = dashboardPages.find((name) => pageKeys[name] === key);
   if (page !== undefined) location.hash = linkTo(page);
   else if (key === '/') document.querySelector<HTMLElement>('[role=search] input')?.focus();
   else if (key === 'j' || key === 'k') move(key === 'j' ? 1 : -1);
+  else if (key === 'x') document.activeElement?.closest('[data-item]')?.querySelector<HTMLElement>('[type=checkbox]')?.click();
   else return;
   event.preventDefault();
 }

@@ -1,16 +1,21 @@
 import type { ComponentChildren, FunctionComponent } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { dashboardPageOf, dashboardPages } from '../src/contract/dashboard-page.ts';
-import { linkTo, place } from './data/place.ts';
+import { linkTo, linkToTasks, place } from './data/place.ts';
 import { useReading } from './data/reading.ts';
 import { status } from './data/readings.ts';
 import { get, isReadOnly, keepToken, token } from './data/request.ts';
 import { connection, nowMs, reach } from './data/stream.ts';
+import { pageKeys } from './keyboard.ts';
 import { AgentPage, Agents } from './pages/agents.tsx';
+import { Batches, BatchPage } from './pages/batches.tsx';
 import { Cluster, dashboardOf } from './pages/cluster.tsx';
 import { Decisions, VotePage } from './pages/decisions.tsx';
+import { Errors } from './pages/errors.tsx';
 import { KeyPage, Keys } from './pages/keys.tsx';
 import { Now } from './pages/now.tsx';
+import { QueuePage, Queues } from './pages/queues.tsx';
+import { SchedulePage, Schedules } from './pages/schedules.tsx';
 import { SplitPage, Splits } from './pages/splits.tsx';
 import { TaskPage } from './pages/task.tsx';
 import { Tasks } from './pages/tasks.tsx';
@@ -29,6 +34,10 @@ interface Views {
 const views: Readonly<Record<(typeof dashboardPages)[number], Views>> = {
   now: { title: 'Now', All: Now },
   tasks: { title: 'Tasks', All: Tasks, One: TaskPage },
+  batches: { title: 'Batches', All: Batches, One: BatchPage },
+  queues: { title: 'Queues', All: Queues, One: QueuePage },
+  schedules: { title: 'Schedules', All: Schedules, One: SchedulePage },
+  errors: { title: 'Errors', All: Errors },
   agents: { title: 'Agents', All: Agents, One: AgentPage },
   cluster: { title: 'Cluster', All: Cluster },
   decisions: { title: 'Decisions', All: Decisions, One: VotePage },
@@ -63,7 +72,7 @@ export function Shell() {
       </main>
       <footer>
         <span class="keys">
-          <kbd>1</kbd>–<kbd>7</kbd> pages <kbd>j</kbd> <kbd>k</kbd> next, previous <kbd>/</kbd> search
+          <kbd>j</kbd> <kbd>k</kbd> next, previous <kbd>x</kbd> select <kbd>/</kbd> search
         </span>
         {token.value !== '' && (
           <button type="button" class="bare" onClick={forgetToken}>
@@ -94,16 +103,16 @@ function Top({ title, skip }: { readonly title: string; readonly skip: () => voi
         Skip to the content
       </button>
       <Brand href={linkTo('now')} />
+      <Search />
       <nav aria-label="Pages">
         {dashboardPages.map((name) => (
-          <a href={linkTo(name)} aria-current={name === place.value.page ? 'page' : undefined}>
+          <a href={linkTo(name)} aria-keyshortcuts={pageKeys[name]} aria-current={name === place.value.page ? 'page' : undefined}>
             {views[name].title}
             {name === 'decisions' && count > 0 && <b>{count > 99 ? '99+' : count}</b>}
           </a>
         ))}
         <a href="sim/">Simulator</a>
       </nav>
-      <Search />
       <span class={`live ${tone}`}>
         {[own?.name, state === 'denied' ? 'no access' : state === 'lost' ? 'offline' : state, isReadOnly && 'read-only']
           .filter(Boolean)
@@ -118,11 +127,8 @@ function Search() {
     const word = textIn(new FormData(form), 'word').trim();
     if (word === '') return;
     const page = await dashboardPageOf(word, (path, query) => get(path, query).catch(() => undefined));
-    if (page === undefined) notice.value = `Found no task, agent, vote, split, node or key "${word}".`;
-    else {
-      location.hash = page;
-      form.reset();
-    }
+    location.hash = page ?? linkToTasks({ search: word });
+    form.reset();
   };
   return (
     <form
@@ -134,8 +140,8 @@ function Search() {
     >
       <input
         name="word"
-        aria-label="Go to a task, agent, vote or key"
-        placeholder="Go to an id"
+        aria-label="Find a task, or go to an id"
+        placeholder="Search"
         autocomplete="off"
         autocapitalize="off"
         spellcheck={false}

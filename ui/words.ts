@@ -27,12 +27,17 @@ export const ago = (ms: number): string => (ms < 60_000 ? 'just now' : `${elapse
 
 const clockFormat = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
+const minuteFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' });
 
+export const minute = (atMs: number): string => minuteFormat.format(atMs);
 export const clock = (atMs: number): string => clockFormat.format(atMs);
 export const date = (atMs: number): string => dateFormat.format(atMs);
 
 export const bytes = (count: number): string =>
   count >= 2 ** 30 ? `${(count / 2 ** 30).toFixed(1)} GiB` : `${Math.round(count / 2 ** 20)} MiB`;
+
+export const fileSize = (count: number): string =>
+  count < 1024 ? counted(count, 'byte') : count < 2 ** 20 ? `${(count / 1024).toFixed(1)} KiB` : `${(count / 2 ** 20).toFixed(1)} MiB`;
 
 /** Formats the usage of an attempt: `$0.42 · 12.3K tokens`. */
 export const cost = (usage: Readonly<Record<string, number>> = {}): string =>
@@ -42,6 +47,9 @@ export const cost = (usage: Readonly<Record<string, number>> = {}): string =>
       unit === 'usd' ? `$${amount.toFixed(amount > 0 && amount < 0.01 ? 4 : 2)}` : `${compact.format(amount)} ${unit}`,
     )
     .join(' · ');
+
+/** Only the first unit, for narrow places. */
+export const mainCost = (usage: Readonly<Record<string, number>> | undefined): string => cost(usage).split(' · ')[0] ?? '';
 
 /** Only for a text that begins with a word of ours. A refusal may begin with a name, whose case must stay. */
 export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;

@@ -134,7 +134,10 @@ export type CheckedAnswers = [
 /** The known differences are fields that travel in the path, or that the client doesn't offer in this argument. */
 export type CheckedRequests = [
   Agree<Drift<TaskSubmission, Request<typeof taskBody>>, '.startAt'>,
-  Agree<Drift<TaskQuery, Request<typeof tasksQuery>>, '.consistency' | '.cursor' | '.label' | '.limit' | '.order' | '.prefix'>,
+  Agree<
+    Drift<TaskQuery, Request<typeof tasksQuery>>,
+    '.consistency' | '.cursor' | '.label' | '.limit' | '.order' | '.prefix' | '.search' | '.since' | '.until'
+  >,
   Agree<Drift<AgentRegistration, Request<typeof agentBody>>, '.id'>,
   Agree<Drift<AgentReport, Request<typeof heartbeatBody>>, '.generation'>,
   Agree<Drift<GroupCheckpoint, Request<typeof checkpointBody>>, '.fence'>,

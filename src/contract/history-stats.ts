@@ -19,6 +19,7 @@ export const statsQuery = readQuery.extend({
     .max(Number.MAX_SAFE_INTEGER)
     .optional()
     .describe('makes `buckets` of this length, from `since` on'),
+  count: z.enum(['ends', 'tasks']).default('ends').describe('with tasks, an end that was followed by a retry adds only its usage'),
   cursor: historyCursor.optional(),
 });
 

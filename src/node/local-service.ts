@@ -143,6 +143,7 @@ export class LocalService implements NodeService {
     const keeper = new OutputKeeper({
       state: () => this.state(),
       clock: this.#parts.clock,
+      isDraining: () => requests.isDraining,
       propose: (command, done) =>
         this.#refusalOf(command) === undefined ? requests.submit(command, undefined, undefined, ({ ok }) => done(ok)) : done(false),
     });

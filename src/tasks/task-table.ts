@@ -47,9 +47,7 @@ interface TaskFilter {
   readonly agent: AgentId | undefined;
   readonly queue?: string | undefined;
   readonly correlation?: string | undefined;
-  readonly batch?: string | undefined;
-  /** Labels that a task must have, among others. */
-  readonly label?: readonly (readonly [name: string, value: string])[] | undefined;
+  readonly meets?: (task: Task) => boolean;
   /** The beginning of the id. */
   readonly prefix?: string | undefined;
   /** Lists the newest task first. A cursor of 0 still means the first page. */
@@ -232,7 +230,7 @@ export class TaskTable {
 
   /** A page of tasks in order of creation, after the one with this ordinal (0: from the start). */
   list(filter: TaskFilter, after: number, limit: number): TaskPage {
-    const { state, type, agent, queue, correlation, batch, label = [], prefix = '', isReversed } = filter;
+    const { state, type, agent, queue, correlation, meets, prefix = '', isReversed } = filter;
     const isEarlier = (task: Task): boolean => (isReversed ? after === 0 || ordinalOf(task) < after : ordinalOf(task) <= after);
     const way = isReversed ? 'backwards' : 'from';
     const source =
@@ -246,8 +244,7 @@ export class TaskTable {
       if (items.length >= limit || scanned >= maxScanned) return { items, next: last };
       scanned += 1;
       last = ordinalOf(task);
-      if (batch !== undefined && task.extras?.batch !== batch) continue;
-      if (label.some(([name, value]) => task.extras?.labels?.[name] !== value)) continue;
+      if (meets?.(task) === false) continue;
       const isOfKind = (type ?? task.type) === task.type && (queue ?? task.queue) === task.queue && task.id.startsWith(prefix);
       if (isOfKind && (state ?? task.state) === task.state && (agent ?? task.agent) === task.agent) items.push(task);
     }

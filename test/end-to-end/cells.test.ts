@@ -278,6 +278,23 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(await ask(0, 'POST /v1/txn', { changes })).to.include({ status: 421 });
   });
 
+  it('pass on a file in both directions, and add up the figures of both histories', async () => {
+    const ids = [0, 1].map((cell) => inCell('filed', cell));
+    for (const id of ids) await ask(0, 'POST /v1/tasks', { id, type: 'filed', leaseMs: 600_000 });
+    const { generation } = (await ask(1, 'PUT /v1/agents/filer', { capabilities: [] })).body;
+    const [claimed] = itemsOf((await ask(1, 'POST /v1/agents/filer/claims', { generation, task: ids[1] })).body);
+    const [url, headers] = [`${urls[0]}/v1/tasks/${ids[1]}/files/a.bin`, { authorization: `Bearer ${admin}` }];
+    const body = Buffer.alloc(2_000_000, Uint8Array.of(0, 255, 128));
+
+    await fetch(`${url}?fence=${Number(claimed?.['fence'])}`, { method: 'PUT', headers, body });
+    const download = await fetch(url, { headers });
+
+    expect(body.equals(Buffer.from(await download.arrayBuffer()))).to.equal(true);
+    expect(download.headers.get('content-disposition')).to.equal('attachment; filename="a.bin"');
+    for (const path of [...ids.map((id) => `tasks/${id}`), 'agents/filer']) await ask(0, `DELETE /v1/${path}`);
+    expect((await ask(0, 'GET /v1/history/stats?type=filed')).body).to.nested.include({ 'total.cancelled': 2 });
+  });
+
   it('take maxAge in a merged listing', async () => {
     for (const path of ['kv', 'tasks']) expect(await ask(0, `GET /v1/${path}?maxAge=1s`), path).to.include({ status: 200 });
   });

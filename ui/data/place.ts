@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { keepToken, withQuery } from './request.ts';
+import { keepToken, type Query, withQuery } from './request.ts';
 
 /** The address after `#`, such as `/tasks/ID` or `/tasks?state=dead`. */
 interface Place {
@@ -39,4 +39,7 @@ export const linkTo = (page: string, id?: string): string => (id === undefined ?
 
 /** The link to the first items of this page with other filters. */
 export const linkWith = (changes: Place['query']): string =>
-  withQuery(linkTo(place.value.page), { ...place.value.query, cursor: undefined, ...changes });
+  withQuery(linkTo(place.value.page, place.value.id), { ...place.value.query, cursor: undefined, ...changes });
+
+/** The link to the table of the tasks with these filters. */
+export const linkToTasks = (filter: Query): string => withQuery(linkTo('tasks'), { view: 'table', ...filter });

@@ -19,7 +19,7 @@ interface Occasions<T> {
 }
 
 /** A read that took long is repeated less often, so that a page never keeps a node busy. */
-const [restFactor, maxRestMs] = [20, 5000];
+const [restFactor, usualRestMs, minRestFactor] = [20, 3000, 4];
 const retryMs = 3000;
 
 const isPassing = ({ status }: Refusal): boolean => status === 0 || status >= 429;
@@ -32,6 +32,7 @@ export class Reading<T> {
   #users = 0;
   #isStale = false;
   #isBusy = false;
+  #endRest = (): void => {};
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(load: () => Promise<T>, occasions: Occasions<T>) {
@@ -51,7 +52,9 @@ export class Reading<T> {
   }
 
   readonly #onNews = (topic: Topic): void => {
-    if (topic !== 'all' && !this.#occasions.on.includes(topic)) return;
+    // A person waits to see its effect.
+    if (topic === 'action') this.#endRest();
+    else if (topic !== 'all' && !this.#occasions.on.includes(topic)) return;
     this.#isStale = true;
     if (!this.#isBusy) void this.#refresh();
   };
@@ -63,12 +66,15 @@ export class Reading<T> {
     while (this.#isStale && this.#users > 0 && !document.hidden && connection.peek().state === 'live') {
       this.#isStale = false;
       clearTimeout(this.#timer);
+      const rest = new Promise<void>((resolve) => (this.#endRest = resolve));
       const beganMs = performance.now();
       const { data, error } = (this.read.value = await this.#attempt());
       const waitMs = error !== undefined && isPassing(error) ? retryMs : data === undefined ? undefined : againMs?.(data);
       if (waitMs !== undefined) this.#timer = setTimeout(() => this.#onNews('all'), waitMs);
-      const restMs = Math.max(gapMs, Math.min(maxRestMs, restFactor * (performance.now() - beganMs)));
-      await new Promise((resolve) => setTimeout(resolve, restMs));
+      const tookMs = performance.now() - beganMs;
+      const restMs = Math.max(gapMs, minRestFactor * tookMs, Math.min(usualRestMs, restFactor * tookMs));
+      setTimeout(this.#endRest, restMs);
+      await rest;
     }
     this.#isBusy = false;
   }

@@ -1,4 +1,4 @@
-import type { Agent, Page, Queue, Split, Status, Task, Vote, WaitingList } from './answers.ts';
+import type { Agent, Batch, Page, Queue, Split, Status, Task, Vote, WaitingList } from './answers.ts';
 import { Reading } from './reading.ts';
 import { get } from './request.ts';
 
@@ -18,6 +18,8 @@ export const waiting = new Reading(() => get<WaitingList>('/v1/waiting'), {
 });
 
 export const queues = new Reading(() => get<Page<Queue>>('/v1/queues', { limit: 1000 }), { on: ['task', 'queue'] });
+
+export const batches = new Reading(() => get<Page<Batch>>('/v1/batches', { limit: windowSize }), { on: ['task'], gapMs: 1000 });
 
 /** Ballots have no events. */
 export const votes = new Reading(() => get<Page<Vote>>('/v1/votes', { limit: 50 }), {

@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals';
+import type { Gaps } from './answers.ts';
 
 const tokenKey = 'quorate.token';
 const timeoutMs = 15_000;
@@ -16,19 +17,27 @@ export function keepToken(text: string): void {
   token.value = plain;
 }
 
+interface Problem {
+  readonly code?: string;
+  readonly detail?: string;
+  readonly gaps?: Gaps;
+}
+
 /** An answer other than 2xx, or no answer: then `status` is 0. */
 export class Refusal extends Error {
   readonly status: number;
+  readonly problem: Problem;
 
-  constructor(status: number, detail: string) {
+  constructor(status: number, detail: string, problem: Problem = {}) {
     super(detail);
     this.status = status;
+    this.problem = problem;
   }
 }
 
 export const refusalOf = (error: unknown): Refusal => (error instanceof Refusal ? error : new Refusal(0, 'the node does not answer'));
 
-type Query = Readonly<Record<string, string | number | undefined>>;
+export type Query = Readonly<Record<string, string | number | undefined>>;
 
 /** A path with the query's values that are given. */
 export function withQuery(path: string, query: Query): string {
@@ -42,8 +51,8 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
   // The page is at /ui/.
   const response = await fetch(`..${path}`, { signal: AbortSignal.timeout(timeoutMs), cache: 'no-store', headers, ...init });
   if (response.ok) return response;
-  const { detail }: { readonly detail?: string } = await response.json().catch(() => ({}));
-  throw new Refusal(response.status, detail ?? `the node answered ${response.status}`);
+  const problem: Problem = await response.json().catch(() => ({}));
+  throw new Refusal(response.status, problem.detail ?? `the node answered ${response.status}`, problem);
 }
 
 /** Reads the node's own state, which costs the other nodes nothing and also works without a majority. */

@@ -18,8 +18,8 @@ const kinds = [
   'row',
 ] as const;
 
-/** Kinds of news: those of events, a task's progress, a change of links or leaders, and `all` after a gap. */
-export type Topic = (typeof kinds)[number] | 'progress' | 'links' | 'all';
+/** Kinds of news: events, a task's progress, a change of links or leaders, `all` after a gap, and an own `action`. */
+export type Topic = (typeof kinds)[number] | 'progress' | 'links' | 'all' | 'action';
 
 type Event = { readonly index: number; readonly ts: number } & (
   | TaskEvent
@@ -43,13 +43,15 @@ export const nowMs = signal(Date.now());
 export const listeners = new Set<(topic: Topic) => void>();
 
 let skewMs = 0;
+/** The node's clock at this moment. Nothing is rendered again when it moves. */
+export const nodeMs = (): number => Date.now() + skewMs;
 let lastIndex = 0;
 let lastLinks = '';
 let lostMs: number | undefined;
 /** Cluster and release that served this page. */
 let source: string | undefined;
 
-function tell(topic: Topic): void {
+export function tell(topic: Topic): void {
   for (const listener of listeners) listener(topic);
 }
 

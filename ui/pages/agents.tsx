@@ -8,8 +8,8 @@ import { get } from '../data/request.ts';
 import { nowMs } from '../data/stream.ts';
 import { AgentLink, Card, Facts, Heading, Loaded, NoAgents, Pager, Pill, Table } from '../parts/basics.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
+import { TaskTable } from '../parts/task-table.tsx';
 import { clock, counted, date, duration, elapsed } from '../words.ts';
-import { TaskTable } from './tasks.tsx';
 
 const maxLanes = 40;
 /** Suspicions come from gossip, and have no events. */
@@ -74,9 +74,6 @@ export function AgentPage({ id }: { readonly id: string }) {
         <div>
           <Lanes names={[id]} />
           <Reservations agent={id} />
-          <Card title="Tasks">
-            <TaskTable filter={{ agent: id, cursor: place.value.query['cursor'] }} />
-          </Card>
         </div>
         <Card title="Details">
           <Loaded read={read}>
@@ -101,6 +98,9 @@ export function AgentPage({ id }: { readonly id: string }) {
           </Loaded>
         </Card>
       </div>
+      <Card title="Tasks">
+        <TaskTable filter={{ agent: id }} />
+      </Card>
     </>
   );
 }

@@ -1,6 +1,7 @@
 import { drawBallots } from '../../sim/picture/ballots.ts';
 import { meaningOf } from '../../src/core/vote-meaning.ts';
 import type { Vote } from '../data/answers.ts';
+import { download } from '../data/download.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { hasTooFewVoters, lacksBallot, nameOf, status, votes, waiting } from '../data/readings.ts';
@@ -160,11 +161,7 @@ function Ballots({ vote }: { readonly vote: Vote }) {
 
 function Certificate({ vote: { id, certificate } }: { readonly vote: Vote }) {
   const file = `certificate-${id.slice(0, 8)}.json`;
-  const download = (): void => {
-    const href = URL.createObjectURL(new Blob([`${JSON.stringify(certificate, null, 2)}\n`], { type: 'application/json' }));
-    Object.assign(document.createElement('a'), { href, download: file }).click();
-    URL.revokeObjectURL(href);
-  };
+  const save = (): void => download(file, `${JSON.stringify(certificate, null, 2)}\n`);
   return (
     <Card title="Certificate">
       {certificate === undefined ? (
@@ -175,7 +172,7 @@ function Certificate({ vote: { id, certificate } }: { readonly vote: Vote }) {
             It proves the outcome without the cluster. Check it with a genesis that you trust; if members have changed, add{' '}
             <code>--chain</code>.
           </p>
-          <button type="button" class="main" onClick={download}>
+          <button type="button" class="main" onClick={save}>
             Download the certificate
           </button>
           <Command text={`quorate vote verify ${file} --genesis genesis.json`} />

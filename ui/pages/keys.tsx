@@ -3,7 +3,8 @@ import { linkTo, linkWith, place } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { windowSize } from '../data/readings.ts';
 import { get } from '../data/request.ts';
-import { Card, Empty, Filters, Heading, Loaded, Pager, Table, Text } from '../parts/basics.tsx';
+import { Card, Empty, Heading, Loaded, Pager, Table, Text } from '../parts/basics.tsx';
+import { Filters } from '../parts/filters.tsx';
 import { counted, number } from '../words.ts';
 
 export function Keys() {

@@ -7,6 +7,7 @@ import { AgentLink, Card, Empty, firstTask, Loaded, NoAgents, Progress, Since, T
 import { Charts } from '../parts/charts.tsx';
 import { healthOf } from '../parts/health.ts';
 import { keyOfWaiting, MoreNeeds, Need, useNeeds, VoteNeed, WaitingNeed } from '../parts/needs.tsx';
+import { News } from '../parts/news.tsx';
 import { cost, counted, number } from '../words.ts';
 
 const maxNeeds = 5;
@@ -14,6 +15,7 @@ const maxWorking = 50;
 
 export const Now = () => (
   <>
+    <News />
     <Health />
     <Needs />
     <Working />
@@ -31,8 +33,8 @@ function Health() {
       : healthOf(reach.value, own);
   return (
     <div class={`health ${tone}`} aria-live="polite">
-      <h1>{title}</h1>
-      <p class="lead">
+      <h2>{title}</h2>
+      <p class="quiet">
         {detail} {tone !== 'good' && tone !== 'plain' && <a href={linkTo('cluster')}>See the cluster</a>}
       </p>
     </div>

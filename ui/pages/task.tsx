@@ -1,10 +1,13 @@
-import type { Task } from '../data/answers.ts';
+import type { Task, TaskHistory } from '../data/answers.ts';
 import { journal, stepKey } from '../data/journal.ts';
+import { linkTo, linkToTasks } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
 import { GateActions, TaskActions } from '../parts/actions.tsx';
-import { AgentLink, Card, Command, Facts, Heading, Loaded, Pill, Progress, Since, Table, Text } from '../parts/basics.tsx';
-import { Graph } from '../parts/graph.tsx';
+import { Attempts, attemptsOf, Files } from '../parts/attempts.tsx';
+import { AgentLink, Card, Command, Facts, GapNote, Heading, Loaded, Pill, Progress, Since, Table, Text } from '../parts/basics.tsx';
+import { Fault } from '../parts/causes.tsx';
+import { TaskFlow } from '../parts/flow.tsx';
 import { clock, cost, counted, date, duration, sentence, spaced } from '../words.ts';
 
 export function TaskPage({ id }: { readonly id: string }) {
@@ -12,7 +15,7 @@ export function TaskPage({ id }: { readonly id: string }) {
   const task = read.data;
   const lead = task && (
     <>
-      <Pill state={task.state} /> {task.title !== undefined && <code>{id}</code>}
+      <Pill state={task.state} /> {task.archived && <Pill state="archived" />} {task.title !== undefined && <code>{id}</code>}
     </>
   );
   return (
@@ -20,34 +23,53 @@ export function TaskPage({ id }: { readonly id: string }) {
       <Heading title={task?.title ?? id} lead={lead} back="Tasks">
         {task !== undefined && <TaskActions task={task} />}
       </Heading>
-      <Loaded read={read}>
-        {(found) => (
-          <div class="sides">
-            <div>
-              <Why task={found} />
-              {found.error !== undefined && (
-                <Card title="Last error">
-                  <Text value={found.error} />
-                  {found.stack !== undefined && <Text value={found.stack} />}
-                </Card>
-              )}
-              {found.result !== undefined && (
-                <Card title="Result">
-                  <Text value={found.result} />
-                </Card>
-              )}
-              <Graph id={id} />
-              <History task={found} />
-              <Card title="Payload">{(found.payload ?? '') === '' ? <p class="quiet">None.</p> : <Text value={found.payload} />}</Card>
-              {found.fence !== undefined && <Output id={id} />}
-            </div>
-            <Details task={found} />
-          </div>
-        )}
-      </Loaded>
+      <Loaded read={read}>{(found) => <Whole task={found} />}</Loaded>
     </>
   );
 }
+
+function Whole({ task }: { readonly task: Task }) {
+  const { id, error, stack, result, payload, createdIndex } = task;
+  // A new file has no event.
+  const { data: past, error: refusal } = useRead(id, () => readPast(id), { on: ['task'], gapMs: 1000, againMs: () => 5000 });
+  const attempts = attemptsOf(task, past);
+  const earlier = past?.ends.filter((end) => end.createdIndex !== createdIndex) ?? [];
+  return (
+    <>
+      <GapNote gaps={past?.gaps} />
+      {refusal !== undefined && <p class="remark">Its earlier attempts and its files can't be read: {refusal.message}</p>}
+      {past?.isCut && <p class="remark">Only its newest attempts are shown.</p>}
+      <Why task={task} />
+      <TaskFlow id={id} />
+      <div class="sides">
+        <div>
+          {result !== undefined && (
+            <Card title="Result">
+              <Text value={result} />
+            </Card>
+          )}
+          {error !== undefined && error !== attempts.at(-1)?.error && (
+            <Card title="Last error">
+              <Fault error={error} stack={stack} />
+            </Card>
+          )}
+          <Attempts task={task} attempts={attempts} />
+          <Files task={task} past={past} attempts={attempts} />
+          <Card title="Payload">{(payload ?? '') === '' ? <p class="quiet">None.</p> : <Text value={payload} />}</Card>
+          <Changes task={task} />
+          {earlier.map((end) => (
+            <Card title="An earlier task with this id" aside={`${end.state}, ${date(Date.parse(end.endedAt))}`}>
+              {end.state === 'succeeded' ? <Text value={end.result} /> : <Fault error={end.error} stack={end.stack} />}
+            </Card>
+          ))}
+        </div>
+        <Details task={task} />
+      </div>
+    </>
+  );
+}
+
+const readPast = (id: string): Promise<TaskHistory> => get(`/v1/history/tasks/${encodeURIComponent(id)}`);
 
 function Why({ task }: { readonly task: Task }) {
   const { waitsFor, behind, approval, requires } = task;
@@ -71,11 +93,11 @@ function Why({ task }: { readonly task: Task }) {
   );
 }
 
-function History({ task: { id, history } }: { readonly task: Task }) {
+function Changes({ task: { id, history } }: { readonly task: Task }) {
   return (
-    <Card title="History">
+    <Card title="Changes of state">
       <Table
-        heads={['Step', 'Time', 'Agent', 'Fence', 'Reason']}
+        heads={['State', 'Time', 'Agent', 'Fence', 'Reason']}
         items={history.map((step, at) => ({ ...step, ...journal.steps.get(stepKey(id, step.index, step.state)), at }))}
         keyOf={({ at }) => String(at)}
         cells={({ state, ts, index, agent, fence, reason, note, by }) => [
@@ -92,30 +114,19 @@ function History({ task: { id, history } }: { readonly task: Task }) {
   );
 }
 
-function Output({ id }: { readonly id: string }) {
-  // Output has no events.
-  const { data } = useRead(id, () => get<{ readonly state: string; readonly text: string }>(`${taskPath(id)}/output`), {
-    on: ['task'],
-    gapMs: 2000,
-    againMs: ({ state }) => (state === 'running' ? 2000 : undefined),
-  });
-  return data === undefined || data.text === '' ? null : (
-    <Card title="Output" aside="of the newest attempt">
-      <Text value={data.text} />
-    </Card>
-  );
-}
-
 const Details = ({ task }: { readonly task: Task }) => (
   <Card title="Details">
     <Progress task={task} />
     <Facts
       facts={{
         Type: <a href={`#/tasks?type=${encodeURIComponent(task.type)}`}>{task.type}</a>,
-        Queue: <a href={`#/tasks?queue=${encodeURIComponent(task.queue)}`}>{task.queue}</a>,
+        Queue: <a href={linkTo('queues', task.queue)}>{task.queue}</a>,
+        Batch: task.batch && <a href={linkTo('batches', task.batch)}>{task.batch}</a>,
+        Row: task.row,
         Agent: task.agent && <AgentLink id={task.agent} />,
         Elapsed: task.assignedAt && <Since at={task.assignedAt} />,
-        Cost: cost(task.usage),
+        Waited: task.waitedMs !== undefined && duration(task.waitedMs),
+        Cost: cost(task.spent),
         Attempt: `${task.attempt} of ${task.maxAttempts}`,
         Fence: task.fence,
         Lease: duration(task.leaseMs),
@@ -124,12 +135,17 @@ const Details = ({ task }: { readonly task: Task }) => (
         Requires: task.requires.join(', '),
         Swarm: task.swarm,
         Key: task.key,
-        Labels: Object.entries(task.labels ?? {})
-          .map(([name, value]) => `${name}=${value}`)
-          .join(', '),
+        Labels:
+          task.labels &&
+          Object.entries(task.labels).map((pair) => (
+            <p>
+              <a href={linkToTasks({ label: pair.join('=') })}>{pair.join('=')}</a>
+            </p>
+          )),
         Correlation: task.correlation && <a href={`#/tasks?correlation=${encodeURIComponent(task.correlation)}`}>{task.correlation}</a>,
         Trace: task.traceparent?.split('-')[1],
         Created: date(Date.parse(task.createdAt)),
+        Ended: task.endedAt && date(Date.parse(task.endedAt)),
         'Not before': task.notBeforeAt && date(Date.parse(task.notBeforeAt)),
         Deadline: task.deadlineAt && date(Date.parse(task.deadlineAt)),
       }}

@@ -1,29 +1,20 @@
-import type { Page, Task } from '../data/answers.ts';
+import type { Task } from '../data/answers.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
-import { countIn, heldStates, queues, tasksIn, waiting, windowSize } from '../data/readings.ts';
-import { get } from '../data/request.ts';
-import {
-  AgentLink,
-  Ago,
-  Empty,
-  Filters,
-  firstTask,
-  Heading,
-  Loaded,
-  Pager,
-  Pill,
-  Progress,
-  Since,
-  Table,
-  TaskName,
-  toneOf,
-} from '../parts/basics.tsx';
-import { cost, number, spaced } from '../words.ts';
+import { countIn, heldStates, queues, tasksIn, waiting } from '../data/readings.ts';
+import type { Filter } from '../data/search.ts';
+import { Card, Heading, Loaded, Progress, Since, TaskName, toneOf } from '../parts/basics.tsx';
+import { Filters, StateChips } from '../parts/filters.tsx';
+import { TaskTable } from '../parts/task-table.tsx';
+import { mainCost, number } from '../words.ts';
 
-type Filter = Readonly<Record<string, string | undefined>>;
-
-const filterNames = ['queue', 'type', 'agent', 'correlation'];
+const fieldNames = ['search', 'label', 'type', 'agent', 'queue', 'correlation', 'last', 'since', 'until'];
+/** Filters that links set. They get a field only then. */
+const linkedNames = ['batch', 'prefix', 'cause'];
+const filterNames = [...fieldNames, ...linkedNames, 'state'];
+/** The board shows the present, and takes only these. */
+const boardNames = ['queue', 'type', 'agent', 'correlation'];
+const tableNames = filterNames.filter((name) => !boardNames.includes(name));
 const states = [
   'blocked',
   'pending',
@@ -36,22 +27,17 @@ const states = [
   'cancelled',
   'expired',
 ] as const satisfies readonly Task['state'][];
-const columnSize = 12;
+const columnSize = 6;
 
 export function Tasks() {
   const { query } = place.value;
-  const { state, view, cursor, queue } = query;
-  const filter = Object.fromEntries(filterNames.map((name) => [name, query[name]]));
-  const all = useReading(queues).data;
-  const isTable = view === 'table' || state !== undefined;
-  // The node counts tasks by queue and state only.
-  const isCounted = filterNames.every((name) => name === 'queue' || query[name] === undefined);
-  const countOf = (of: readonly string[]): number | undefined => (isCounted ? countIn(all, of, queue) : undefined);
+  const filterBy = (names: readonly string[]): Filter => Object.fromEntries(names.map((name) => [name, query[name]]));
+  const isTable = query['view'] === 'table' || tableNames.some((name) => query[name] !== undefined);
   return (
     <>
       <Heading title="Tasks">
         <nav class="switch" aria-label="View">
-          <a href={linkWith({ view: undefined, state: undefined })} aria-current={!isTable}>
+          <a href={linkWith(Object.fromEntries(['view', ...tableNames].map((name) => [name, undefined])))} aria-current={!isTable}>
             Board
           </a>
           <a href={linkWith({ view: 'table' })} aria-current={isTable}>
@@ -59,76 +45,30 @@ export function Tasks() {
           </a>
         </nav>
       </Heading>
-      <Filters names={filterNames} />
-      {all !== undefined && countIn(all, states) === 0 ? (
-        <section class="card">
-          <Empty title="No tasks" command={firstTask}>
-            A task waits in a queue until an agent claims it. Finished tasks are kept for an hour.
-          </Empty>
-        </section>
-      ) : isTable ? (
-        <>
-          <nav class="chips" aria-label="States">
-            <a href={linkWith({ state: undefined, view: 'table' })} aria-current={state === undefined}>
-              all
-            </a>
-            {states
-              .filter((each) => each === state || countIn(all, [each]) > 0)
-              .map((each) => (
-                <a key={each} href={linkWith({ state: each })} aria-current={each === state}>
-                  {spaced(each)} <b>{countOf([each])?.toLocaleString('en')}</b>
-                </a>
-              ))}
-          </nav>
-          <section class="card">
-            <TaskTable filter={{ ...filter, state, cursor }} />
-          </section>
-        </>
-      ) : (
-        <div class="board">
-          <Column of={['blocked']} filter={filter} countOf={countOf} />
-          <Column of={['pending', 'retry_wait']} filter={filter} countOf={countOf} />
-          <Column of={heldStates} filter={filter} countOf={countOf} />
-          <NeedsColumn queue={queue} />
-          <Column of={['succeeded']} filter={filter} countOf={countOf} />
-          <Column of={['dead']} filter={filter} countOf={countOf} />
-        </div>
-      )}
+      <Filters names={[...fieldNames, ...linkedNames.filter((name) => query[name] !== undefined)]} />
+      {isTable ? <StateChips states={states} view="table" /> : <Board filter={filterBy(boardNames)} />}
+      <Card title="Present and past" aside="the newest first">
+        <TaskTable filter={filterBy(filterNames)} />
+      </Card>
     </>
   );
 }
 
-export function TaskTable({ filter }: { readonly filter: Filter }) {
-  const read = useRead(JSON.stringify(filter), () => get<Page<Task>>('/v1/tasks', { ...filter, order: 'newest', limit: windowSize }), {
-    on: ['task'],
-    gapMs: 1000,
-  });
-  return (
-    <Loaded read={read}>
-      {(page) => (
-        <>
-          {page.items.length === 0 ? (
-            <Empty title={page.cursor === undefined ? 'No such tasks' : 'No such tasks among the newest ones'} />
-          ) : (
-            <Table
-              heads={['Task', 'State', 'Agent', 'Queue', 'Attempt', 'Cost', 'Created']}
-              items={page.items}
-              keyOf={({ id }) => id}
-              cells={(task) => [
-                <TaskName task={task} />,
-                <Pill state={task.state} />,
-                <AgentLink id={task.agent} />,
-                task.queue,
-                task.attempt === 0 ? '' : `${task.attempt} of ${task.maxAttempts}`,
-                cost(task.usage),
-                <Ago atMs={Date.parse(task.createdAt)} />,
-              ]}
-            />
-          )}
-          <Pager page={page} />
-        </>
-      )}
-    </Loaded>
+function Board({ filter }: { readonly filter: Filter }) {
+  const { queue } = filter;
+  const all = useReading(queues).data;
+  // The node counts tasks by queue and state only.
+  const isCounted = boardNames.every((name) => name === 'queue' || filter[name] === undefined);
+  const countOf = (of: readonly string[]): number | undefined => (isCounted ? countIn(all, of, queue) : undefined);
+  return all !== undefined && countIn(all, states) === 0 ? null : (
+    <div class="board">
+      <Column of={['blocked']} filter={filter} countOf={countOf} />
+      <Column of={['pending', 'retry_wait']} filter={filter} countOf={countOf} />
+      <Column of={heldStates} filter={filter} countOf={countOf} />
+      <NeedsColumn queue={queue} />
+      <Column of={['succeeded']} filter={filter} countOf={countOf} />
+      <Column of={['dead']} filter={filter} countOf={countOf} />
+    </div>
   );
 }
 
@@ -182,7 +122,7 @@ function TaskCard({ task }: { readonly task: Task }) {
       {agent !== undefined && (
         <p class="foot">
           <span>{agent}</span>
-          {assignedAt === undefined ? <span>{cost(usage).split(' · ')[0]}</span> : <Since at={assignedAt} />}
+          {assignedAt === undefined ? <span>{mainCost(usage)}</span> : <Since at={assignedAt} />}
         </p>
       )}
     </li>

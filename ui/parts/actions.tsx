@@ -3,19 +3,23 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { pageText } from '../../src/core/unseen.ts';
 import type { Task, Vote } from '../data/answers.ts';
+import { canCancel, canRetry, rerun, retryOrRerun } from '../data/changes.ts';
+import { linkTo } from '../data/place.ts';
 import { change, get, isReadOnly, Refusal, refusalOf, taskPath } from '../data/request.ts';
+import { hasEnded } from '../data/search.ts';
+import { tell } from '../data/stream.ts';
 import { listed } from '../words.ts';
 import { textIn } from './basics.tsx';
 
 /** The result of the last action. Its form is often gone by then, so the page shows it. */
 export const notice = signal('');
 
-interface ActionProps {
+interface ActionProps<T> {
   /** The words of the button. */
   readonly label: string;
-  readonly run: (text: string) => Promise<unknown>;
+  readonly run: (text: string) => Promise<T>;
   /** The notice after it has worked. */
-  readonly done: string;
+  readonly done: string | ((outcome: T) => string);
   /** Name of a field whose text `run` gets. */
   readonly field?: string;
   /** A question to confirm first, for an action that can't be undone. */
@@ -23,7 +27,7 @@ interface ActionProps {
   readonly isMain?: boolean;
 }
 
-function Action({ label, run, done, field, asks, isMain }: ActionProps) {
+export function Action<T>({ label, run, done, field, asks, isMain }: ActionProps<T>) {
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState('');
   const act = async (text: string): Promise<void> => {
@@ -31,12 +35,13 @@ function Action({ label, run, done, field, asks, isMain }: ActionProps) {
     setBusy(true);
     setProblem('');
     try {
-      await run(text);
-      notice.value = done;
+      const outcome = await run(text);
+      notice.value = typeof done === 'string' ? done : done(outcome);
     } catch (error) {
       const { status, message } = refusalOf(error);
       setProblem(status === 0 ? 'The node did not answer, so this may or may not have happened.' : message);
     }
+    tell('action');
     setBusy(false);
   };
   return (
@@ -56,7 +61,8 @@ function Action({ label, run, done, field, asks, isMain }: ActionProps) {
   );
 }
 
-const Actions = ({ children }: { readonly children: ComponentChildren }) => (isReadOnly ? null : <div class="actions">{children}</div>);
+export const Actions = ({ children }: { readonly children: ComponentChildren }) =>
+  isReadOnly ? null : <div class="actions">{children}</div>;
 
 export function GateActions({ task: { id, failedBefore = [] }, gate }: { readonly task: Task; readonly gate: string }) {
   const open = (isOpen: boolean) => () => change('POST', `${taskPath(id)}/gates/${gate}`, { open: isOpen });
@@ -100,22 +106,41 @@ async function answer(id: string, result: string): Promise<void> {
   }
 }
 
-export function TaskActions({ task: { id, state, fence } }: { readonly task: Task }) {
+export function TaskActions({ task }: { readonly task: Task }) {
+  const { id, state, fence, archived } = task;
   const path = taskPath(id);
-  const hasFailed = state === 'dead' || state === 'expired' || state === 'cancelled';
+  const isRetryable = canRetry(state) && (archived !== true || task.batch !== undefined);
+  const runAgain = async (): Promise<void> => void (location.hash = linkTo('tasks', await rerun(task)));
   const handOver = (to: string) => change('POST', `${path}/release`, { fence, to: to.trim() });
   return (
     <Actions>
       {(state === 'running' || state === 'assigned') && (
         <Action label="Hand over" field="capability or agent:NAME" run={handOver} done={`${id} is handed over.`} />
       )}
-      {hasFailed && <Action label="Retry" run={() => change('POST', `${path}/retry`)} done={`${id} is in its queue again.`} isMain />}
-      {!hasFailed && state !== 'succeeded' && state !== 'cancelling' && (
+      {isRetryable && <Action label="Retry" run={() => retryOrRerun(id)} done={`${id} is in its queue again.`} isMain />}
+      {hasEnded(state) && !isRetryable && <Action label="Run again" run={runAgain} done={`A copy of ${id} is submitted.`} />}
+      {canCancel(state) && (
         <Action label="Cancel" run={() => change('DELETE', path)} asks={`Cancel ${id}?`} done={`${id} is being cancelled.`} />
       )}
     </Actions>
   );
 }
+
+/** Pauses or resumes a batch, a queue or a schedule. */
+export const PauseAction = ({
+  name,
+  isPaused,
+  run,
+}: {
+  readonly name: string;
+  readonly isPaused: boolean;
+  readonly run: (verb: 'pause' | 'resume') => Promise<unknown>;
+}) =>
+  isPaused ? (
+    <Action label="Resume" run={() => run('resume')} done={`${name} goes on.`} isMain />
+  ) : (
+    <Action label="Pause" run={() => run('pause')} done={`${name} is paused.`} />
+  );
 
 /** The node takes a ballot only with its operator's token. */
 export const BallotActions = ({ vote: { id, options }, node }: { readonly vote: Vote; readonly node: string }) => (

@@ -1,10 +1,10 @@
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Page, Task } from '../data/answers.ts';
+import { useState } from 'preact/hooks';
+import type { Gaps, Task } from '../data/answers.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
 import type { Read } from '../data/reading.ts';
 import { connection, nowMs } from '../data/stream.ts';
-import { ago, elapsed, shortId, spaced } from '../words.ts';
+import { ago, date, elapsed, shortId, spaced } from '../words.ts';
 
 interface Parent {
   readonly children?: ComponentChildren;
@@ -13,10 +13,10 @@ interface Parent {
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
 
 const statesByTone = {
-  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve'],
-  busy: ['assigned', 'running', 'busy', 'healing'],
-  warn: ['retry_wait', 'cancelling', 'draining', 'resting', 'suspect', 'open', 'no_consensus', 'reject'],
-  bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed'],
+  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve', 'active'],
+  busy: ['assigned', 'running', 'busy', 'healing', 'submitting'],
+  warn: ['retry_wait', 'cancelling', 'draining', 'resting', 'suspect', 'open', 'no_consensus', 'reject', 'paused', 'held_up', 'missing'],
+  bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed', 'failed'],
 };
 
 export const toneOf = (state: string): string => Object.entries(statesByTone).find(([, states]) => states.includes(state))?.[0] ?? 'plain';
@@ -106,8 +106,26 @@ export function Loaded<T>({
 }) {
   if (data !== undefined) return <>{children(data)}</>;
   return (
-    <p class="empty quiet">
-      {error !== undefined ? error.message : connection.value.state === 'lost' ? 'This is shown when the node is back.' : 'Loading…'}
+    <>
+      <GapNote gaps={error?.problem.gaps} />
+      <p class="empty quiet">
+        {error !== undefined ? error.message : connection.value.state === 'lost' ? 'This is shown when the node is back.' : 'Loading…'}
+      </p>
+    </>
+  );
+}
+
+/** Gaps that a note names. */
+const maxGaps = 3;
+
+/** Says of which times the history lacks records. */
+export function GapNote({ gaps = [] }: { readonly gaps: Gaps }) {
+  const times = [...new Set(gaps.map(({ from, to }) => `${date(Date.parse(from))} to ${date(Date.parse(to))}`))];
+  return times.length === 0 ? null : (
+    <p class="remark">
+      <b>The history has {times.length === 1 ? 'a gap' : `${times.length} gaps`}.</b> This may lack what happened from{' '}
+      {times.slice(0, maxGaps).join(', and from ')}
+      {times.length > maxGaps ? ', and at other times.' : '.'}
     </p>
   );
 }
@@ -142,7 +160,7 @@ export function Table<T>(props: {
   );
 }
 
-export function Pager({ page: { cursor } }: { readonly page: Page<unknown> }) {
+export function Pager({ page: { cursor } }: { readonly page: { readonly cursor?: string | undefined } }) {
   const isFirst = place.value.query['cursor'] === undefined;
   return isFirst && cursor === undefined ? null : (
     <p class="pager">
@@ -174,41 +192,6 @@ export const Text = ({ value }: { readonly value: unknown }) => (
   <pre tabIndex={0}>{typeof value === 'string' ? value : JSON.stringify(value, null, 2)}</pre>
 );
 
-/** Fields whose values are kept in the address. */
-export function Filters({ names }: { readonly names: readonly string[] }) {
-  const { query } = place.value;
-  const fields = useRef<HTMLFormElement>(null);
-  // Only when the address changes, so that an update of the page never replaces what a person is typing.
-  useLayoutEffect(() => {
-    for (const input of fields.current?.querySelectorAll('input') ?? []) input.value = query[input.name] ?? '';
-  }, [query]);
-  const apply = (form: HTMLFormElement): void => {
-    const data = new FormData(form);
-    location.hash = linkWith(Object.fromEntries(names.map((name) => [name, textIn(data, name)])));
-  };
-  return (
-    <form
-      class="filters"
-      ref={fields}
-      onSubmit={(event) => {
-        event.preventDefault();
-        apply(event.currentTarget);
-      }}
-    >
-      {names.map((name) => (
-        <label key={name}>
-          <span>{name}</span>
-          <input name={name} placeholder="any" autocomplete="off" autocapitalize="off" spellcheck={false} />
-        </label>
-      ))}
-      <button type="submit">Filter</button>
-      {names.some((name) => query[name] !== undefined) && (
-        <a href={linkWith(Object.fromEntries(names.map((name) => [name, undefined])))}>Clear</a>
-      )}
-    </form>
-  );
-}
-
 export function textIn(data: FormData, name: string): string {
   const value = data.get(name);
   return typeof value === 'string' ? value : '';
@@ -218,7 +201,11 @@ export function textIn(data: FormData, name: string): string {
 export const Since = ({ at }: { readonly at: string | undefined }) => (
   <span class="figure">{at === undefined ? '' : elapsed(nowMs.value - Date.parse(at))}</span>
 );
-export const Ago = ({ atMs }: { readonly atMs: number }) => <span class="figure">{ago(nowMs.value - atMs)}</span>;
+export const Ago = ({ atMs }: { readonly atMs: number }) => (
+  <span class="figure" title={date(atMs)}>
+    {ago(nowMs.value - atMs)}
+  </span>
+);
 
 export const AgentLink = ({ id }: { readonly id: string | undefined }) =>
   id === undefined ? null : <a href={linkTo('agents', id)}>{id}</a>;

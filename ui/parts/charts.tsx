@@ -1,14 +1,14 @@
 import { Reading, useReading } from '../data/reading.ts';
 import { countIn, queues } from '../data/readings.ts';
 import { get, send } from '../data/request.ts';
-import { clock, number } from '../words.ts';
+import { clock, date, minute, number } from '../words.ts';
 
 interface Point {
   readonly atMs: number;
   readonly value: number;
 }
 
-const points = 60;
+const [minPoints, points] = [20, 60];
 
 const minutes = new Reading(
   async () =>
@@ -38,8 +38,7 @@ export function Charts() {
   const all = useReading(minutes).data ?? [];
   const writes = useReading(latencies).data ?? [];
   const waiting = countIn(useReading(queues).data, ['blocked', 'pending', 'retry_wait']);
-  const series = (field: 'succeeded' | 'mostWaiting'): Point[] =>
-    all.map((minute) => ({ atMs: Date.parse(minute.at), value: minute[field] }));
+  const series = (field: 'succeeded' | 'mostWaiting'): Point[] => all.map((each) => ({ atMs: Date.parse(each.at), value: each[field] }));
   const done = series('succeeded');
   const total = done.reduce((sum, { value }) => sum + value, 0);
   const ms = (value: number): string => `${value.toFixed(value < 10 ? 1 : 0)} ms`;
@@ -81,17 +80,20 @@ interface ChartProps {
   readonly about: string;
   readonly series: readonly Point[];
   readonly format: (value: number) => string;
+  /** The time of one bar. With it, the series begins at the left, above an axis. */
+  readonly stepMs?: number;
 }
 
-function Chart({ title, tone, figure, about, series, format }: ChartProps) {
+export function Chart({ title, tone, figure, about, series, format, stepMs }: ChartProps) {
   const most = Math.max(0, ...series.map(({ value }) => value));
-  const bars = Array.from({ length: points }, (_, i) => {
-    const point = series[i - points + series.length];
+  const length = stepMs === undefined ? points : Math.max(minPoints, series.length);
+  const bars = Array.from({ length }, (_, i) => {
+    const point = series[stepMs === undefined ? i - length + series.length : i];
     const isEmpty = point === undefined || point.value === 0;
     const height = isEmpty ? 1.5 : Math.max(3, (40 * point.value) / most);
     return (
       <rect class={isEmpty ? 'none' : ''} x={i * 5} y={40 - height} width={3.6} height={height}>
-        {point !== undefined && <title>{`${clock(point.atMs)}: ${format(point.value)}`}</title>}
+        {point !== undefined && <title>{`${date(point.atMs)}: ${format(point.value)}`}</title>}
       </rect>
     );
   });
@@ -101,9 +103,17 @@ function Chart({ title, tone, figure, about, series, format }: ChartProps) {
       <p>
         <span class="big">{figure}</span> <span class="quiet">{about}</span>
       </p>
-      <svg viewBox={`0 0 ${points * 5} 40`} preserveAspectRatio="none" role="img" aria-label={`${title}: at most ${format(most)}`}>
+      {stepMs !== undefined && most > 0 && <p class="axis peak">{format(most)}</p>}
+      <svg viewBox={`0 0 ${length * 5} 40`} preserveAspectRatio="none" role="img" aria-label={`${title}: at most ${format(most)}`}>
         {bars}
       </svg>
+      {stepMs !== undefined && (
+        <p class="axis">
+          {[0, length].map((at) => (
+            <span>{(stepMs < 60_000 ? clock : minute)((series[0]?.atMs ?? 0) + at * stepMs)}</span>
+          ))}
+        </p>
+      )}
     </section>
   );
 }

@@ -1,64 +1,61 @@
-import type { Task } from '../data/answers.ts';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { Flow } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
-import { useRead } from '../data/reading.ts';
-import { get, taskPath } from '../data/request.ts';
 import { spaced } from '../words.ts';
-import { Card, toneOf } from './basics.tsx';
+import { toneOf } from './basics.tsx';
 
-type Relative = Pick<Task, 'id' | 'state' | 'title'>;
-type Edge = { readonly from: string; readonly to: string };
+type Relative = Flow['tasks'][number];
 type Placed = Relative & { readonly x: number; readonly y: number };
 
-/** Tasks that are drawn on each side, the nearest first. */
-const maxRelatives = 16;
 const box = { width: 168, height: 46, stepX: 208, stepY: 56 };
 
-/** Predecessors to the left, successors to the right. */
-export function Graph({ id }: { readonly id: string }) {
-  const { data } = useRead(
-    id,
-    () => get<{ task: Relative; after: Relative[]; blocks: Relative[]; edges: Edge[] }>(`${taskPath(id)}/tree`),
-    {
-      on: ['task'],
-      gapMs: 1000,
-    },
-  );
-  if (data === undefined || data.after.length + data.blocks.length === 0) return null;
-  const placed = placesOf([data.task, ...data.after.slice(0, maxRelatives), ...data.blocks.slice(0, maxRelatives)], data.edges);
+/** Predecessors to the left, successors to the right. It opens with the task of this id in sight. */
+export function Graph({ flow, id }: { readonly flow: Flow; readonly id: string }) {
+  const frame = useRef<HTMLDivElement>(null);
+  const placed = placesOf(flow);
   const corners = [...placed.values()];
-  const edges = data.edges.map((edge) => {
+  useLayoutEffect(() => {
+    const [own, shown] = [placed.get(id), frame.current];
+    if (own && shown) shown.scrollTo(own.x - (shown.clientWidth - box.width) / 2, own.y - (shown.clientHeight - box.height) / 2);
+  }, [id]);
+  const edges = flow.edges.map((edge) => {
     const [from, to] = [placed.get(edge.from), placed.get(edge.to)];
     return from && to && <path d={pathBetween(from, to)} />;
   });
-  const hidden = data.after.length + data.blocks.length + 1 - placed.size;
   return (
-    <Card title="Dependencies" aside={hidden > 0 ? `${hidden} more are not drawn` : undefined}>
-      <div class="graph">
-        <svg width={Math.max(...corners.map(({ x }) => x)) + box.width + 2} height={Math.max(...corners.map(({ y }) => y)) + box.stepY}>
-          {edges}
-          {corners.map((task) => (
-            <GraphTask key={task.id} task={task} x={task.x} y={task.y} isOwn={task.id === id} />
-          ))}
-        </svg>
-      </div>
-    </Card>
+    <div class="graph" ref={frame}>
+      <svg width={Math.max(...corners.map(({ x }) => x)) + box.width + 2} height={Math.max(...corners.map(({ y }) => y)) + box.stepY}>
+        {edges}
+        {corners.map((task) => (
+          <GraphTask key={task.id} task={task} x={task.x} y={task.y} isOwn={task.id === id} />
+        ))}
+      </svg>
+    </div>
   );
 }
 
 /** Puts each task one column after its last predecessor, so that all edges lead to the right. */
-function placesOf(tasks: readonly Relative[], edges: readonly Edge[]): ReadonlyMap<string, Placed> {
-  const drawn = new Set(tasks.map(({ id }) => id));
-  const columns = new Map<string, number>();
-  const columnOf = (id: string): number => {
-    const column =
-      columns.get(id) ?? Math.max(0, ...edges.flatMap(({ from, to }) => (to === id && drawn.has(from) ? columnOf(from) + 1 : [])));
-    columns.set(id, column);
-    return column;
-  };
-  const besideOf = (task: Relative) => tasks.filter(({ id }) => columnOf(id) === columnOf(task.id));
-  const most = Math.max(...tasks.map((task) => besideOf(task).length));
-  const rowOf = (task: Relative): number => besideOf(task).indexOf(task) + Math.floor((most - besideOf(task).length) / 2);
-  return new Map(tasks.map((task) => [task.id, { ...task, x: columnOf(task.id) * box.stepX + 2, y: rowOf(task) * box.stepY + 2 }]));
+function placesOf({ tasks, edges }: Flow): ReadonlyMap<string, Placed> {
+  const before = new Map(tasks.map(({ id }) => [id, new Array<string>()]));
+  for (const { from, to } of edges) before.get(to)?.push(from);
+  const columnOf = new Map<string, number>();
+  const columns: Relative[][] = [];
+  // Each task comes after its predecessors.
+  for (const task of tasks) {
+    const column = Math.max(0, ...(before.get(task.id) ?? []).map((id) => 1 + (columnOf.get(id) ?? 0)));
+    columnOf.set(task.id, column);
+    (columns[column] ??= []).push(task);
+  }
+  const most = Math.max(...columns.map(({ length }) => length));
+  const placed = new Map<string, Placed>();
+  // Each column is spread over the whole height, in the order of its predecessors, so that edges stay short.
+  const heightBefore = ({ id }: Relative): number => placed.get(before.get(id)?.[0] ?? '')?.y ?? 0;
+  for (const [at, column] of columns.entries())
+    for (const [place, task] of column.toSorted((a, b) => heightBefore(a) - heightBefore(b)).entries()) {
+      const row = Math.floor(((place + 0.5) * most) / column.length - 0.5);
+      placed.set(task.id, { ...task, x: at * box.stepX + 2, y: row * box.stepY + 2 });
+    }
+  return placed;
 }
 
 /** An arrow. It passes other columns in the gap below its row, where no box hides it. */

@@ -61,7 +61,7 @@ export function WaitingNeed({ item }: { readonly item: Waiting }) {
   if (agent !== undefined) return <Need label={labels[gate]} title={agent} href={linkTo('agents', agent)} about={sentence(detail)} />;
   if (task !== undefined) return <TaskNeed item={item} id={task} />;
   return (
-    <Need label={labels[gate]} title={`Queue ${queue}`} href={`#/tasks?queue=${encodeURIComponent(queue)}`} about={sentence(detail)}>
+    <Need label={labels[gate]} title={`Queue ${queue}`} href={linkTo('queues', queue)} about={sentence(detail)}>
       {next !== undefined && <Command text={next} />}
     </Need>
   );

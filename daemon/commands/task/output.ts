@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
+import { gapsText } from '../../../src/client/calls/pages.ts';
 import { outputAnswer } from '../../../src/contract/answers/task-output.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
@@ -69,5 +70,5 @@ function show({ printer, context }: Session, output: Output, last: Output | unde
 }
 
 export function noteGaps(printer: Session['printer'], gaps: Output['gaps'] = []): void {
-  for (const { from, to } of gaps) printer.note(`-- the history lacks the records from ${from} to ${to}`);
+  if (gaps.length > 0) printer.note(`-- ${gapsText(gaps)}`);
 }

@@ -57,21 +57,22 @@ export async function cancelRows(
 export async function retryRows(
   node: NodeService,
   id: string,
-  selection: RowSelection & { readonly states: readonly FailedState[] },
+  selection: RowSelection & { readonly states: readonly FailedState[]; readonly row?: number | undefined },
   context: RouteContext,
 ): Promise<unknown> {
-  const { states, cursor } = selection;
+  const { states, row } = selection;
+  const cursor = row === undefined ? selection.cursor : row - 1;
   const index = await beginningOf(node, ['retry', id, selection], context);
   const [batch, isChosen] = [batchNamed(node, id), testFor(selection)];
   context.check({ batch: id });
   if (states.every((state) => batch.counts[state] === 0)) return answerOf([], undefined);
   const failureOf = (task: Task): FailedState | undefined => states.find((state) => state === task.state);
-  const range = { after: cursor, limit: Infinity, isWanted: (task: Task) => failureOf(task) !== undefined };
+  const range = { after: cursor, limit: row === undefined ? Infinity : 1, isWanted: (task: Task) => failureOf(task) !== undefined };
   const { rows, last, gaps } = await readRows(node, batch, range, context);
   const [present, archived, doubtful]: [Task[], Revival[], RowOutcome[]] = [[], [], []];
-  for (const [, { task, isArchived }] of [...rows].toSorted(([a], [b]) => a - b)) {
+  for (const [number, { task, isArchived }] of [...rows].toSorted(([a], [b]) => a - b)) {
     const was = failureOf(task);
-    if (was === undefined || !isChosen(task) || (task.history.at(-1)?.index ?? 0) > index) continue;
+    if (was === undefined || (row ?? number) !== number || !isChosen(task) || (task.history.at(-1)?.index ?? 0) > index) continue;
     if (!isArchived) present.push(task);
     else if (gaps.every(({ lastTs }) => lastTs < (task.endedTs ?? 0))) archived.push(revivalOf(task, was));
     else
@@ -82,7 +83,10 @@ export async function retryRows(
   }
   // These first, because rows that fail again may push them out of the state.
   const retried = await changeEach('RetryTask', present, context.submit);
-  return answerOf([...retried, ...(await revive(batch, archived, context.submit)), ...doubtful], cursorAfter(last, batch));
+  return answerOf(
+    [...retried, ...(await revive(batch, archived, context.submit)), ...doubtful],
+    row === undefined ? cursorAfter(last, batch) : undefined,
+  );
 }
 
 const answerOf = (outcomes: readonly RowOutcome[], cursor: string | undefined) => ({

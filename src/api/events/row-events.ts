@@ -15,7 +15,7 @@ export class RowEvents {
   readonly #readers = new Set<Reader>();
   #timer: NodeJS.Timeout | undefined;
   #told = '';
-  #text = '';
+  #event = {};
   #quiet = 0;
 
   constructor(node: Pick<NodeService, 'partition' | 'state'>) {
@@ -26,7 +26,7 @@ export class RowEvents {
     if (this.#timer === undefined) this.#look(true);
     this.#timer ??= setInterval(() => this.#look(++this.#quiet >= maxQuiet), intervalMs);
     this.#readers.add(reader);
-    reader(this.#text);
+    reader(this.#text());
   }
 
   leave(reader: Reader): void {
@@ -42,7 +42,13 @@ export class RowEvents {
     if (told === this.#told && !isDue) return;
     this.#told = told;
     this.#quiet = 0;
-    this.#text = `event: row\ndata: ${JSON.stringify({ kind: 'row', index: this.#node.state().index, ts: Date.now(), ...status })}\n\n`;
-    for (const reader of this.#readers) reader(this.#text);
+    this.#event = { kind: 'row', index: this.#node.state().index, ...status };
+    const text = this.#text();
+    for (const reader of this.#readers) reader(text);
+  }
+
+  /** With the time at which it is sent, by which the dashboard sets its clock. */
+  #text(): string {
+    return `event: row\ndata: ${JSON.stringify({ ...this.#event, ts: Date.now() })}\n\n`;
   }
 }

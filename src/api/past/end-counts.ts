@@ -24,6 +24,10 @@ class Sums {
     if (task.assignedTs !== undefined) counts.ran++;
     counts.waitedMs += waitedMsOf(task) ?? 0;
     counts.durationMs += durationMsOf(task) ?? 0;
+    this.addUsage(task);
+  }
+
+  addUsage(task: Task): void {
     for (const [unit, amount] of spentBy(task) ?? []) this.usage.set(unit, amount + (this.usage.get(unit) ?? 0));
   }
 
@@ -49,15 +53,24 @@ export class EndCounts {
   }
 
   add(task: Task, ts: number): void {
-    const { by, stepMs, since = 0 } = this.#grouping;
-    this.#total.add(task);
-    if (by !== undefined) sumsAt(this.#groups, keyOf(task, by) ?? '').add(task);
-    if (stepMs !== undefined) sumsAt(this.#buckets, ts - ((ts - since) % stepMs)).add(task);
+    for (const sums of this.#sumsOf(task, ts)) sums.add(task);
     if (task.state !== 'dead' && task.state !== 'expired') return;
     const cause = causeOf(task.error, task.history.at(-1)?.reason ?? task.state);
     const known = this.#causes.get(cause);
     if (known === undefined) this.#causes.set(cause, { cause, count: 1, task: task.id, lastAt: new Date(ts).toISOString() });
     else known.count++;
+  }
+
+  addUsage(task: Task, ts: number): void {
+    for (const sums of this.#sumsOf(task, ts)) sums.addUsage(task);
+  }
+
+  #sumsOf(task: Task, ts: number): readonly Sums[] {
+    const { by, stepMs, since = 0 } = this.#grouping;
+    const all = [this.#total];
+    if (by !== undefined) all.push(sumsAt(this.#groups, keyOf(task, by) ?? ''));
+    if (stepMs !== undefined) all.push(sumsAt(this.#buckets, ts - ((ts - since) % stepMs)));
+    return all;
   }
 
   view(): HistoryStats {

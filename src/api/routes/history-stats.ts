@@ -19,8 +19,9 @@ export const historyStatsRoute = (node: NodeService): Route =>
     handle: async ({ query, by, read, signal }) => {
       await read(query.consistency);
       const counts = new EndCounts(query);
-      const count: EndVisitor = ({ task, ts }) => {
-        counts.add(task, ts);
+      const count: EndVisitor = ({ task, ts }, isRetried) => {
+        if (isRetried && query.count === 'tasks') counts.addUsage(task, ts);
+        else counts.add(task, ts);
         return counts.isFull ? 'stop' : 'next';
       };
       const { cursor, gaps } = await node.history.scan({ ...query, order: 'newest', full: false, maxExamined }, count, { signal, by });

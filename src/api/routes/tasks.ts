@@ -24,6 +24,7 @@ import {
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxResultLength } from '../../state/bounds.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -69,11 +70,13 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: tasksQuery,
     answers: { 200: tasksAnswer },
     handle: async ({
-      query: { consistency, order, state, type, agent, queue, correlation, prefix, batch, label, limit, cursor },
+      query: { consistency, order, state, type, agent, queue, correlation, prefix, limit, cursor, since = 0, until = Infinity, ...marks },
       read,
     }) => {
       await read(consistency);
-      const filter = { state, type, agent: agent === undefined ? undefined : agentId(agent), queue, correlation, prefix, batch, label };
+      const hasMarks = testOf(marks);
+      const meets = (task: Task): boolean => isBetween(task.endedTs ?? task.createdTs, since, until) && hasMarks(task);
+      const filter = { state, type, agent: agent === undefined ? undefined : agentId(agent), queue, correlation, prefix, meets };
       const page = node.state().tasks.list({ ...filter, isReversed: order === 'newest' }, cursor ?? 0, limit);
       const items = fitting(page.items, weightOfTask);
       const last = items.length < page.items.length ? items.at(-1) : undefined;
@@ -218,6 +221,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
   gateRoute('after', 'submit', 'Let a task go on without its failed predecessors, or without all if none has failed; or cancel it'),
 ];
+
+const isBetween = (ts: number, since: number, until: number): boolean => since <= ts && ts < until;
 
 /** Drops a part of a report that the state version doesn't know: a refusal would make the worker drop all of it. */
 const ifKnown = <T>(node: NodeService, part: T, since = 3): T | undefined => (node.state().version < since ? undefined : part);

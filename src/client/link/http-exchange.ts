@@ -11,7 +11,7 @@ import type { NodeWatch } from './node-watch.ts';
 /** A request at one node. */
 interface Attempt extends RequestOptions {
   /** As JSON text, or bytes. */
-  readonly body?: string | Uint8Array | undefined;
+  readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
   /** Includes the time that the node is asked to wait. */
   readonly timeoutMs: number;
   /** Ends the request early if the node fails. */

@@ -32,7 +32,7 @@ interface Call {
   readonly path: string;
   readonly init: RequestOptions;
   /** As JSON text, or bytes. */
-  readonly body: string | Uint8Array | undefined;
+  readonly body: string | Uint8Array<ArrayBuffer> | undefined;
   readonly isRepeatable: boolean;
   /** The end of `init.waitMs`, which all nodes share. */
   readonly waitEndsMs: number;
@@ -81,7 +81,7 @@ export class Http {
         method,
         path,
         init,
-        body: init.body === undefined || init.body instanceof Uint8Array ? init.body : textOf(init.body),
+        body: init.body === undefined ? undefined : encoded(init.body),
         isRepeatable: method === 'GET' || init.isRepeatable === true,
         waitEndsMs: this.#options.surroundings.now() + (init.waitMs ?? 0),
         worst: undefined,
@@ -252,7 +252,8 @@ export class Http {
 }
 
 /** @throws HttpError if JSON can't encode it. */
-function textOf(body: unknown): string {
+function encoded(body: unknown): Call['body'] {
+  if (body instanceof Uint8Array) return new Uint8Array(body);
   try {
     return jsonOf('request', body, Infinity);
   } catch (error) {

@@ -5,7 +5,7 @@ import type { ClientTls } from '../types.ts';
 export interface HttpInit {
   readonly method: string;
   readonly headers: Record<string, string>;
-  readonly body?: string | Uint8Array;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly signal: AbortSignal;
 }
 

@@ -37,5 +37,8 @@ export type RowSelection = z.infer<typeof selection>;
 
 export const cancelRowsBody = selection.prefault({});
 export const retryRowsBody = selection
-  .extend({ states: z.array(z.enum(failedStates)).min(1).max(3).default(['dead', 'expired']) })
+  .extend({
+    states: z.array(z.enum(failedStates)).min(1).max(3).default(['dead', 'expired']),
+    row: whole(1, inputBounds.rows).optional().describe('only this one'),
+  })
   .prefault({});

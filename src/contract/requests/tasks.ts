@@ -107,6 +107,9 @@ export const tasksQuery = z.strictObject({
   queue: name.optional(),
   batch: taskName.optional(),
   label: historyFilterFields.label,
+  search: historyFilterFields.search,
+  since: historyFilterFields.since.describe('ended at this time or later; an unfinished task counts by its submission'),
+  until: historyFilterFields.until.describe('the same, before this time'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
   limit,
   cursor: z

@@ -15,6 +15,8 @@ interface KeeperPorts {
   readonly state: () => Pick<ClusterState, 'version' | 'index' | 'tasks' | 'queues'>;
   /** Gives the log a command, and calls back with false if it may not have arrived there. */
   readonly propose: (command: CommandOf<'KeepOutput'>, done: (isApplied: boolean) => void) => void;
+  /** True while the node sends its clients away before it stops. Then no output waits for more. */
+  readonly isDraining?: () => boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
@@ -116,7 +118,8 @@ export class OutputKeeper {
     if (outcome !== 'open') return isKept ? 'propose' : 'done';
     // Beyond the first 4 MiB, only the attempt's end tells which bytes are the last.
     if (!isKept || loggedEnd >= maxOutputHeadBytes) return 'wait';
-    return nowMs >= phase.untilMs || output.end - loggedEnd >= maxOutputBytes ? 'propose' : 'wait';
+    const isDue = nowMs >= phase.untilMs || output.end - loggedEnd >= maxOutputBytes;
+    return isDue || this.#ports.isDraining?.() === true ? 'propose' : 'wait';
   }
 
   #outcomeOf(id: TaskId, fence: number): 'open' | 'success' | 'no success' {

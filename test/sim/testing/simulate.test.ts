@@ -23,6 +23,21 @@ const oneTask =
 const realSetTimeout = setTimeout;
 
 describe('quorate/testing', () => {
+  it('keeps the output and the files of a handler', async () => {
+    const found: unknown[] = [];
+    const work = oneTask(() => async (_task, context) => {
+      context.output('done');
+      await context.attach('a.txt', 'x'.repeat(300_000));
+    });
+
+    await simulate({ ...small, faults: 'none' }, async (simulation) => {
+      await work(simulation);
+      found.push((await simulation.client.tasks.output('job-1')).text, (await simulation.client.tasks.file('job-1', 'a.txt')).length);
+    });
+
+    expect(found).to.deep.equal(['done', 300_000]);
+  });
+
   describe('faults of workers', () => {
     const stepsWith = async (fault: string): Promise<string> => {
       const steps: string[] = [];

@@ -1,0 +1,71 @@
+import { rerunOf } from '../../src/contract/rerun.ts';
+import { counted, number } from '../words.ts';
+import type { ChangedRows, Task } from './answers.ts';
+import { change, get, Refusal, refusalOf, taskPath } from './request.ts';
+import { hasEnded } from './search.ts';
+
+export const canRetry = (state: string): boolean => hasEnded(state) && state !== 'succeeded';
+export const canCancel = (state: string): boolean => !hasEnded(state) && state !== 'cancelling' && state !== 'missing';
+
+export const batchPath = (id: string): string => `/v1/batches/${encodeURIComponent(id)}`;
+
+/** Submits a copy of an ended task, and returns its id. */
+export async function rerun(task: Task): Promise<string> {
+  const submit = (after: Task['after']) => change<{ id: string }>('POST', '/v1/tasks', { ...rerunOf(task), after });
+  const { id } = await submit(task.after).catch((error: unknown) => {
+    const lacksPredecessor = task.after !== undefined && refusalOf(error).problem.code === 'unknown_task';
+    if (lacksPredecessor && confirm(`A predecessor of ${task.id} is archived. Run it without the results of its predecessors?`))
+      return submit(undefined);
+    throw error;
+  });
+  return id;
+}
+
+/** An archived task runs again under a new id, unless it is a row: its batch revives that. */
+export async function retryOrRerun(id: string): Promise<string> {
+  try {
+    await change('POST', `${taskPath(id)}/retry`);
+    return 'retried';
+  } catch (error) {
+    const task = refusalOf(error).status === 404 ? await get<Task>(taskPath(id)) : undefined;
+    if (task?.archived !== true) throw error;
+    if (task.batch === undefined) return await rerun(task).then(() => 'submitted again with a new id');
+    const changed = await changeRows(`${batchPath(task.batch)}/retry`, { row: task.row, states: [task.state] });
+    return changed === 0 ? 'unchanged' : 'retried';
+  }
+}
+
+export const cancel = (id: string): Promise<string> => change('DELETE', taskPath(id)).then(() => 'cancelled');
+
+/**
+ * Changes each task, and returns a sentence that counts the outcomes.
+ * @throws Refusal if some were refused. It stops early unless the reason concerns only one task.
+ */
+export async function changeEach(ids: readonly string[], act: (id: string) => Promise<string>): Promise<string> {
+  const outcomes = new Map<string, number>();
+  const refusals: string[] = [];
+  // One by one, because a batch takes one revival at a time.
+  for (const id of ids)
+    try {
+      const outcome = await act(id);
+      outcomes.set(outcome, 1 + (outcomes.get(outcome) ?? 0));
+    } catch (error) {
+      const { status, message } = refusalOf(error);
+      refusals.push(`${id}: ${message}`);
+      if (status !== 404 && status !== 409) break;
+    }
+  const done = [...outcomes].map(([outcome, count]) => `${counted(count, 'task')} ${outcome}.`).join(' ');
+  if (refusals.length > 0) throw new Refusal(409, `${done} Not done for ${refusals[0]}`.trim());
+  return done;
+}
+
+/** Retries or cancels the rows of a batch, and returns their number. @throws Refusal if some were refused. */
+export async function changeRows(path: string, choice: object = {}): Promise<number> {
+  const answers: ChangedRows[] = [];
+  do answers.push(await change<ChangedRows>('POST', path, { ...choice, cursor: answers.at(-1)?.cursor }));
+  while (answers.at(-1)?.cursor !== undefined);
+  const [changed, refused] = [answers.reduce((sum, each) => sum + each.changed, 0), answers.flatMap((each) => each.refused)];
+  if (refused.length > 0)
+    throw new Refusal(409, `Done for ${counted(changed, 'row')}, but not for ${number(refused.length)}: ${refused[0]?.detail}`);
+  return changed;
+}

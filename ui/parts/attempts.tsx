@@ -1,0 +1,108 @@
+import { bringsError } from '../../src/tasks/history-records.ts';
+import type { Flow, Task, TaskHistory } from '../data/answers.ts';
+import { download } from '../data/download.ts';
+import { linkWith, place } from '../data/place.ts';
+import { send, taskPath, withQuery } from '../data/request.ts';
+import { cost, date, fileSize, spaced } from '../words.ts';
+import { Action } from './actions.tsx';
+import { AgentLink, Card, Facts, Pill, Table, toneOf } from './basics.tsx';
+import { Fault } from './causes.tsx';
+import { AttemptOutput } from './terminal.tsx';
+import { type Bar, Timeline } from './timeline.tsx';
+
+type Attempt = Flow['tasks'][number]['attempts'][number] & Pick<Task, 'error' | 'stack' | 'usage'>;
+
+const losses = new Set(['lease_expired', 'agent_down', 'agent_replaced']);
+
+function outcomeOf({ reason = 'running' }: Attempt): string {
+  return bringsError(reason) || losses.has(reason) ? 'failed' : reason;
+}
+
+export const barOf = (each: Attempt): Bar => ({
+  fromAt: each.startedAt,
+  toAt: each.endedAt,
+  tone: toneOf(outcomeOf(each)),
+  about: `attempt ${each.attempt} at ${each.agent}: ${spaced(outcomeOf(each))}`,
+});
+
+/** Those of the history, and the newest, which may still run, or be of a queue that keeps no history. */
+export function attemptsOf(task: Task, past: TaskHistory | undefined): readonly Attempt[] {
+  const ended = past?.attempts.filter(({ createdIndex }) => createdIndex === task.createdIndex) ?? [];
+  const { attempt, fence, agent, startedAt, endedAt, usage, error, stack } = task;
+  if (fence === undefined || agent === undefined || startedAt === undefined || ended.some((each) => each.fence === fence)) return ended;
+  const reason = endedAt && (task.history.at(-1)?.reason ?? task.state);
+  return [...ended, { attempt, fence, agent, startedAt, endedAt, reason, usage, ...(bringsError(reason) && { error, stack }) }];
+}
+
+/** A timeline of the attempts, and the error and the output of the one that the address names. */
+export function Attempts({ task, attempts }: { readonly task: Task; readonly attempts: readonly Attempt[] }) {
+  const chosen = attempts.find(({ fence }) => `${fence}` === place.value.query['fence']) ?? attempts.at(-1);
+  if (chosen === undefined)
+    return task.fence === undefined ? null : (
+      <Card title="Newest attempt">
+        <AttemptOutput key={task.fence} id={task.id} fence={task.fence} isRunning={false} />
+      </Card>
+    );
+  const lanes = attempts.map((each, at) => ({
+    name: `Attempt ${each.attempt} · ${spaced(outcomeOf(each))}`,
+    href: linkWith({ fence: `${each.fence}` }),
+    isCurrent: each === chosen,
+    fromAt: attempts[at - 1]?.endedAt ?? each.startedAt,
+    toAt: each.endedAt,
+    bars: [barOf(each)],
+  }));
+  const { attempt, fence, agent, startedAt, endedAt, reason, usage, error, stack } = chosen;
+  return (
+    <Card title="Attempts" aside={attempts.length > 1 ? 'choose one in the timeline' : undefined}>
+      <Timeline lanes={lanes} />
+      <div class="wide">
+        <Facts
+          facts={{
+            [`Attempt ${attempt}`]: <Pill state={outcomeOf(chosen)} />,
+            Reason: reason !== undefined && reason !== outcomeOf(chosen) && spaced(reason),
+            Agent: <AgentLink id={agent} />,
+            Began: date(Date.parse(startedAt)),
+            Cost: cost(usage),
+          }}
+        />
+      </div>
+      <Fault error={error} stack={stack} />
+      <AttemptOutput key={fence} id={task.id} fence={fence} isRunning={endedAt === undefined} />
+    </Card>
+  );
+}
+
+export function Files({
+  task,
+  past,
+  attempts,
+}: {
+  readonly task: Task;
+  readonly past: TaskHistory | undefined;
+  readonly attempts: readonly Attempt[];
+}) {
+  const keyOf = ({ fence, name }: TaskHistory['files'][number]): string => `${fence} ${name}`;
+  // A later file replaces one of the same attempt and name.
+  const files = new Map(past?.files.filter(({ createdIndex }) => createdIndex === task.createdIndex).map((file) => [keyOf(file), file]));
+  const save = async (name: string, attemptFence: number): Promise<void> => {
+    const path = withQuery(`${taskPath(task.id)}/files/${encodeURIComponent(name)}`, { attemptFence, consistency: 'local' });
+    download(name, await (await send(path, { signal: null })).blob());
+  };
+  return files.size === 0 ? null : (
+    <Card title="Files">
+      <Table
+        heads={['File', 'Attempt', 'SHA-256', 'Size']}
+        items={[...files.values()]}
+        keyOf={keyOf}
+        cells={({ name, fence, bytes, sha256 }) => [
+          <div class="file">
+            <Action label={name} run={() => save(name, fence)} done={`${name} is downloaded.`} />
+          </div>,
+          attempts.find((each) => each.fence === fence)?.attempt,
+          <code title={sha256}>{sha256.slice(0, 12)}…</code>,
+          <span class="figure">{fileSize(bytes)}</span>,
+        ]}
+      />
+    </Card>
+  );
+}

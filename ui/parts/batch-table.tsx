@@ -1,0 +1,35 @@
+import type { Batch } from '../data/answers.ts';
+import { linkTo } from '../data/place.ts';
+import { failuresIn } from '../data/stats.ts';
+import { counted, mainCost, shortId } from '../words.ts';
+import { Ago, Pill, Table } from './basics.tsx';
+import { Shares } from './shares.tsx';
+
+export function BatchState({ batch: { state, paused, counts, total } }: { readonly batch: Batch }) {
+  if (state !== 'ended') return <Pill state={paused ? 'paused' : state} />;
+  return <Pill state={counts.succeeded === total ? 'succeeded' : state} />;
+}
+
+export const BatchShares = ({ batch: { counts, total, submitted } }: { readonly batch: Batch }) => (
+  <Shares counts={{ ...counts, failed: failuresIn(counts), waiting: counts.waiting + total - submitted }} />
+);
+
+export const BatchTable = ({ items }: { readonly items: readonly Batch[] }) => (
+  <Table
+    heads={['Batch', 'State', 'Progress', 'Cost', 'Submitted']}
+    items={items}
+    keyOf={({ id }) => id}
+    cells={(batch) => [
+      <div class="name">
+        <a href={linkTo('batches', batch.id)}>{shortId(batch.id)}</a>
+        <span class="quiet">
+          {counted(batch.total, 'row')} · {batch.type}
+        </span>
+      </div>,
+      <BatchState batch={batch} />,
+      <BatchShares batch={batch} />,
+      mainCost(batch.usage),
+      <Ago atMs={Date.parse(batch.createdAt)} />,
+    ]}
+  />
+);
