@@ -168,7 +168,7 @@ export class Archivist {
 }
 
 /** The machine's node, if clients may use it and its release has a history. */
-const servingNode = ({ process, isPaused, isRewritten }: Machine): readonly Assembly[] =>
+export const servingNode = ({ process, isPaused, isRewritten }: Machine): readonly Assembly[] =>
   process === undefined || isPaused || isRewritten || !('history' in process.node) ? [] : [process.node];
 
 /** Names a node that lacks records which another one has, or that can't write. */

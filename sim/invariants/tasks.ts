@@ -79,14 +79,14 @@ export class CompletedOnce implements Invariant {
   readonly #ended = new Map<TaskId, TaskState>();
   readonly #results = new Map<TaskId, string>();
 
-  onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind !== 'task') continue;
       const { task, state, reason } = event;
       const ended = this.#ended.get(task);
       // A client may retry a failed task, but not one that succeeded.
-      const isRevived = reason === 'retried' && ended !== 'succeeded';
+      const isRevived = (reason === 'retried' || command.op === 'ReviveRows') && ended !== 'succeeded';
       hold(ended === undefined || isRevived, this.name, () => `${task} was ${ended} and is now ${state}`);
       if (isTerminal(state)) this.#ended.set(task, state);
       else this.#ended.delete(task);

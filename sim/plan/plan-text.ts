@@ -49,6 +49,7 @@ const plainKinds = [
   'upgrade',
   'erase',
   'archive',
+  'batch',
 ] as const;
 /** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
 const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray', 'forge'] as const;

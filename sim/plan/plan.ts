@@ -97,6 +97,8 @@ export type Action =
    * of these nodes has faults meanwhile.
    */
   | { readonly kind: 'archive'; readonly who: readonly Target[] }
+  /** While the step lasts, the rows of one batch are submitted, read and retried at these nodes. */
+  | { readonly kind: 'batch'; readonly who: readonly Target[] }
   /** Stops the node, and starts it as the release whose newest state version is this one when the step is over. */
   | { readonly kind: 'install'; readonly who: readonly Target[]; readonly release: number }
   /** Like `crash`, and an entry on the disk is damaged. The node still votes, and gets its log from the others. */
@@ -137,9 +139,10 @@ export type Action =
   | { readonly kind: 'drift'; readonly who: readonly Target[]; readonly percent: number };
 
 /** The work of an administrator (`sim/admin`). */
-export type Chore = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' | 'archive' }>;
+export type Chore = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' | 'archive' | 'batch' }>;
 
-export const isChore = ({ kind }: Action): boolean => kind === 'recover' || kind === 'join' || kind === 'erase' || kind === 'archive';
+export const isChore = ({ kind }: Action): boolean =>
+  kind === 'recover' || kind === 'join' || kind === 'erase' || kind === 'archive' || kind === 'batch';
 
 /** The events that a step can follow (`sim/world/cues.ts`). */
 export const cues = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;

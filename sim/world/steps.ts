@@ -116,6 +116,7 @@ function act(world: World, { action, forMs, isExact, lastRelease = newestVersion
     case 'join':
     case 'erase':
     case 'archive':
+    case 'batch':
       return administer(world, action, forMs);
     case 'lie':
     case 'usurp':

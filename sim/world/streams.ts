@@ -20,6 +20,7 @@ export const streams = {
   restored: 3310,
   joins: 3311,
   archivist: 3312,
+  batchOwner: 3359,
   nodes: 16,
   partitions: 4096,
   gossip: 8192,

@@ -7,11 +7,10 @@ import type { StoredTask } from '../../tasks/stored-task.ts';
 import { durationMsOf, isFailure, type Task } from '../../tasks/task.ts';
 import { spentBy } from '../../tasks/usage.ts';
 import { gapsView } from '../history-views.ts';
-import type { RouteContext } from '../route.ts';
 import { shownJson } from '../text.ts';
 import { amountsView, maxPageText, weightOfTask } from '../views.ts';
 
-type Caller = Pick<RouteContext, 'signal' | 'by'>;
+type Caller = Parameters<NodeService['history']['lookup']>[2];
 
 interface FoundRow {
   readonly task: StoredTask;
@@ -72,12 +71,15 @@ interface RowRange {
 }
 
 /** Reads rows up to the end of their group at most: from the state, and what that lacks from the history. */
-export async function readRows(node: NodeService, batch: StoredBatch, { after, limit, isWanted }: RowRange, { signal, by }: Caller) {
+export async function readRows(node: NodeService, batch: StoredBatch, { after, limit, isWanted }: RowRange, caller?: Caller) {
   const window = new RowWindow(after + 1, Math.min(after + limit, lastInGroup(after + 1), batch.submitted));
-  for (const task of node.state().tasks.rowsFrom(batch, after + 1)) {
-    if (!window.takes(task)) break;
-    window.put(task, false);
-  }
+  const readState = (): void => {
+    for (const task of node.state().tasks.rowsFrom(batch, after + 1)) {
+      if ((rowOf(task) ?? 0) > window.last) return;
+      window.put(task, false);
+    }
+  };
+  readState();
   const where = (record: HistoryRecord): boolean =>
     record.kind === 'end'
       ? isRowOf(batch, record.task) && window.takes(record.task) && isWanted?.(record.task) !== false
@@ -88,7 +90,9 @@ export async function readRows(node: NodeService, batch: StoredBatch, { after, l
     return 'next';
   };
   const lookup = { key: rowGroup(batch.id, after + 1), order: 'oldest', full: true, since: batch.createdTs, where } as const;
-  const gaps: readonly Gap[] = window.isComplete ? [] : (await node.history.lookup(lookup, visit, { signal, by })).gaps;
+  const gaps: readonly Gap[] = window.isComplete ? [] : (await node.history.lookup(lookup, visit, caller)).gaps;
+  // A row may have been revived meanwhile.
+  if (node.state().batches.get(batch.id)?.revivals !== batch.revivals) readState();
   return { rows: window.rows, last: window.last, gaps };
 }
 

@@ -131,6 +131,7 @@ const floors: Readonly<Record<string, number>> = {
   'queues-take-turns': 200,
   'runs-equal-their-tasks': 100,
   'batches-equal-their-rows': 50,
+  'rows-are-found': 10,
   'rows-run-once': 50,
   'paused-rows-wait': 50,
   'quiet-again': 1,
@@ -194,6 +195,7 @@ const floors: Readonly<Record<string, number>> = {
 export const broadScenarios: readonly string[] = [
   'attackers',
   'bare-store',
+  'batch-rows',
   'cells',
   'corrupt-state',
   'deleted-secrets',
