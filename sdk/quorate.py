@@ -75,7 +75,7 @@ _TEMPORARY = {
 }
 _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
-    *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage"),
+    *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
 )
 _MAX_BODY_BYTES = 1024 * 1024
 _MAX_PAYLOAD_BYTES = 256 * 1024
