@@ -126,6 +126,7 @@ class HandlerContext implements TaskContext {
   readonly ask: TaskContext['ask'];
   readonly spawn: TaskContext['spawn'];
   readonly join: TaskContext['join'];
+  readonly onPause: TaskContext['onPause'];
   saved: unknown;
 
   constructor({ task, news }: Attempt, call: HandlerCall) {
@@ -143,6 +144,7 @@ class HandlerContext implements TaskContext {
     this.ask = (name, question) => call.steps.ask(name, question);
     this.spawn = (name, tasks, options) => call.steps.spawn(name, tasks, options?.detached === true);
     this.join = (name, spawns, options) => call.steps.join(name, spawns, options?.first === true);
+    this.onPause = (cleanUp) => call.steps.onPause(cleanUp);
     const { saved } = call.loaded;
     this.saved = typeof saved === 'string' ? JSON.parse(saved) : undefined;
     Object.defineProperty(this, callKey, { value: call });

@@ -68,4 +68,9 @@ export interface StepContext {
    * first that succeeds, and cancels the others; if none does, returns all.
    */
   readonly join: (name: string, spawns: string | readonly string[], options?: { readonly first?: boolean }) => Promise<ChildOutcome[]>;
+  /**
+   * Stands in for a `finally`. If a wait, a failed step or the budget ends the run, the function is awaited after the
+   * open steps, while the task is still held. It may save a checkpoint, but begin no step. An error fails the attempt.
+   */
+  readonly onPause: (cleanUp: (why: string) => unknown) => void;
 }

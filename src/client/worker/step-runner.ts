@@ -45,6 +45,8 @@ export class StepRunner {
   readonly #names = new Set<string>();
   /** Steps by name and checkpoints by number, from their start to their save. */
   readonly #open = new Map<string | number, Promise<unknown>>();
+  /** The functions of `onPause` that have yet to run. */
+  readonly #cleanUps: ((why: string) => unknown)[] = [];
   #checkpoints = 0;
   /** The cluster's answer to the newest save. */
   #next: MoveAfterSave = 'continue';
@@ -111,6 +113,10 @@ export class StepRunner {
     const [answer] = await this.join(`${name}:answer`, name, false);
     if (answer?.state !== 'succeeded') throw new FatalTaskError(`step ${name} got no answer: its question is ${answer?.state}`);
     return answer.omitted ? (await this.#parts.client.tasks.get(answer.id)).result : answer.result;
+  }
+
+  onPause(cleanUp: (why: string) => unknown): void {
+    this.#cleanUps.push(cleanUp);
   }
 
   /** The value that is saved under the name. If there is none, `make` saves one. */
@@ -213,11 +219,31 @@ export class StepRunner {
     if (attempt.phase.is === 'stopping') throw signal.reason;
     tell({ is: 'pause', report });
     // Also without open steps, so that the other calls of this turn are heard first.
-    do await Promise.all(this.#open.values());
-    while (this.#open.size > 0);
+    do {
+      await Promise.all(this.#open.values());
+      if (this.#open.size === 0) this.#beginCleanUp();
+    } while (this.#open.size > 0);
     tell({ is: 'steps-ended' });
     return await new Promise(() => {});
   }
+
+  /** Runs the newest function of `onPause` like a step that saves nothing. */
+  #beginCleanUp(): void {
+    const { attempt, client, tell } = this.#parts;
+    const [cleanUp, name] = [this.#cleanUps.pop(), 'onPause()'];
+    if (cleanUp === undefined) return;
+    const run = async (): Promise<unknown> => await enclosing.run({ runner: this, name }, cleanUp, pauseText(attempt));
+    void this.#track(
+      name,
+      run().catch((thrown: unknown) => tell({ is: 'pause', report: outcomeOfThrown(thrown, client.surroundings) })),
+    );
+  }
+}
+
+function pauseText({ phase }: Attempt): string {
+  if (phase.is !== 'pausing') return 'was stopped';
+  if (phase.report.is === 'wait') return `waits at step ${phase.report.wait.name}`;
+  return 'error' in phase.report ? `failed: ${phase.report.error}` : 'waits, because its budget is used up';
 }
 
 /** An argument that is not valid would be the same in every attempt. */

@@ -59,6 +59,25 @@ describe('client: the steps of a handler', () => {
     expect([task()?.result, ran]).to.deep.equal(['["1970",true,{"name":"go","value":{"a":1}},7,"Why?"]', ['date']]);
   });
 
+  it('clean up after the open steps and before a wait, while the task is still held', async () => {
+    await run(async (ctx) => {
+      ctx.onPause((why) => delay(100).then(() => ctx.save([why, names()])));
+      await Promise.all([ctx.step('a', () => delay(500)), ctx.sleep('nap', 1)]);
+      return ctx.saved;
+    });
+
+    expect(task()?.result).to.equal('["waits at step nap",["a"]]');
+  });
+
+  it('fail the attempt if the clean-up begins a step', async () => {
+    await run((ctx) => {
+      ctx.onPause(() => ctx.step('late', () => 1));
+      return ctx.sleep('nap', 1);
+    });
+
+    expect(task()?.error).to.contain('step late is inside step onPause()');
+  });
+
   it('end the attempt at an error that no handler can catch, and run again with the same key', async () => {
     await run((ctx) =>
       ctx.step('a', ({ key }) => (ran.push(key) === 1 ? Promise.reject(new Error('busy')) : 'done')).catch(() => 'caught'),
