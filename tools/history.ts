@@ -1,4 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { wholeNumber, wholeNumbers } from '../daemon/cli/arguments.ts';
@@ -8,7 +9,7 @@ import { median } from '../daemon/cli/median.ts';
 import { benchFolder } from '../daemon/commands/bench/bench-folder.ts';
 import { measureJobs, systemAt } from '../daemon/commands/bench/jobs.ts';
 import { exitOf } from '../daemon/commands/bench/loops.ts';
-import { Latencies, withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { Latencies, type OwnCluster, withOwnCluster } from '../daemon/commands/bench/measuring.ts';
 import { freeRange } from '../daemon/node/addresses.ts';
 import { initCluster } from '../daemon/node/genesis.ts';
 import { endsAnswer, historySettingsAnswer } from '../src/contract/history.ts';
@@ -127,7 +128,11 @@ async function measureReads(tasks: number, shape: HistoryShape, { executable, in
 
 /** Three nodes with the least quota, so that it deletes all the time. */
 function measureRates({ jobs, rounds }: HistoryFlags, { executable, interrupt }: Context): Promise<Record<'all' | 'none', number[]>> {
-  const measure = async (endpoints: readonly string[]) => {
+  const measure = async (endpoints: readonly string[], { directory, dev }: OwnCluster) => {
+    await dev('down');
+    for (const path of [1, 2, 3].map((node) => join(directory, `node-${node}`, 'node.toml')))
+      await writeFile(path, (await readFile(path, 'utf8')).replace(/^history-bytes = .*/m, 'history-bytes = "64MiB"'));
+    await dev('up', '--detach');
     const rateWith = async (history: string): Promise<number> => {
       await ask(`${endpoints[0]}/v1/queues/default`, { method: 'PUT', body: JSON.stringify({ history }) });
       const load = { load: 'in bulk', workers: 1, slots: 50, jobs, seconds: 120, valueBytes: 256 } as const;
@@ -138,7 +143,10 @@ function measureRates({ jobs, rounds }: HistoryFlags, { executable, interrupt }:
     for (let round = 0; round < 2; round++) await rateWith('all');
     for (let round = 0; round < rounds; round++)
       for (const mode of round % 2 === 0 ? (['none', 'all'] as const) : (['all', 'none'] as const)) rates[mode].push(await rateWith(mode));
+    const { status } = historySettingsAnswer.parse(await ask(`${endpoints[0]}/v1/history/settings`));
+    if (status.maxBytes !== 2 ** 26 || status.missingRecords > 0)
+      throw new Error(`the history did not do its work: ${JSON.stringify(status)}`);
     return rates;
   };
-  return withOwnCluster(executable, 3, measure, [], { QUORATE_HISTORY_BYTES: String(2 ** 26) });
+  return withOwnCluster(executable, 3, measure);
 }

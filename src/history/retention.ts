@@ -3,11 +3,15 @@ import type { HistoryFloor } from '../wire/history.ts';
 import type { TimedStretch } from '../wire/history-block.ts';
 import type { BlockHead } from './block-head.ts';
 import { missingAt } from './coverage.ts';
+import type { HistoryLimits } from './limits.ts';
 import type { HistoryContext } from './ports.ts';
 import { clipped } from './stretches.ts';
 
-/** The share of the quota that stays when it is exceeded. Each deletion costs a compaction, so many go at once. */
-const keptShare = 15 / 16;
+/**
+ * The room that is made when the quota is exceeded: from a sixteenth of it to a quarter. Each deletion costs a
+ * compaction, and one for every flush would double the writes.
+ */
+const roomOf = ({ maxBytes, flushBytes }: HistoryLimits): number => Math.max(maxBytes / 16, Math.min(maxBytes / 4, 4 * flushBytes));
 
 const floorAbove = ({ to, lastTs }: TimedStretch, cause: HistoryFloor['cause']): HistoryFloor => ({ position: to, ts: lastTs, cause });
 
@@ -33,7 +37,7 @@ export class HistoryRetention {
 
   #byRoom(): Routine<void> | undefined {
     const { store, limits } = this.#context;
-    let excess = Math.max(store.bytes > limits.maxBytes ? store.bytes - keptShare * limits.maxBytes : 0, this.#neededByLog());
+    let excess = Math.max(store.bytes > limits.maxBytes ? store.bytes - limits.maxBytes + roomOf(limits) : 0, this.#neededByLog());
     const last = excess > 0 ? store.heads.find(({ bytes }) => (excess -= bytes) <= 0) : undefined;
     return last && store.raiseFloor(floorAbove(last, 'room'));
   }

@@ -180,7 +180,7 @@ describe('history: retention and erasure', () => {
     const [listed, { bytes, cutTs, largestQueue }] = [node.list(), node.history.status()];
 
     expect(listed).to.deep.include({ ids: ids.slice(-listed.ids.length), gaps: [] });
-    expect(bytes).to.be.within(7000, 10_000);
+    expect(bytes).to.be.within(5000, 10_000);
     expect([typeof cutTs, largestQueue, node.hasOnDisk('t0')]).to.deep.equal(['number', 'default', false]);
   });
 
