@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type TaskContext, type Worker } from '../../src/client/index.ts';
+import { stepsCapability } from '../../src/core/steps.ts';
 import { startBrowser } from '../../tools/browser.ts';
 import { Tab } from './dashboard-tab.ts';
 import { DevCluster, json, posting, served, servedCommand, until } from './dev-cluster.ts';
@@ -212,6 +213,25 @@ describe('end to end: past work in the dashboard', function () {
 
     await tab.go('/tasks?search=plan');
     await lists('Plan the Release', 'Plan the Release');
+  });
+
+  it('has the steps, the children and the open wait of a task on its timeline', async () => {
+    const { generation } = await client.agents.register({ id: 'planner', capabilities: [stepsCapability], ttlMs: 300_000 });
+    await client.tasks.submit({ id: 'trip', type: 'plan', leaseMs: 600_000 });
+    const [claimed] = await client.agents.claim('planner', generation, { waitMs: 30_000, types: ['plan'] });
+    const save = (what: string, body: object) => served(api(`tasks/trip/${what}`), posting({ fence: claimed?.fence, ...body }));
+    await client.tasks.heartbeat('trip', claimed?.fence ?? 0);
+    await tab.go('/tasks/trip', 'Attempt 1 · running');
+
+    await save('steps', { name: 'route', value: hostile, ms: 20 });
+    await tab.page.getByRole('link', { name: 'route' }).click();
+    await save('children', { name: 'book', tasks: [{ type: 'code', title: 'Hotel' }] });
+    await save('wait', { name: 'reply', signals: ['yes'] });
+
+    await tab.sees(/Attempt 1 · waiting.*route.*book · spawn.*Hotel · succeeded.*reply · signal.*Step route<img/);
+    await tab.check('steps', 'light');
+    await tab.page.getByRole('link', { name: 'Hotel' }).click();
+    await tab.sees('Parenttrip');
   });
 
   it('shows a gap in the history', async () => {

@@ -47,7 +47,7 @@ describe('end to end: output and files', function () {
     for (let piece = 0; piece < 80; piece++)
       await client.tasks.heartbeat('long', fence, undefined, { output: { offset: piece * 65_536, text: `${piece % 10}`.repeat(65_536) } });
     await client.tasks.complete('long', fence, null);
-    const { stdout, stderr } = await cli(3, 'output', 'long');
+    const { stdout, stderr } = await cli(3, 'output', 'long', '--fence', `${fence}`);
 
     expect([stdout.length, stdout.slice(4 * mebibyte - 2, 4 * mebibyte + 2)]).to.deep.equal([4 * mebibyte + 65_536, '3399']);
     expect(stderr).to.include(`${15 * 65_536} bytes are not kept`);

@@ -12,6 +12,7 @@ import type { flowAnswer } from '../../src/contract/answers/trees.ts';
 import type { voteAnswer } from '../../src/contract/answers/votes.ts';
 import type { waitingAnswer } from '../../src/contract/answers/waiting.ts';
 import type { endAnswer, taskHistoryAnswer } from '../../src/contract/history.ts';
+import type { stepsAnswer } from '../../src/contract/steps.ts';
 
 // Answers of the node. The page comes from the same node, so it takes them as they are described, without a check.
 
@@ -22,6 +23,7 @@ export type Listed = Omit<z.infer<typeof endAnswer>, 'endedAt'> & Pick<Task, 'en
 export type TaskHistory = z.infer<typeof taskHistoryAnswer>;
 export type Gaps = TaskHistory['gaps'];
 export type Output = z.infer<typeof outputAnswer>;
+export type TaskSteps = z.infer<typeof stepsAnswer>;
 export type Flow = z.infer<typeof flowAnswer>;
 export type Batch = z.infer<typeof batchAnswer>;
 export type Rows = z.infer<typeof rowsAnswer>;

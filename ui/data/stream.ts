@@ -5,6 +5,7 @@ import { get, refusalOf, send, token, withQuery } from './request.ts';
 
 const kinds = [
   'task',
+  'step',
   'agent',
   'queue',
   'breaker',

@@ -11,7 +11,7 @@ import { TaskFlow } from '../parts/flow.tsx';
 import { clock, cost, counted, date, duration, sentence, spaced } from '../words.ts';
 
 export function TaskPage({ id }: { readonly id: string }) {
-  const read = useRead(id, () => get<Task>(taskPath(id)), { on: ['task', 'progress', 'agent', 'queue'] });
+  const read = useRead(id, () => get<Task>(taskPath(id)), { on: ['task', 'step', 'progress', 'agent', 'queue'] });
   const task = read.data;
   const lead = task && (
     <>
@@ -123,11 +123,13 @@ const Details = ({ task }: { readonly task: Task }) => (
         Queue: <a href={linkTo('queues', task.queue)}>{task.queue}</a>,
         Batch: task.batch && <a href={linkTo('batches', task.batch)}>{task.batch}</a>,
         Row: task.row,
+        Parent: task.parent && <a href={linkTo('tasks', task.parent)}>{task.parent}</a>,
         Agent: task.agent && <AgentLink id={task.agent} />,
         Elapsed: task.assignedAt && <Since at={task.assignedAt} />,
         Waited: task.waitedMs !== undefined && duration(task.waitedMs),
         Cost: cost(task.spent),
-        Attempt: `${task.attempt} of ${task.maxAttempts}`,
+        Budget: task.budget && `${cost(task.charged) || 'nothing'} of ${cost(task.budget)}`,
+        Attempt: `${task.attempt} of ${task.maxAttempts + (task.attemptsBefore ?? 0)}`,
         Fence: task.fence,
         Lease: duration(task.leaseMs),
         'Attempt timeout': task.attemptTimeoutMs && duration(task.attemptTimeoutMs),

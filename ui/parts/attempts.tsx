@@ -7,8 +7,9 @@ import { cost, date, fileSize, spaced } from '../words.ts';
 import { Action } from './actions.tsx';
 import { AgentLink, Card, Facts, Pill, Table, toneOf } from './basics.tsx';
 import { Fault } from './causes.tsx';
+import { StepDetails, stepLanes, useLogbook, waitLanes } from './steps.tsx';
 import { AttemptOutput } from './terminal.tsx';
-import { type Bar, Timeline } from './timeline.tsx';
+import { type Bar, type Lane, Timeline } from './timeline.tsx';
 
 type Attempt = Flow['tasks'][number]['attempts'][number] & Pick<Task, 'error' | 'stack' | 'usage'>;
 
@@ -34,27 +35,48 @@ export function attemptsOf(task: Task, past: TaskHistory | undefined): readonly 
   return [...ended, { attempt, fence, agent, startedAt, endedAt, reason, usage, ...(bringsError(reason) && { error, stack }) }];
 }
 
-/** A timeline of the attempts, and the error and the output of the one that the address names. */
+/** A timeline of attempts, steps and children, and the error and the output of the attempt that the address names. */
 export function Attempts({ task, attempts }: { readonly task: Task; readonly attempts: readonly Attempt[] }) {
   const chosen = attempts.find(({ fence }) => `${fence}` === place.value.query['fence']) ?? attempts.at(-1);
-  if (chosen === undefined)
-    return task.fence === undefined ? null : (
-      <Card title="Newest attempt">
-        <AttemptOutput key={task.fence} id={task.id} fence={task.fence} isRunning={false} />
-      </Card>
-    );
-  const lanes = attempts.map((each, at) => ({
+  const read = useLogbook(task);
+  if (task.fence === undefined) return null;
+  const logbook = read.data;
+  // The history may lack the attempt of a step.
+  const stepsBetween = (from = 0, to = Infinity) =>
+    logbook === undefined ? [] : stepLanes(logbook, (fence) => from <= fence && fence < to);
+  const laneOf = (each: Attempt, at: number): Lane => ({
     name: `Attempt ${each.attempt} · ${spaced(outcomeOf(each))}`,
-    href: linkWith({ fence: `${each.fence}` }),
+    href: linkWith({ fence: `${each.fence}`, step: undefined }),
     isCurrent: each === chosen,
     fromAt: attempts[at - 1]?.endedAt ?? each.startedAt,
     toAt: each.endedAt,
     bars: [barOf(each)],
-  }));
+  });
+  const lanes = [
+    ...stepsBetween(0, attempts[0]?.fence),
+    ...attempts.flatMap((each, at) => [laneOf(each, at), ...stepsBetween(each.fence, attempts[at + 1]?.fence)]),
+    ...(logbook === undefined ? [] : waitLanes(logbook, task)),
+  ];
+  return (
+    <Card
+      title={logbook === undefined ? 'Attempts' : 'Attempts and steps'}
+      aside={lanes.length > 1 ? 'choose one in the timeline' : undefined}
+    >
+      {lanes.length > 0 && <Timeline lanes={lanes} />}
+      <StepDetails read={read} />
+      {chosen === undefined ? (
+        <AttemptOutput key={task.fence} id={task.id} fence={task.fence} isRunning={false} />
+      ) : (
+        <AttemptDetails task={task} chosen={chosen} />
+      )}
+    </Card>
+  );
+}
+
+function AttemptDetails({ task, chosen }: { readonly task: Task; readonly chosen: Attempt }) {
   const { attempt, fence, agent, startedAt, endedAt, reason, usage, error, stack } = chosen;
   return (
-    <Card title="Attempts" aside={attempts.length > 1 ? 'choose one in the timeline' : undefined}>
-      <Timeline lanes={lanes} />
+    <>
       <div class="wide">
         <Facts
           facts={{
@@ -68,7 +90,7 @@ export function Attempts({ task, attempts }: { readonly task: Task; readonly att
       </div>
       <Fault error={error} stack={stack} />
       <AttemptOutput key={fence} id={task.id} fence={fence} isRunning={endedAt === undefined} />
-    </Card>
+    </>
   );
 }
 

@@ -13,6 +13,7 @@ const labels = {
   agent: 'Question',
   after: 'Stuck',
   budget: 'Budget',
+  'task-budget': 'Budget',
   outage: 'Outage',
   paused: 'Paused',
   rest: 'Resting',
@@ -79,6 +80,7 @@ function questionIn(payload: unknown, title: string | undefined): string | undef
 /** Shows the payload too, because that is the question, or the thing that is approved. */
 function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: Waiting; readonly id: string }) {
   const task = useRead(id, () => get<Task>(taskPath(id)), { on: gate === 'after' ? ['task'] : [], gapMs: 1000 }).data;
+  const isAsked = gate === 'approval' || gate === 'agent';
   const isVote = gate === 'approval' && task?.approval === 'vote';
   const payload = task?.payload ?? '';
   const question = gate === 'agent' ? questionIn(payload, title) : undefined;
@@ -86,8 +88,8 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
   const isCut = text.length > maxShown;
   const about = (
     <>
-      {gate === 'after' || text === '' ? sentence(detail) : <bdi>{isCut ? `${text.slice(0, maxShown)}…` : text}</bdi>}
-      {task !== undefined && gate !== 'after' && <Proof isVote={isVote} />}
+      {!isAsked || text === '' ? sentence(detail) : <bdi>{isCut ? `${text.slice(0, maxShown)}…` : text}</bdi>}
+      {task !== undefined && isAsked && <Proof isVote={isVote} />}
     </>
   );
   // No one should approve what they have seen only the beginning of.
@@ -101,7 +103,7 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
     );
   return (
     <Need label={labels[gate]} title={shownTitle(title) ?? id} href={linkTo('tasks', id)} about={about}>
-      {isVote || isReadOnly ? next !== undefined && <Command text={next} /> : task !== undefined && actions}
+      {isVote || isReadOnly || gate === 'task-budget' ? next !== undefined && <Command text={next} /> : task !== undefined && actions}
     </Need>
   );
 }

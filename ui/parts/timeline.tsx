@@ -17,6 +17,8 @@ export interface Lane extends Span {
   readonly name: string;
   readonly href: string;
   readonly isCurrent: boolean;
+  /** How far its name is indented. */
+  readonly depth?: number;
   readonly bars: readonly Bar[];
 }
 
@@ -39,7 +41,9 @@ export function Timeline({ lanes }: { readonly lanes: readonly Lane[] }) {
         {lanes.map((lane) => (
           <li key={lane.href} data-item>
             <a href={lane.href} aria-current={lane.isCurrent}>
-              <bdi>{lane.name}</bdi>
+              <bdi title={lane.name} style={{ paddingLeft: `${lane.depth ?? 0}em` }}>
+                {lane.name}
+              </bdi>
               <span class="track">
                 <i style={placeOf(lane)} />
                 {lane.bars.map((bar) => (

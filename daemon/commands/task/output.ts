@@ -14,6 +14,12 @@ import { onTask } from '../../cli/short-ids.ts';
 const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text', 'earlier', 'gaps').loose();
 type Output = z.infer<typeof outputSchema>;
 
+interface OutputFlags {
+  readonly follow?: boolean;
+  readonly attempt?: number;
+  readonly fence?: number;
+}
+
 /** Pause between two reads. */
 const followMs = 500;
 
@@ -24,38 +30,35 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
     .description('print the output of an attempt: its first 4 MiB and its last 64 KiB')
     .argument('<id>')
     .option('--attempt <n>', 'from 1 (default: the newest)', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--fence <n>', 'choose it by its fence, because waits and retries repeat numbers', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('-f, --follow', 'go on until the task has ended')
     .addHelpText('after', example('quorate task output 7f3c --follow'))
     .action(
-      onTask(
-        context,
-        'reads',
-        async (id, session, { follow = false, attempt }: { readonly follow?: boolean; readonly attempt?: number }) => {
-          const { http, printer, settings } = session;
-          const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
-          for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
-            const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence, attempt };
-            const output = outputSchema.parse(
-              await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
+      onTask(context, 'reads', async (id, session, { follow = false, attempt, fence: attemptFence }: OutputFlags) => {
+        const { http, printer, settings } = session;
+        const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
+        for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
+          const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence, attempt, attemptFence };
+          const output = outputSchema.parse(
+            await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
+          );
+          const isLast = !follow || terminal.has(output.state);
+          // The attempt before may have written more after the last read.
+          if (printer.format === 'table' && last !== undefined && last.fence !== 0 && last.fence !== output.fence)
+            await http.request('GET', path, { query: { ...query, attemptFence: last.fence } }).then(
+              (rest) => show(session, outputSchema.parse(rest), last),
+              () => {},
             );
-            const isLast = !follow || terminal.has(output.state);
-            // The attempt before may have written more after the last read.
-            if (printer.format === 'table' && last !== undefined && last.fence !== 0 && last.fence !== output.fence)
-              await http.request('GET', path, { query: { ...query, attemptFence: last.fence } }).then(
-                (rest) => show(session, outputSchema.parse(rest), last),
-                () => {},
-              );
-            if (printer.format === 'table') show(session, output, last);
-            else if (!follow) printer.value(output, () => '');
-            else if (isLast || output.text !== '') printer.event(output, () => '');
-            if (isLast && output.end === 0 && printer.format === 'table')
-              printer.note(`task ${id} is ${output.state}, and no node has output of it`);
-            if (last === undefined) noteGaps(printer, output.gaps);
-            if (isLast) return;
-            last = output;
-          }
-        },
-      ),
+          if (printer.format === 'table') show(session, output, last);
+          else if (!follow) printer.value(output, () => '');
+          else if (isLast || output.text !== '') printer.event(output, () => '');
+          if (isLast && output.end === 0 && printer.format === 'table')
+            printer.note(`task ${id} is ${output.state}, and no node has output of it`);
+          if (last === undefined) noteGaps(printer, output.gaps);
+          if (isLast) return;
+          last = output;
+        }
+      }),
     );
 }
 

@@ -80,7 +80,8 @@ export async function attemptsView(task: Task, records: TaskRecords): Promise<re
   const { attempt, fence, agent, assignedTs: startedTs, state } = task;
   const reason = isTerminal(state) ? (task.history.at(-1)?.reason ?? state) : undefined;
   if (agent !== undefined && startedTs !== undefined) add({ attempt, fence, agent, startedTs, reason }, task.endedTs);
-  if (attempt + task.releases > views.size || task.extras?.retriedIndex !== undefined)
+  const hasWholeStory = task.history[0]?.index === task.createdIndex;
+  if (!hasWholeStory || task.history.filter((step) => step.state === 'assigned').length > views.size)
     await records.of(task, { full: false }, (record) => {
       const past = attemptIn(record);
       if (past !== undefined) add(past, record.ts);

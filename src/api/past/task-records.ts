@@ -3,7 +3,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import type { Gap, Lookup, RecordVisitor } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { attemptIn, type PastAttempt } from '../../tasks/history-records.ts';
-import { isHeld, type Task } from '../../tasks/task.ts';
+import type { Task } from '../../tasks/task.ts';
 import { gapsView } from '../history-views.ts';
 import type { RouteContext } from '../route.ts';
 
@@ -52,15 +52,15 @@ export class TaskRecords {
     if (attempt === undefined && attemptFence === undefined) return undefined;
     const isChosen = (each: Pick<PastAttempt, 'attempt' | 'fence'>): boolean =>
       (attempt ?? each.attempt) === each.attempt && (attemptFence ?? each.fence) === each.fence;
-    // After a return that didn't count, the task has the number of one attempt and the fence of the next.
-    if (isChosen(task) && (isHeld(task.state) || task.assignedTs !== undefined || task.releases === 0)) return task.fence;
+    // After a wait or a free return, a task without an agent has the number of one attempt and the fence of the next.
+    if (isChosen(task) && task.assignedTs !== undefined) return task.fence;
     const found: number[] = [];
     await this.of(task, { full: false }, (record) => {
       const past = attemptIn(record);
       if (past !== undefined && isChosen(past)) found.push(past.fence);
       return found.length === 0 ? 'next' : 'stop';
     });
-    if (found.length > 0) return found[0];
+    if (found.length > 0 || isChosen(task)) return found[0] ?? task.fence;
     const detail = `no attempt ${attempt ?? `with fence ${attemptFence}`} of task ${task.id} is kept; it has had ${task.attempt}`;
     throw new QuorateError(failure('not_found', detail, { gaps: this.gaps }));
   }
