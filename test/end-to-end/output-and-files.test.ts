@@ -112,14 +112,8 @@ describe('end to end: output and files', function () {
     const refused = await run('spaced', 'echo a > "$QUORATE_FILES_DIR/my report"');
 
     expect((await cli(2, 'file', 'quick', 'log.txt')).stdout).to.equal('why\n');
-    expect(refused.error).to.include(
-      `${join(
-        folder,
-        readdirSync(folder)
-          .filter((name) => name.startsWith('quorate-files'))
-          .join(),
-      )} stays: no file can be named "my report"`,
-    );
+    const left = readdirSync(folder).filter((name) => name.startsWith('quorate-files'));
+    expect(refused.error).to.include(`${join(folder, left.join())} stays: invalid_argument: no file can be named "my report"`);
   });
 
   it('has all that at every node after a restart, and the last words of a worker that was killed', async () => {
