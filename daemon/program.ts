@@ -19,6 +19,7 @@ const groups: Groups = {
   'Organize work:': {
     batch: async () => (await import('./commands/batch/batch.ts')).addBatchCommands,
     flow: async () => (await import('./commands/task/flow.ts')).addFlowCommands,
+    step: async () => (await import('./commands/step/step.ts')).addStepCommands,
     queue: async () => (await import('./commands/queue/queue.ts')).addQueueCommands,
     route: async () => (await import('./commands/route.ts')).addRouteCommands,
     schedule: async () => (await import('./commands/schedule.ts')).addScheduleCommands,

@@ -41,12 +41,13 @@ import time
 import traceback
 import uuid
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Coroutine, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
-from datetime import datetime
+from contextvars import ContextVar
+from datetime import datetime, timedelta
 from functools import partial
 from itertools import accumulate
-from typing import Any, Callable
+from typing import Any, Callable, NoReturn
 from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
 __all__ = [
@@ -56,9 +57,11 @@ __all__ = [
     "Context",
     "Fatal",
     "NoResultError",
+    "Paused",
     "QuorateError",
     "Record",
     "Retry",
+    "Step",
     "Worker",
     "WorkerUnavailableError",
 ]
@@ -77,6 +80,12 @@ _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
     *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
 )
+_STEPS_CAPABILITY = "quorate.steps"
+_NAME = "^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$"
+_SECONDS_IN = {"ms": 0.001, "s": 1, "min": 60, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
+_MAX_CAPABILITIES = 64
+_MAX_VALUE_LENGTH = 256 * 1024
+_MAX_WAIT = 365 * 86400
 _MAX_BODY_BYTES = 1024 * 1024
 _MAX_PAYLOAD_BYTES = 256 * 1024
 _MAX_OUTPUT_BYTES = 64 * 1024
@@ -95,6 +104,8 @@ _TRANSFER = 60.0
 _LONGEST_ANSWER = 86400.0
 # Time for which a result is offered to a cluster that doesn't answer, unless the lease is longer.
 _REPORT = 60.0
+# Time for which a step waits for room in the cluster.
+_ROOM = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
 _PATIENCE = 10.0
 # Time for which a worker that stops waits for the cluster to take its tasks back.
@@ -157,6 +168,10 @@ class WorkerUnavailableError(Exception):
     def __init__(self, reason: str, retry_after: float | str | None = None) -> None:
         super().__init__(reason)
         self.reason, self.retry_after = reason, retry_after
+
+
+class Paused(BaseException):
+    """Ends a run of a handler at a wait, a failed step or a used-up budget. Catching it changes nothing."""
 
 
 # Errors that a handler raises on purpose.
@@ -481,6 +496,22 @@ class Client:
     def cancel(self, id: str) -> Record:
         return self.request("DELETE", _path("tasks", id))
 
+    def retry(self, id: str, *, from_step: str | None = None) -> Record:
+        """Requeues a task that has failed. With `from_step`, it forgets that step and all later ones."""
+        return self.request("POST", _path("tasks", id, "/retry"), None if from_step is None else {"from": from_step})
+
+    def signal(self, id: str, name: str, value: Any = None) -> Record:
+        """Sends a signal to an unfinished task, which keeps it until it waits for it."""
+        return self.request("POST", _path("tasks", id, f"/signals/{quote(name, safe='')}"), {"value": value})
+
+    def steps(self, id: str) -> Record:
+        """Returns the saved steps as `["items"]`, with `saved`, `wait`, `signals` and `children`."""
+        return self.request("GET", _path("tasks", id, "/steps"))
+
+    def set_budget(self, id: str, budget: dict[str, float]) -> Record:
+        """Changes the budget of a task and its children, for example to `{"usd": 10}`."""
+        return self.request("PUT", _path("tasks", id, "/budget"), {"budget": budget})
+
     def rerun(self, id: str, **fields: Any) -> Record:
         """Submits a copy of a task, also of an archived one, with a new id. `fields` replace its own."""
         task = self.task(id)
@@ -666,6 +697,8 @@ class AsyncClient:
 
     request, submit, submit_all = _twin(Client.request), _twin(Client.submit), _twin(Client.submit_all)
     task, cancel = _twin(Client.task), _twin(Client.cancel)
+    retry, signal = _twin(Client.retry), _twin(Client.signal)
+    steps, set_budget = _twin(Client.steps), _twin(Client.set_budget)
     output, file = _twin(Client.output), _twin(Client.file)
     submit_batch, batch = _twin(Client.submit_batch), _twin(Client.batch)
     retry_batch, cancel_batch = _twin(Client.retry_batch), _twin(Client.cancel_batch)
@@ -750,6 +783,9 @@ class Context:
 
     `fence` rises with every assignment. Pass it to the systems that the task writes to, so that they can refuse an
     earlier holder. `traceparent`, `baggage` and `correlation` may be None.
+
+    A handler always starts at its top, and a step or wait whose name is saved returns its value at once. A wait without
+    an outcome raises `Paused`. An `async def` handler awaits these calls. `saved` is the checkpoint, or None.
     """
 
     def __init__(self, claimed: dict[str, Any], ttl: float, nodes: _Nodes | None = None) -> None:
@@ -758,6 +794,7 @@ class Context:
         self.traceparent: str | None = claimed.get("traceparent")
         self.baggage: str | None = claimed.get("baggage")
         self.correlation: str | None = claimed.get("correlation")
+        self.saved: Any = None
         self._task = Record({"id": claimed["taskId"], "queue": "default", "after": [], **claimed})
         self._lease: float = claimed["leaseMs"] / 1000
         # The cluster takes all tasks of an agent that is silent for its ttl.
@@ -767,27 +804,67 @@ class Context:
         self._looked: float | None = None
         self._woke: float | None = None
         self._times_out: float = _now() + claimed.get("attemptTimeoutMs", math.inf) / 1000
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._why: str | None = None
         self._has_returned = self._is_reported = False
         self._on_stop: Callable[[], object] = lambda: None
         self._news: dict[str, Any] = {}
         self._output, self._has_news = _Output(), False
         self._nodes = nodes
+        self._steps = _Steps(self)
 
     @property
     def cancelled(self) -> bool:
-        """True after a cancel, a timeout, a lost lease, or a stop of the worker. The result is then ignored."""
+        """True after a cancel, a timeout, a lost lease, a wait, or a stop of the worker. The result is then ignored."""
         # Looks at the clock itself, because a process that was frozen runs its handlers before it renews anything.
         if self._has_lapsed():
             self._stop("lost")
         if _now() >= self._times_out and not self._has_returned:
             self._stop("timed out")
+        if self._steps.has_paused:
+            self._stop("paused")
         return self._why is not None
 
-    def sleep(self, seconds: float) -> bool:
-        """Sleeps, but no longer than until `cancelled`. Returns True if it has slept for the whole time."""
-        end = _now() + seconds
+    def step(self, name: str, run: Callable[..., Any]) -> Any:
+        """Calls `run`, with a `Step` if it needs an argument, and returns its value once that is saved as JSON.
+
+        `Fatal` is saved too, and raised in each run. Any other exception ends the attempt, and can't be caught.
+        """
+        return _for_caller(self._steps.step(name, run))
+
+    def save(self, value: Any, *, stay: bool = False) -> Any:
+        """Replaces the task's one checkpoint. With `stay`, the task prefers this agent after a wait or a restart."""
+        return _for_caller(self._steps.save(value, stay))
+
+    def wait_for(
+        self, name: str, signals: str | Sequence[str] | None = None, *, timeout: float | str | timedelta | None = None
+    ) -> Any:
+        """Returns `name` and `value` of the oldest such signal, by default the step's own. None after the timeout."""
+        return _for_caller(self._steps.wait_for(name, name if signals is None else signals, timeout))
+
+    def ask(self, name: str, question: str) -> Any:
+        """Returns a person's answer. Raises `Fatal` if the question is cancelled."""
+        return _for_caller(self._steps.ask(name, question))
+
+    def spawn(self, name: str, tasks: Iterable[dict[str, Any]], *, detached: bool = False) -> Any:
+        """Submits all children or none, and returns their ids. Unless `detached`, they end with their parent."""
+        return _for_caller(self._steps.spawn(name, tasks, detached))
+
+    def join(self, name: str, spawns: str | Sequence[str], *, first: bool = False) -> Any:
+        """Returns `id`, `state`, and `result` or `error` for each child of these spawns, once all have ended.
+
+        With `first`, the list has only the first success, if there is one, and the others are cancelled.
+        """
+        return _for_caller(self._steps.join(name, spawns, first))
+
+    def sleep(self, name: str | float | None = None, seconds: float | str | timedelta | None = None) -> Any:
+        """With a name it is a wait, which holds no slot: `ctx.sleep("cool-off", "1h")`.
+
+        With seconds alone it blocks, but no longer than until `cancelled`, and returns True after the whole time.
+        """
+        if isinstance(name, str):
+            return _for_caller(self._steps.sleep(name, seconds))
+        end = _now() + _seconds_of(seconds if name is None else name)
         while not self.cancelled and _now() < end:
             time.sleep(max(0.0, min(_LOOK, end - _now())))
         return not self.cancelled
@@ -830,6 +907,11 @@ class Context:
                 if not error.is_temporary or _now() >= end or not self.sleep(_pause(failures)):
                     raise
 
+    @property
+    def _has_outcome(self) -> bool:
+        """False after a stop from outside, which replaces whatever the handler has come to."""
+        return self._why in (None, "paused")
+
     def _has_lapsed(self) -> bool:
         """After a pause of this process the cluster is asked first, because it may have stood still too."""
         with self._lock:
@@ -850,7 +932,8 @@ class Context:
             if why == "released" and self._has_returned:
                 return
             is_first, self._why = self._why is None, self._why or why
-        if is_first:
+        # A handler that has paused is unwinding, and a cancel would break into its `finally`.
+        if is_first and why != "paused":
             self._on_stop()
 
     def _renew(self, nodes: _Nodes) -> bool:
@@ -885,16 +968,330 @@ class Context:
     def _send_last_output(self, nodes: _Nodes) -> None:
         """The report ends the fence under which output has to be sent. If time runs out, only the end is sent."""
         end = _now() + _PATIENCE
-        while self._output.is_behind and self._why in (None, "cancelled") and _now() < end and self._renew(nodes):
+        kept = (None, "paused", "cancelled")
+        while self._output.is_behind and self._why in kept and _now() < end and self._renew(nodes):
             pass
         with self._lock:
             self._output.drop_head()
-        while self._output and not self._renew(nodes) and self._why is None and _now() < end:
+        while self._output and not self._renew(nodes) and self._has_outcome and _now() < end:
             time.sleep(_LOOK)
 
     def _is_due(self) -> bool:
         pause = min(self._lease / 3, self._ttl / 4, 0.25 if self._output else 1.0 if self._has_news else math.inf)
         return self._must_renew or _now() - self._renewed >= pause
+
+
+class Step:
+    """The argument of a step's function. A step runs again if its worker dies before the save, with the same `key`."""
+
+    def __init__(self, ctx: Context, name: str) -> None:
+        self.name, self._ctx = name, ctx
+        self.key = f"{ctx._task.id}/{ctx._task.created_index}/{ctx._task.get('rewinds', 0)}/{name}"
+
+    def spend(self, **amounts: float) -> None:
+        """Adds to the attempt's usage, which is saved with the step: `step.spend(usd=0.02)`."""
+        if any(amount < 0 for amount in amounts.values()):
+            raise ValueError(f"usage {amounts} is not valid; no amount may be negative")
+        with self._ctx._lock:
+            before = self._ctx._news.get("usage", {})
+            self._ctx.usage(**{unit: before.get(unit, 0) + float(amount) for unit, amount in amounts.items()})
+
+
+# The step whose function is running.
+_enclosing: ContextVar[Step | None] = ContextVar("quorate_step", default=None)
+
+
+class _Steps:
+    """The steps of one run. A call returns what is saved under its name, or ends the run.
+
+    So no handler takes a branch that its next run would not take. The coroutines suspend only in an event loop, so they
+    serve plain handlers too.
+    """
+
+    def __init__(self, ctx: Context) -> None:
+        self._ctx = ctx
+        # The verb and the body with which the run ends, whatever its handler does from now on.
+        self.report: tuple[str, dict[str, Any]] | None = None
+        self._saved: dict[str, dict[str, Any]] = {}
+        self._names: set[str] = set()
+        # Steps and checkpoints from their start to their save.
+        self._open = 0
+        self._checkpoints = 0
+        # The cluster's answer to the newest save.
+        self._next = "continue"
+
+    @property
+    def has_paused(self) -> bool:
+        return self.report is not None and self._open == 0
+
+    def load(self) -> None:
+        ctx = self._ctx
+        if ctx._task.get("steps") or ctx._task.get("hasCheckpoint"):
+            answer = self._insist("GET", _path("tasks", ctx._task.id, f"/steps?fence={ctx.fence}"))
+            self._saved, ctx.saved = {step["name"]: step for step in answer["items"]}, answer.get("saved")
+            if ctx.cancelled:
+                raise Paused
+
+    async def step(self, name: str, run: Callable[..., Any]) -> Any:
+        return await self._once(name, "run", partial(self._run, name, run))
+
+    async def save(self, value: Any, stay: bool) -> None:
+        async with self._opened():
+            with self._ctx._lock:
+                seq = self._checkpoints = self._checkpoints + 1
+            value = _after_json("the checkpoint", value)
+            await self._write("the checkpoint", "checkpoint", value=value, seq=seq, stay=stay)
+            self._ctx.saved = value
+            # The step around it is paid for, so that is saved first.
+            if self._next != "continue" and self._enclosing_step() is None:
+                self._pause("release", {})
+
+    async def sleep(self, name: str, seconds: object) -> None:
+        await self._wait(name, "sleep", lambda: {"ms": _wait_ms(seconds)})
+
+    async def wait_for(self, name: str, signals: str | Sequence[str], timeout: object) -> Record | None:
+        def terms() -> dict[str, Any]:
+            return _fields(signals=_names(signals), ms=None if timeout is None else _wait_ms(timeout))
+
+        found = await self._wait(name, "signal", terms)
+        return found and Record(found)
+
+    async def spawn(self, name: str, tasks: Iterable[dict[str, Any]], detached: bool) -> list[str]:
+        async def submit() -> dict[str, Any]:
+            with _fatal_if_invalid(f"step {name}"):
+                bodies = [_fields(**task) for task in tasks]
+            answer = await self._write(f"step {name}", "children", name=name, tasks=bodies, detached=detached)
+            return {"value": answer.ids}
+
+        return await self._once(name, "spawn", submit)
+
+    async def join(self, name: str, spawns: str | Sequence[str], first: bool) -> list[Record]:
+        ends = await self._wait(name, "join", lambda: {"join": _names(spawns), "first": bool(first)})
+        return [Record(end) for end in ends]
+
+    async def ask(self, name: str, question: str) -> Any:
+        async with self._opened():
+            if not isinstance(question, str) or not question:
+                raise Fatal("ask takes a name and a question")
+        task = {"type": "question", "title": _text(question, 256), "payload": question, "requires": ["person"]}
+        await self.spawn(name, [task], False)
+        [answer] = await self.join(f"{name}:answer", name, False)
+        if answer.state != "succeeded":
+            raise Fatal(f"step {name} got no answer: its question is {answer.state}")
+        if "omitted" in answer:
+            answer = await _beside_loop(partial(self._insist, "GET", _path("tasks", answer.id)))
+        return answer.result
+
+    async def _wait(self, name: str, kind: str, terms: Callable[[], dict[str, Any]]) -> Any:
+        def begin() -> NoReturn:
+            with _fatal_if_invalid(f"step {name}"):
+                body = {"name": name, **terms()}
+            self._pause("wait", body)
+
+        return await self._once(name, kind, begin)
+
+    async def _once(self, name: str, kind: str, make: Callable[[], Awaitable[dict[str, Any]]]) -> Any:
+        """The value that is saved under the name. If there is none, `make` saves one."""
+        if outer := self._enclosing_step():
+            raise Fatal(f"step {name} is inside step {outer}; call it before or after that one")
+        async with self._opened():
+            step = self._take(name, kind)
+            if step is None:
+                # A wait costs nothing, so it may always begin.
+                if kind in ("run", "spawn") and (self.report or self._next != "continue" or self._ctx.cancelled):
+                    self._pause("release", {})
+                step = await make()
+        if "error" in step:
+            raise Fatal(step["error"])
+        return step["value"]
+
+    def _take(self, name: str, kind: str) -> dict[str, Any] | None:
+        """Uses up the name, and returns its saved step."""
+        if not isinstance(name, str) or not re.fullmatch(_NAME, name):
+            raise Fatal(f"the name of a step must match {_NAME}: {name!r}")
+        with self._ctx._lock:
+            if name in self._names:
+                raise Fatal(f"step {name} occurs twice in one run; in a loop, add a number to its name")
+            self._names.add(name)
+        saved = self._saved.get(name)
+        if saved is not None and saved["kind"] != kind:
+            raise Fatal(f"step {name} was saved as a {saved['kind']}, and is now a {kind}; give it a new name")
+        return saved
+
+    def _enclosing_step(self) -> str | None:
+        step = _enclosing.get()
+        return step.name if step is not None and step._ctx is self._ctx else None
+
+    async def _run(self, name: str, run: Callable[..., Any]) -> dict[str, Any]:
+        if not callable(run):
+            raise Fatal(f"step {name} needs a function: ctx.step(name, lambda step: …)")
+        step, began = Step(self._ctx, name), _now()
+        outside = _enclosing.set(step)
+        try:
+            value = run(step) if _needs_argument(run) else run()
+            if inspect.isawaitable(value):
+                value = await value if _is_in_loop() else asyncio.run(_without_exit(value))
+        except Fatal as error:
+            # After a stop, the error may only say that the step was interrupted.
+            if self._ctx.cancelled:
+                raise
+            end = {"error": _report_of(error)[1]["error"]}
+        else:
+            end = {"value": _after_json(f"step {name}", value)}
+        finally:
+            _enclosing.reset(outside)
+        await self._write(f"step {name}", "steps", name=name, ms=round(1000 * (_now() - began)), **end)
+        return end
+
+    async def _write(self, what: str, verb: str, **fields: Any) -> Record:
+        ctx = self._ctx
+        body = {"fence": ctx.fence, **fields, **_fields(usage=ctx._news.get("usage"))}
+        try:
+            with _fatal_if_invalid(what):
+                data = _json_body(body)
+            answer = await _beside_loop(partial(self._insist, "POST", _path("tasks", ctx._task.id, f"/{verb}"), data))
+        except QuorateError as error:
+            raise (Retry if error.is_temporary else Fatal)(f"{what} can't be saved: {error.detail}") from error
+        self._next = answer.next
+        if answer.next == "cancel":
+            ctx._stop("cancelled")
+        return answer
+
+    def _insist(self, method: str, path: str, body: bytes | None = None) -> Record:
+        """Repeats a request for as long as the attempt lasts, because a step's effect has happened."""
+        ctx, room_ends, failures = self._ctx, _now() + _ROOM, 0
+        if ctx._nodes is None:
+            raise RuntimeError("only the context that a worker has made has steps")
+        while True:
+            try:
+                return ctx._nodes.ask(method, path, body)
+            except QuorateError as error:
+                if error.code == "stale_fence":
+                    ctx._stop("lost")
+                if not error.is_temporary or ctx._is_reported or (error.status == 429 and _now() >= room_ends):
+                    raise
+            failures += 1
+            time.sleep(_pause(failures))
+
+    @contextlib.asynccontextmanager
+    async def _opened(self) -> AsyncIterator[None]:
+        """Keeps the run from ending during a call. An error of the call ends it afterwards."""
+        ctx = self._ctx
+        with ctx._lock:
+            self._open += 1
+        try:
+            try:
+                if "steps" not in ctx._task:
+                    raise Retry("steps need state version 6: upgrade every node, then run quorate upgrade finish")
+                yield
+            except Exception as error:
+                if self._enclosing_step():
+                    raise
+                self._pause(*_logged_report_of(error, ctx))
+            finally:
+                with ctx._lock:
+                    self._open -= 1
+        except Paused:
+            # asyncio would cancel the other open steps as the handler unwinds. Threads go on by themselves.
+            while _is_in_loop() and not ctx.cancelled:
+                await asyncio.sleep(_LOOK)
+            raise
+
+    def _pause(self, verb: str, body: dict[str, Any]) -> NoReturn:
+        """Of several reasons, a failure outranks a wait, and a wait a plain release."""
+        with self._ctx._lock:
+            first, before = self.report or ("release", {})
+            if first == verb == "wait":
+                both = f"the waits {before['name']} and {body['name']} are open at once"
+                self.report = _report_of(Fatal(f"{both}; call one after the other, or give wait_for or join a list"))
+            elif not before or (first == "wait" and body):
+                self.report = verb, body
+        raise Paused
+
+
+def _is_in_loop() -> bool:
+    try:
+        return asyncio.get_running_loop().is_running()
+    except RuntimeError:
+        return False
+
+
+def _for_caller(call: Coroutine[Any, Any, Any]) -> Any:
+    """In an event loop, returns the call for its caller to await. Elsewhere, runs it and returns its value."""
+    if _is_in_loop():
+        return call
+    try:
+        call.send(None)
+    except StopIteration as end:
+        return end.value
+    raise AssertionError("a step suspends only in an event loop")
+
+
+async def _beside_loop(job: Callable[[], Record]) -> Record:
+    """Keeps a request from blocking the event loop, if there is one. Long steps may fill the loop's own threads."""
+    if not _is_in_loop():
+        return job()
+    thread = ThreadPoolExecutor(1, "quorate")
+    try:
+        return await asyncio.wrap_future(thread.submit(job))
+    finally:
+        thread.shutdown(wait=False)
+
+
+def _needs_argument(function: Callable[..., Any]) -> bool:
+    # Some built-in functions, such as `time.time`, have no signature.
+    with contextlib.suppress(ValueError):
+        try:
+            inspect.signature(function).bind()
+        except TypeError:
+            return True
+    return False
+
+
+@contextlib.contextmanager
+def _fatal_if_invalid(what: str) -> Iterator[None]:
+    """An argument that is not valid would be the same in every attempt."""
+    try:
+        yield
+    except (TypeError, ValueError, RecursionError) as error:
+        raise Fatal(f"{what} can't be saved: {error}") from error
+
+
+def _after_json(what: str, value: Any) -> Any:
+    """The value as later runs get it: a tuple is a list, and 2.0 is 2."""
+
+    def number(text: str) -> float:
+        return int(text[:-2]) if text.endswith(".0") else float(text)
+
+    with _fatal_if_invalid(what):
+        text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+        if (length := len(text.encode("utf-16-le")) // 2) > _MAX_VALUE_LENGTH:
+            raise ValueError(f"the value has {length} characters of JSON; the limit is {_MAX_VALUE_LENGTH}")
+        return json.loads(text, parse_float=number)
+
+
+def _names(given: str | Sequence[str]) -> list[str]:
+    names = [given] if isinstance(given, str) else list(given)
+    if not all(isinstance(name, str) and re.fullmatch(_NAME, name) for name in names):
+        raise ValueError(f"each of {names} must match {_NAME}")
+    return names
+
+
+def _seconds_of(span: Any) -> float:
+    """Reads a number, a timedelta, or a text such as 1h30m."""
+    if not isinstance(span, str):
+        return span.total_seconds() if isinstance(span, timedelta) else float(span)
+    part = rf"(\d+(?:\.\d+)?) *({'|'.join(_SECONDS_IN)}) *"
+    if not re.fullmatch(f"({part})+", span):
+        raise ValueError(f"its time is {span!r}; give seconds, or a text such as 90s or 3d")
+    return sum(float(amount) * _SECONDS_IN[unit] for amount, unit in re.findall(part, span))
+
+
+def _wait_ms(span: object) -> int:
+    """A time that has passed is 0."""
+    if span is not None and (seconds := _seconds_of(span)) <= _MAX_WAIT:
+        return math.ceil(1000 * max(seconds, 0))
+    raise ValueError(f"its time is {span}; give one of up to {_MAX_WAIT // 86400} days")
 
 
 Handler = Callable[[Record, Context], Any]
@@ -922,6 +1319,9 @@ class Worker:
         self.name = name or f"python-{re.sub(r'[^A-Za-z0-9-]', '', socket.gethostname())[:64]}-{os.getpid()}"
         self._nodes = _Nodes(endpoints, token, tls)
         self._concurrency = concurrency
+        # An agent with all the capabilities that it may have does without steps.
+        if isinstance(capabilities, (list, tuple)) and len(capabilities) < _MAX_CAPABILITIES:
+            capabilities = list(dict.fromkeys([*capabilities, _STEPS_CAPABILITY]))
         self._registration = _fields(capabilities=capabilities, concurrency=concurrency, **registration)
         self._handlers: dict[str, Handler] = {}
         self._generation, self._interval = 0, 1.0
@@ -934,13 +1334,19 @@ class Worker:
         self._drain_ends = self._grace_ends = self._signalled = math.inf
         self._error: Exception | None = None
 
-    def on(self, type: str) -> Callable[[Handler], Handler]:
-        """Makes a function the handler of a type of tasks, or with "*" of all others. It returns the result."""
+    def on(self, type: str, *, payload: Callable[[Any], Any] | None = None) -> Callable[[Handler], Handler]:
+        """Makes a function the handler of a type of tasks, or with "*" of all others. It returns the result.
+
+        `payload` checks a payload and returns what the handler gets, like `Order.model_validate` of Pydantic. If it
+        raises an exception, the task is dead.
+        """
         if not isinstance(type, str):
             raise TypeError('name the type of the tasks: @worker.on("review")')
+        if payload is not None and not callable(payload):
+            raise TypeError("payload must be a function that checks a payload, and returns it")
 
         def add(handler: Handler) -> Handler:
-            self._handlers[type] = handler
+            self._handlers[type] = handler if payload is None else partial(_with_checked_payload, payload, handler)
             return handler
 
         return add
@@ -1162,6 +1568,9 @@ class Worker:
 
         def handle() -> None:
             outcome.append(self._handle(ctx))
+            # Steps in other threads are saved before a wait.
+            while ctx._steps.report and not ctx.cancelled:
+                time.sleep(_LOOK)
             ctx._has_returned = True
 
         try:
@@ -1180,11 +1589,11 @@ class Worker:
                 end = _now() + _PATIENCE
                 while handler.is_alive() and _now() < min(end, self._patience_ends):
                     # Otherwise the key of a cancelled task would go to the next one while its handler runs.
-                    if ctx._why == "cancelled" and ctx._is_due():
+                    if ctx._why in ("cancelled", "paused") and ctx._is_due():
                         ctx._renew(self._nodes)
                     handler.join(_LOOK)
-            if ctx._why is None:
-                verb, body = outcome[0]
+            if ctx._has_outcome:
+                verb, body = ctx._steps.report or outcome[0]
             elif ctx._why == "cancelled":
                 verb, body = "fail", {"error": "cancelled", "retryable": False}
             elif ctx._why == "timed out":
@@ -1207,6 +1616,7 @@ class Worker:
         task = Record(ctx._task)
         try:
             task["after"] = [self._with_result(before, ctx) for before in task.after]
+            ctx._steps.load()
             result = self._handlers.get(task.type, self._handlers.get("*"))(task, ctx)  # type: ignore[misc]
             return "complete", {
                 "result": self._await(_until_stopped(result, ctx)) if inspect.isawaitable(result) else result
@@ -1215,9 +1625,7 @@ class Worker:
             # `asyncio.run` cancels all that still runs when its program ends.
             if self._is_stopping and isinstance(error, CancelledError):
                 ctx._stop("released")
-            if not isinstance(error, _MEANT) and ctx._why is None:
-                _log.exception("attempt %d of task %s failed", ctx.attempt, ctx._task.id)
-            return _report_of(error)
+            return ctx._steps.report or _logged_report_of(error, ctx)
 
     def _with_result(self, before: dict[str, Any], ctx: Context) -> dict[str, Any]:
         """Reads the result of a predecessor if it didn't fit into the claim. If that is refused, it stays `omitted`."""
@@ -1249,6 +1657,8 @@ class Worker:
             except QuorateError as error:
                 if verb == "complete" and error.status in (400, 413) and not error.is_temporary:
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
+                if verb == "wait" and error.code in ("invalid_argument", "step_conflict"):
+                    return self._refuse(ctx, f"step {body['name']} can't be saved: {error.detail}")
                 if error.code in ("invalid_argument", "upgrade_unfinished") and body.keys() & {"stack", "rest"}:
                     return self._report(ctx, "fail", _plain_failure(body))
                 if not error.is_temporary or _now() >= end:
@@ -1260,7 +1670,7 @@ class Worker:
             failures += 1
             time.sleep(_pause(failures))
             # A node whose disk is full takes no result, but keeps the task for this agent.
-            if ctx._why is None and ctx._is_due():
+            if ctx._has_outcome and ctx._is_due():
                 ctx._renew(self._nodes)
 
     def _refuse(self, ctx: Context, why: str) -> None:
@@ -1322,6 +1732,21 @@ async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
         return await running
     finally:
         watching.cancel()
+
+
+def _with_checked_payload(check: Callable[[Any], Any], handler: Handler, task: Record, ctx: Context) -> Any:
+    try:
+        checked = check(task.payload)
+    except Exception as error:
+        raise Fatal(f"payload: {type(error).__name__}: {error}") from error
+    # A function that only checks returns nothing.
+    return handler(task if checked is None else Record(task, payload=checked), ctx)
+
+
+def _logged_report_of(error: BaseException, ctx: Context) -> tuple[str, dict[str, Any]]:
+    if not isinstance(error, _MEANT) and ctx._why is None:
+        _log.error("attempt %d of task %s failed", ctx.attempt, ctx._task.id, exc_info=error)
+    return _report_of(error)
 
 
 def _report_of(error: BaseException) -> tuple[str, dict[str, Any]]:

@@ -1,5 +1,5 @@
 import { weightOfJson } from '../core/json-text.ts';
-import { stepsCapability } from '../core/steps.ts';
+import { stepsCapability, withoutSteps } from '../core/steps.ts';
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
 import { restAt } from '../registry/agent.ts';
@@ -114,7 +114,7 @@ export function agentView(
     id,
     generation,
     // Programs of earlier releases compare them with those that they gave their workers.
-    capabilities: capabilities.filter((name) => name !== stepsCapability),
+    capabilities: withoutSteps(capabilities),
     steps: capabilities.includes(stepsCapability) || undefined,
     swarms,
     status,

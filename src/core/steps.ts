@@ -5,6 +5,9 @@ import { type Cell, drawnId } from './cell.ts';
 /** An agent with this capability reads a task's saved steps before it works. No other gets such a task. */
 export const stepsCapability = 'quorate.steps';
 
+/** Capabilities or needs as their user gave them. */
+export const withoutSteps = (names: readonly string[]): string[] => names.filter((name) => name !== stepsCapability);
+
 /** A `run` has a value of the handler, and a `spawn` the ids of its children. The others are waits that have ended. */
 export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join'] as const;
 export type StepKind = (typeof stepKinds)[number];

@@ -51,7 +51,12 @@ export function partOfOutcome(outcome: ToolOutcome, part: number): ToolOutcome {
 function fitting(value: unknown, roomBytes: number, field: string, omissions: Omission[]): unknown {
   if (jsonBytesOf(value) <= roomBytes) return value;
   // Half of a user's value could be taken for all of it.
-  if (typeof value !== 'object' || value === null || /\b(payload|result|outcome)$/.test(field) || roomBytes < maxDataBytes / 8) {
+  if (
+    typeof value !== 'object' ||
+    value === null ||
+    /\b(payload|result|outcome|saved|value)$/.test(field) ||
+    roomBytes < maxDataBytes / 8
+  ) {
     omissions.push(omissionOf(field, value));
     return undefined;
   }

@@ -6,6 +6,7 @@ import { asBuffer, bytesType } from '../core/bytes.ts';
 import { type Asker, type McpCluster, segment, unless } from './cluster.ts';
 import { workPath } from './standing.ts';
 import { noteAt } from './tools/notes.ts';
+import { needsField } from './tools/work.ts';
 
 const json = 'application/json';
 
@@ -50,7 +51,7 @@ export async function readResource(ask: Asker, uri: string): Promise<Content | u
     return note && { uri, mimeType: 'text/plain', text: note.text };
   }
   if (kind === 'files') return await readFile(ask, uri, name).catch(missing);
-  const found = await ask.get(z.unknown(), pathOf(kind, name)).catch(missing);
+  const found = await ask.get(z.looseObject({ requires: needsField.optional() }), pathOf(kind, name)).catch(missing);
   return found === undefined ? undefined : { uri, mimeType: json, text: JSON.stringify(found) };
 }
 

@@ -27,6 +27,8 @@ const heldSchema = pickFields(
   'progress',
   'needs',
   'swarm',
+  'steps',
+  'hasCheckpoint',
 ).extend({
   queue: z.string().default('default'),
   after: z.array(z.looseObject({ id: z.string(), omitted: z.boolean().optional() })).default([]),

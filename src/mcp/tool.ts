@@ -129,9 +129,11 @@ function argumentsOf<Input extends z.ZodObject>(schema: Input, input: unknown): 
 
 // The routes check the rest. Patterns would cost every session tokens.
 const id = z.string().min(1).max(128);
+/** The most capabilities of an agent. */
+export const maxToolIds = 64;
 export const toolFields = {
   id,
-  ids: z.array(id).max(64),
+  ids: z.array(id).max(maxToolIds),
   limit: z.int().min(1).max(100).optional(),
   part: z.number().optional(),
   seconds: z.int().min(0).max(300).optional(),

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../core/errors.ts';
-import { type McpTool, toolFields } from './tool.ts';
+import { maxToolIds, type McpTool, toolFields } from './tool.ts';
 import { colleaguesTool, joinTool } from './tools/agents.ts';
 import { finishTool, reportTool, takeWorkTool } from './tools/holding.ts';
 import { notesTool, writeNoteTool } from './tools/notes.ts';
@@ -49,7 +49,7 @@ export function toolView(each: McpTool, usesHandles: boolean): Readonly<Record<s
   schemas.set(each, schema);
   const hasMe = usesHandles && each !== joinTool;
   const required = [...(schema.required ?? []), ...(hasMe && needsAgent === true ? ['me'] : [])];
-  const properties = { ...schema.properties, ...(hasMe ? { me: { type: 'string', description: 'from join' } } : {}) };
+  const properties = { ...schema.properties, ...(hasMe ? { me: { type: 'string' } } : {}) };
   return {
     name,
     description,
@@ -62,6 +62,9 @@ export function toolView(each: McpTool, usesHandles: boolean): Readonly<Record<s
 function shorten(schema: z.core.JSONSchema.BaseSchema): void {
   delete schema.minLength;
   if (schema.maxLength === toolFields.id.maxLength) delete schema.maxLength;
+  if (schema.minItems === 1) delete schema.minItems;
+  if (schema.maxItems === maxToolIds) delete schema.maxItems;
+  delete schema.pattern;
   delete schema.propertyNames;
   if (schema.additionalProperties === false) delete schema.additionalProperties;
 }

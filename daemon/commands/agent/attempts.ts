@@ -4,14 +4,19 @@ import { type TaskContext, type WorkerTask, WorkerUnavailableError } from '../..
 import { messageOf } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { withAttachments } from './attachments.ts';
-import { type Attempt, ExitError, type Job, type JobOf, unavailable, WorkerBrokenError } from './job.ts';
+import { CommandSteps } from './command-steps.ts';
+import { type Attempt, type Exit, ExitError, type Job, type JobOf, unavailable, WorkerBrokenError } from './job.ts';
 import { resultOf, type ResultRules } from './result.ts';
-import { type Printed, Subprocess, type SubprocessResult } from './subprocess.ts';
+import { withStepSocket } from './step-socket.ts';
+import { type Printed, Subprocess } from './subprocess.ts';
 import { TaskFiles } from './task-files.ts';
+import { type UsageMeter, usageMeterOf } from './usage-meter.ts';
 
 export interface AttemptsOptions {
   readonly jobOf: JobOf;
   readonly rules: ResultRules;
+  /** Commands may submit children. */
+  readonly maySpawn: boolean;
   readonly env: Environment;
   /** Aborted once the worker is told to stop. */
   readonly stop: AbortSignal;
@@ -19,6 +24,11 @@ export interface AttemptsOptions {
   readonly hurry: AbortSignal;
   /** Prints one line for people. */
   readonly log: (text: string) => void;
+}
+
+interface Run extends Attempt, UsageMeter {
+  /** Aborts at a wait or a failed step. The task is still held, and the reason is a text. */
+  readonly paused: AbortSignal;
 }
 
 /** Runs the command of each attempt. An attempt that doesn't succeed ends only when all its processes have. */
@@ -41,7 +51,18 @@ export class Attempts {
   }
 
   /** The handler of the worker's tasks. */
-  async run(task: WorkerTask, context: TaskContext): Promise<unknown> {
+  run(task: WorkerTask, context: TaskContext): Promise<unknown> {
+    const pause = new AbortController();
+    const running = this.#run(task, context, pause.signal);
+    // The next run may begin at once. So this one first ends its processes, and hands in its files and its usage.
+    context.onPause(async (why) => {
+      pause.abort(why);
+      await running.catch(() => {});
+    });
+    return running;
+  }
+
+  async #run(task: WorkerTask, context: TaskContext, paused: AbortSignal): Promise<unknown> {
     const { jobOf, log } = this.#options;
     const { signal } = context;
     const say = (text: string): void => log(`task ${task.id}  attempt ${context.attempt}  ${text}`);
@@ -49,21 +70,21 @@ export class Attempts {
       say(text);
       context.output(`quorate: ${text}\n`);
     };
-    const attempt = { task, context, note };
+    const attempt = { ...usageMeterOf(task), context, note, paused };
     try {
       const value = await this.#runWithFiles(await jobOf(attempt), attempt);
-      signal.throwIfAborted();
+      for (const each of [signal, paused]) each.throwIfAborted();
       say('done');
       return value;
     } catch (error) {
-      say(signal.aborted ? messageOf(signal.reason) : outcomeOf(error));
+      say(signal.aborted || paused.aborted ? messageOf(signal.reason ?? paused.reason) : outcomeOf(error));
       // The frames are this program's, and say nothing about the command.
       if (error instanceof Error) delete error.stack;
       throw error;
     }
   }
 
-  async #runWithFiles(job: Job, attempt: Attempt): Promise<unknown> {
+  async #runWithFiles(job: Job, attempt: Run): Promise<unknown> {
     const { task, context, note } = attempt;
     const omitted = task.after.filter((each) => each.omitted).map(({ id }) => id);
     if (omitted.length > 0) note(`the long results of ${omitted.join(', ')} are omitted; the worker's token needs the scope read for them`);
@@ -76,16 +97,34 @@ export class Attempts {
     };
     try {
       const env = { ...this.#options.env, ...about, ...files.env, ...job.env };
-      return await withAttachments(attempt, (folder) => this.#runCommand(job, { ...env, QUORATE_FILES_DIR: folder }, attempt));
+      return await withAttachments(attempt, (folder) => this.#runWithSteps(job, { ...env, QUORATE_FILES_DIR: folder }, attempt, files));
     } finally {
       const flaw = files.close();
       if (flaw !== undefined) this.#options.log(`task ${task.id}: its usage file is ignored: ${flaw}`);
     }
   }
 
-  async #runCommand(job: Job, env: Environment, { task, context, note }: Attempt): Promise<unknown> {
+  #runWithSteps(job: Job, env: Environment, attempt: Run, files: TaskFiles): Promise<unknown> {
+    const { task, context, spend } = attempt;
+    let command: Subprocess | undefined;
+    const errorOf = (exit: Exit['exit']): Error => {
+      const ended = { exit, stderr: command?.stderr };
+      if (this.#hasEndedWithWorker(ended)) return new WorkerBrokenError('the worker stops');
+      return job.errorOf?.(ended) ?? new ExitError(ended, task.id);
+    };
+    const steps = new CommandSteps({ context, spend, errorOf, maySpawn: this.#options.maySpawn, readUsage: () => files.readUsage() });
+    return withStepSocket(
+      (link) => steps.serve(link),
+      (path) => {
+        command = this.#start(job, { ...env, QUORATE_STEP_SOCKET: path, QUORATE_STEP_KEY: undefined }, context);
+        return this.#follow(command, job, attempt);
+      },
+    );
+  }
+
+  #start(job: Job, env: Environment, context: TaskContext): Subprocess {
     context.signal.throwIfAborted();
-    const command = new Subprocess({
+    return new Subprocess({
       command: job.command,
       stdin: job.stdin,
       env,
@@ -96,8 +135,11 @@ export class Attempts {
         job.onStderr?.(text);
       },
     });
+  }
+
+  async #follow(command: Subprocess, job: Job, { task, context, note, paused }: Run): Promise<unknown> {
     this.#running.add(command);
-    for (const each of [context.signal, job.stop]) each?.addEventListener('abort', () => command.kill(), { once: true });
+    for (const each of [context.signal, paused, job.stop]) each?.addEventListener('abort', () => command.kill(), { once: true });
     try {
       const ended = await command.result.catch((error: unknown) => {
         // A task's variable with a NUL would fail at every worker.
@@ -123,7 +165,7 @@ export class Attempts {
   }
 
   /** A service manager sends SIGTERM to the worker and its commands together. */
-  #hasEndedWithWorker({ exit }: SubprocessResult): boolean {
+  #hasEndedWithWorker({ exit }: Exit): boolean {
     const { stop, hurry } = this.#options;
     return hurry.aborted ? exit !== 0 : stop.aborted && (exit === 'SIGTERM' || exit === 128 + constants.signals.SIGTERM);
   }

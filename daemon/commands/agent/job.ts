@@ -13,8 +13,16 @@ export interface Job extends Pick<SubprocessOptions, 'command' | 'stdin'> {
   readonly leftovers: 'stay' | 'end';
   onStdout(text: string): void;
   onStderr?(text: string): void;
+  /** The error for an exit of the command or of one of its steps, if it is not always an `ExitError`. */
+  errorOf?(ended: Exit): Error;
   /** The bytes that become the result. @throws Error if the attempt has failed. */
   outputOf(ended: SubprocessResult): Printed;
+}
+
+/** An exit code or the name of a signal, and the end of stderr. */
+export interface Exit {
+  readonly exit: number | string;
+  readonly stderr: Printed | undefined;
 }
 
 export interface Attempt {
@@ -34,7 +42,8 @@ export class ExitError extends Error {
   /** Such as "exit 3". */
   readonly exit: string;
 
-  constructor({ exit, stderr: { bytes, droppedBytes } }: SubprocessResult, taskId: string) {
+  constructor({ exit, stderr }: Exit, taskId: string) {
+    const { bytes = Buffer.of(), droppedBytes = 0 } = stderr ?? {};
     const how = typeof exit === 'number' ? `exit ${exit}` : `exit by signal ${exit}`;
     const cut = droppedBytes === 0 ? '' : `[${droppedBytes} bytes of stderr are cut; \`quorate task output ${taskId}\` has more] `;
     const said = `${cut}${bytes.toString('utf8').trim()}`;
@@ -55,17 +64,23 @@ export const plainTextOf = (payload: unknown): string => (typeof payload === 'st
 
 export const shellJobs =
   ({ command, stdin, unavailableExits }: ShellChoice): JobOf =>
-  ({ task, context }) => ({
-    command,
-    stdin: stdin === 'text' ? plainTextOf(task.payload ?? '') : JSON.stringify(task.payload),
-    leftovers: 'stay',
-    onStdout: (text) => context.output(text),
-    outputOf(ended) {
-      if (ended.exit === 0) return ended.stdout;
+  ({ task, context }) => {
+    const errorOf = (ended: Exit): Error => {
       const error = new ExitError(ended, task.id);
-      throw unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message) : error;
-    },
-  });
+      return unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message) : error;
+    };
+    return {
+      command,
+      stdin: stdin === 'text' ? plainTextOf(task.payload ?? '') : JSON.stringify(task.payload),
+      leftovers: 'stay',
+      onStdout: (text) => context.output(text),
+      errorOf,
+      outputOf(ended) {
+        if (ended.exit === 0) return ended.stdout;
+        throw errorOf(ended);
+      },
+    };
+  };
 
 /** Gives a task back. It costs only the usage that was reported, and not its queue's reserve. */
 export function unavailable(task: WorkerTask, reason: string, retryAfterMs?: number): WorkerUnavailableError {

@@ -29,6 +29,7 @@ interface RunFlags extends RegisterFlags {
   readonly unavailableExit?: readonly number[];
   readonly types?: readonly string[];
   readonly queues?: readonly string[];
+  readonly allowSpawn?: boolean;
   readonly grace?: number;
 }
 
@@ -112,6 +113,7 @@ export function addRun(agent: Command, context: Context): void {
       'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
       durationFrom('0s', '7d'),
     )
+    .option('--allow-spawn', 'let commands submit tasks with `quorate step spawn`')
     .option('--budget <amounts>', 'stop claude or opencode when one attempt has used this much, such as usd=2,tokens=1M', attemptBudget)
     .option('--judge <command>', 'shell command to run for each vote of a capability opinion:KIND: vote on stdin, choice on stdout')
     .addOption(
@@ -125,7 +127,7 @@ export function addRun(agent: Command, context: Context): void {
 }
 
 async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
-  const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs } = flags;
+  const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs, allowSpawn: maySpawn = false } = flags;
   const { id = preset && `${preset}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}-${process.pid}` } = flags;
   if (id === undefined) throw usageError('the agent has no id', 'set --id');
   // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
@@ -149,6 +151,6 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   const { swarms, weight, ttl: ttlMs, role, group, concurrency = preset === undefined ? 4 : 1 } = flags;
   const agent = { id, capabilities, queues, concurrency, swarms, weight, ttlMs, role, group };
   const rules = { format: flags.stdout, kind: flags.result };
-  await forPeople(runCommands({ settings, agent, exec, rules, types, graceMs, judge, env, log }, context));
+  await forPeople(runCommands({ settings, agent, exec, rules, maySpawn, types, graceMs, judge, env, log }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -45,6 +45,7 @@ const watchdog = new Watchdog();
 export class Subprocess {
   /** Rejects if the command can't start. */
   readonly result: Promise<SubprocessResult>;
+  #stderr: (() => Printed) | undefined;
   #family: ProcessFamily | undefined;
   #ending: Promise<void> | undefined;
 
@@ -58,7 +59,7 @@ export class Subprocess {
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
     if (child.pid !== undefined) watchdog.watch((this.#family = new ProcessFamily(child.pid, mark)));
     const stdout = collect(child.stdout, maxStdoutBytes, onStdout);
-    const stderr = collect(child.stderr, maxStderrBytes, onStderr);
+    const stderr = (this.#stderr = collect(child.stderr, maxStderrBytes, onStderr));
     // A command that doesn't read stdin may close it early.
     child.stdin?.on('error', () => {});
     child.stdin?.end(`\n${stdin}`);
@@ -76,6 +77,11 @@ export class Subprocess {
       child.once('error', reject);
       child.once('close', (code, signal) => resolve({ exit: signal ?? code ?? 1, stdout: stdout(), stderr: stderr(), isCut }));
     });
+  }
+
+  /** The end of its stderr so far. */
+  get stderr(): Printed | undefined {
+    return this.#stderr?.();
   }
 
   /** Sends SIGTERM to the command and its descendants, and SIGKILL after 2 s. */

@@ -44,13 +44,13 @@ export class TaskFiles {
       QUORATE_USAGE_FILE: this.#usageFile,
     };
     // A file that is half written is read again the next time.
-    this.#timer = setInterval(() => this.#report(), lookMs).unref();
+    this.#timer = setInterval(() => this.readUsage(), lookMs).unref();
   }
 
   /** Reports the last usage and removes the files. Returns why the usage was ignored, if it was. */
   close(): string | undefined {
     clearInterval(this.#timer);
-    const flaw = this.#report();
+    const flaw = this.readUsage();
     for (const file of [this.#usageFile, this.#afterFile])
       if (file !== undefined && existsSync(file)) rmSync(file, { force: true, recursive: true });
     return flaw;
@@ -65,7 +65,8 @@ export class TaskFiles {
     }
   }
 
-  #report(): string | undefined {
+  /** Reports the usage that the file has now. Returns why it was ignored, if it was. */
+  readUsage(): string | undefined {
     try {
       const file = statSync(this.#usageFile, { throwIfNoEntry: false });
       if (file === undefined) return undefined;

@@ -23,6 +23,7 @@ export interface CommandWorkerOptions {
   /** Shell command or coding agent for each task. Without it, the worker claims no tasks. */
   readonly exec: ShellChoice | PresetChoice | undefined;
   readonly rules: ResultRules;
+  readonly maySpawn: boolean;
   /** It claims only tasks of these types. Undefined: of all. */
   readonly types: readonly string[] | undefined;
   /** Time that a stopping worker gives its running tasks. */
@@ -50,7 +51,7 @@ const leaveMs = 3_000;
  * @throws CliError if no task can succeed here until a person acts.
  */
 export async function runCommands(options: CommandWorkerOptions, { interrupt: stop, stopSlowly }: Context): Promise<void> {
-  const { settings, agent, exec, rules, types = ['*'], graceMs, judge, env, log } = options;
+  const { settings, agent, exec, rules, maySpawn, types = ['*'], graceMs, judge, env, log } = options;
   const hurry = stopSlowly(graceMs);
   const { endpoints, token, tls, givenTimeoutMs } = settings;
   const client = createClient({ endpoints, token, tls, timeoutMs: givenTimeoutMs });
@@ -67,7 +68,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   });
   if (exec !== undefined) {
     const jobOf = 'command' in exec ? shellJobs(exec) : presetJobs(exec, client, log);
-    const attempts = new Attempts({ jobOf, rules, env, stop, hurry, log });
+    const attempts = new Attempts({ jobOf, rules, maySpawn, env, stop, hurry, log });
     const handler: TaskHandler = (task, context) =>
       attempts.run(task, context).catch((error: unknown) => {
         const next = "no task has lost an attempt; fix the tool's sign-in, credit or arguments, and start the worker again";

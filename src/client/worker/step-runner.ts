@@ -243,6 +243,7 @@ export class StepRunner {
 function pauseText({ phase }: Attempt): string {
   if (phase.is !== 'pausing') return 'was stopped';
   if (phase.report.is === 'wait') return `waits at step ${phase.report.wait.name}`;
+  if (phase.report.is === 'unavailable') return `given back without using the attempt: ${phase.report.error}`;
   return 'error' in phase.report ? `failed: ${phase.report.error}` : 'waits, because its budget is used up';
 }
 

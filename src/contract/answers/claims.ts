@@ -52,7 +52,7 @@ export const holdingsAnswer = z.object({
       title: z.string().optional(),
       error: z.string().optional(),
       progress: z.number().optional(),
-      needs: z.array(z.string()).describe('what it requires, without the `to` of a release'),
+      needs: z.array(z.string()).describe('what it requires, without quorate.steps and the `to` of a release'),
       swarm: z.string().optional(),
     }),
   ),

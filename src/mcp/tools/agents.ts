@@ -5,10 +5,12 @@ import { taskAnswer } from '../../contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
+import { stepsCapability } from '../../core/steps.ts';
 import { type Asker, hasCode, unless } from '../cluster.ts';
 import { agentPath, heldView, holdingsOf, type Me, workPath } from '../standing.ts';
-import { counted, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';
+import { counted, maxToolIds, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';
 import { noteAt } from './notes.ts';
+import { savedWorkOf } from './steps.ts';
 
 const { id, ids, limit } = toolFields;
 
@@ -31,7 +33,7 @@ export const reservationsEnded = 'Any reservations that you had have ended: rese
 
 export const joinTool = mcpTool({
   name: 'join',
-  description: 'Join the swarm, before taking work. Says what you can do, and returns work that you still hold.',
+  description: 'Join the swarm, before taking work. Says what you can do, and returns `me` and work that you still hold.',
   effect: 'idempotent',
   input: z.strictObject({
     name: id.optional(),
@@ -39,7 +41,7 @@ export const joinTool = mcpTool({
     swarm: id.optional(),
     note: z.string().max(1024).optional().describe('about you, for colleagues'),
   }),
-  async run({ name: given, capabilities, swarm, note }, call) {
+  async run({ name: given, capabilities: skills, swarm, note }, call) {
     const { ask, identity } = call;
     const before = (other: string) => holdingsOf(ask, other).catch(unless('unknown_agent', 'forbidden'));
     // The agent of another token can't be read.
@@ -52,6 +54,7 @@ export const joinTool = mcpTool({
     const name = given ?? own?.name ?? (await identity.nameFor(call.client, isTaken));
     if (!isName(name)) throw new QuorateError(failure('invalid_argument', `name: must match ${namePattern.source}`));
     const labels = { 'quorate.lease': 'ttl', ...(note === undefined ? {} : { note }) };
+    const capabilities = [...new Set([...skills, stepsCapability])].slice(0, maxToolIds);
     const registration = { capabilities, swarms: swarm === undefined ? [] : [swarm], labels, soft: true, ttlMs: identity.ttlMs };
     const known = await before(name);
     const isOwn = own?.name === name && own.generation === known?.generation && known.state === 'up';
@@ -98,10 +101,11 @@ async function welcome(call: ToolCall, me: Me, handle: string, swarm: string | u
     rulesOf(call.ask, swarm),
     call.ask.get(others, '/v1/agents', { swarm, limit: 1000 }).catch(unless('forbidden')),
   ]);
+  const holding = held === undefined ? [] : [{ ...heldView(held), ...(await savedWorkOf(held, call.ask)) }];
   const company = colleagues === undefined ? '' : `, with ${counted(colleagues, 'colleague')}`;
   return {
     text: `You joined as ${name}${company}.${call.identity.usesHandles ? ' Pass `me` to every other tool.' : ''}`,
-    data: { name, me: handle, holding: held === undefined ? [] : [heldView(held)], rules: rules?.text, colleagues },
+    data: { name, me: handle, holding, rules: rules?.text, colleagues },
     rest: { call: [held && 'take_work', rules && `notes with key: ${rules.key}`].filter(Boolean).join(', and ') },
   };
 }

@@ -8,6 +8,7 @@ import { type Asker, hasCode, rest, segment, unless } from '../cluster.ts';
 import { agentPath, type AgentStanding, dateAfter, heldView, type HeldWork, holdingsOf, leaseSchema, workPath } from '../standing.ts';
 import { mcpTool, type ToolCall, toolFields, type ToolOutcome, waitingTool } from '../tool.ts';
 import { noteAt, notePath } from './notes.ts';
+import { beginWait, checkWait, hasSavedWork, savedWorkOf, saveWork, waitFields } from './steps.ts';
 import { recordOfWork, whyNoWork } from './work.ts';
 
 const { id, part, seconds, usage } = toolFields;
@@ -90,9 +91,10 @@ async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Prom
   const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
   const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
   const lack = held.after.some(({ omitted }) => omitted) ? ' Long results in `after` are omitted: see `read` there.' : '';
+  const begun = hasSavedWork(held) ? ' It was begun: go on from `saved` and `steps`.' : '';
   return {
-    text: `${lead} work ${taskId} (${type})${title === undefined ? '' : `: ${title}`}.${lack}`,
-    data: { work: { ...heldView(held), notes: notes.length === 0 ? undefined : notes } },
+    text: `${lead} work ${taskId} (${type})${title === undefined ? '' : `: ${title}`}.${lack}${begun}`,
+    data: { work: { ...heldView(held), ...(await savedWorkOf(held, ask)), notes: notes.length === 0 ? undefined : notes } },
     next: 'do it, then finish',
     rest: 'parts',
     traceparent,
@@ -115,8 +117,14 @@ export const reportTool = mcpTool({
   description: 'Report progress on work that you hold. Tells you if it was cancelled.',
   effect: 'idempotent',
   needsAgent: true,
-  input: z.strictObject({ work: id, progress: z.number().min(0).max(1).optional(), note: z.string().max(4096).optional(), usage }),
-  async run({ work, progress: given, ...report }, call) {
+  input: z.strictObject({
+    work: id,
+    progress: z.number().min(0).max(1).optional(),
+    note: z.string().max(4096).optional(),
+    saved: z.unknown().optional().describe('checkpoint for its next holder'),
+    usage,
+  }),
+  async run({ work, progress: given, saved, ...report }, call) {
     const { ask } = call;
     const { held } = call.joined();
     if (held?.taskId !== work) throw await notYours(work, ask);
@@ -124,6 +132,7 @@ export const reportTool = mcpTool({
     const progress = given ?? (report.note === undefined ? undefined : (held.progress ?? 0));
     const body = { fence: held.fence, progress, ...report };
     const { leaseMs, cancelRequested } = await ask.send(leaseSchema, 'POST', `${workPath(work)}/heartbeat`, body);
+    if ((await saveWork(held, { saved, usage: report.usage }, call)) === 'release') return leaveOverBudget(held, ask);
     const { budget, spent } = (await ask.get(budgetSchema, `/v1/queues/${segment(held.queue)}`).catch(unless('forbidden'))) ?? {};
     const used = new Map(Object.entries(spent ?? {}));
     const left = Object.entries(budget ?? {}).flatMap(([unit, amounts]) => {
@@ -138,37 +147,50 @@ export const reportTool = mcpTool({
   },
 });
 
+async function leaveOverBudget({ taskId, fence }: HeldWork, ask: Asker): Promise<ToolOutcome> {
+  await ask.write(z.unknown(), 'POST', `${workPath(taskId)}/release`, { fence, usage: {} });
+  const text = `Saved. The budget of work ${taskId} is used up, so it waits for a person, and is no longer yours. Stop working on it.`;
+  return { text, data: { released: true }, next: 'take_work' };
+}
+
 const finishInput = z.strictObject({
   work: id,
-  outcome: z.enum(['done', 'failed', 'hand_over']),
+  outcome: z.enum(['done', 'failed', 'hand_over', 'wait']),
   result: z.unknown().optional(),
   files: z.record(z.string(), z.string()).optional().describe('texts to attach, by name'),
   reason: z.string().max(4096).optional(),
   to: id.optional().describe('hand_over: an agent or capability; absent: anyone'),
+  ...waitFields,
+  saved: z.unknown().optional(),
   usage,
 });
 
 export const finishTool = mcpTool({
   name: 'finish',
-  description: 'Finish work that you hold: with a result, as failed, or handed to another.',
+  description: 'Finish work that you hold. wait puts it aside for seconds, a signal, a question to a person, or new items.',
   effect: 'idempotent',
   needsAgent: true,
   input: finishInput,
   async run(input, call) {
     const { ask } = call;
     const { work, outcome } = input;
+    checkWait(input);
     const agent = call.joined();
     // The fence of an attempt that has ended, so that a repeat gets the first answer.
     const { fence } = agent.held?.taskId === work ? agent.held : await holdingsOf(ask, agent.name, { task: work });
     if (fence === undefined) throw await notYours(work, ask);
     // A repeat finds them attached.
-    if (agent.held?.taskId === work)
+    if (agent.held?.taskId === work) {
       for (const [name, text] of Object.entries(input.files ?? {}))
         await ask.send(z.unknown(), 'PUT', `${workPath(work)}/files/${segment(name)}`, new TextEncoder().encode(text), { fence });
-    const { blocks = [] } = (outcome === 'done' ? await recordOfWork(ask, work).catch(unless('forbidden')) : undefined) ?? {};
-    const { state } = await endAttempt(input, fence, agent, ask).catch(async (error: unknown) => {
+      await saveWork(agent.held, input, call);
+    }
+    const explained = async (error: unknown): Promise<never> => {
       throw hasCode(error, 'stale_fence') ? await notYours(work, ask) : error;
-    });
+    };
+    if (outcome === 'wait') return beginWait(input, fence, call).catch(explained);
+    const { blocks = [] } = (outcome === 'done' ? await recordOfWork(ask, work).catch(unless('forbidden')) : undefined) ?? {};
+    const { state } = await endAttempt(input, fence, agent, ask).catch(explained);
     const unblocked = [];
     for (const next of blocks.slice(0, maxSuccessors))
       if (((await recordOfWork(ask, next).catch(unless('unknown_task')))?.state ?? 'blocked') !== 'blocked') unblocked.push(next);
@@ -186,7 +208,8 @@ async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { n
   if (outcome === 'failed') return ask.write(stateSchema, 'POST', `${path}/fail`, { ...report, error: reason ?? 'failed' }, key);
   const target = to === undefined ? undefined : await targetOf(to, ask);
   // A repeat gets the first answer, even if the heir has left since.
-  if (target !== undefined && held?.taskId === work) await checkHeir(target, held, ask).catch(unless('forbidden'));
+  if (target !== undefined && held?.taskId === work)
+    await checkHeir(target, { ...held, ...(input.saved !== undefined && { hasCheckpoint: true }) }, ask).catch(unless('forbidden'));
   // Before the release, because the next holder may have the work a moment after it.
   if (reason !== undefined && held?.taskId === work)
     await ask
@@ -202,12 +225,13 @@ async function targetOf(to: string, ask: Asker): Promise<string> {
   return found === undefined ? to : `agent:${to}`;
 }
 
-const heirSchema = pickFields(agentAnswer, 'status', 'capabilities', 'swarms');
+const heirSchema = pickFields(agentAnswer, 'status', 'capabilities', 'swarms', 'steps');
 /** Limit of the agents with a capability among which an heir is looked for. */
 const maxHeirs = 1000;
 
 /** @throws QuorateError if no agent that is meant could take the work. Its giver couldn't take it back. */
-async function checkHeir(target: string, { needs, swarm }: HeldWork, ask: Asker): Promise<void> {
+async function checkHeir(target: string, held: HeldWork, ask: Asker): Promise<void> {
+  const { needs, swarm } = held;
   // People take work without being registered.
   if (target === 'person') return;
   const name = target.replace(/^agent:/, '');
@@ -218,9 +242,10 @@ async function checkHeir(target: string, { needs, swarm }: HeldWork, ask: Asker)
       : { items: [await ask.get(heirSchema, agentPath(name)).catch(unless('unknown_agent'))].filter((agent) => agent !== undefined) };
   if (items.length === 0)
     throw new QuorateError(failure('not_found', `no agent has the name or capability ${name}, so you still hold the work`));
-  const hindrances = items.map(({ status, capabilities, swarms }) => {
+  const hindrances = items.map(({ status, capabilities, swarms, steps }) => {
     if (status === 'down' || status === 'draining') return `is ${status}`;
     if (swarm !== undefined && !swarms.includes(swarm)) return `is not in the swarm ${swarm}`;
+    if (hasSavedWork(held) && steps !== true) return "can't read what the work has saved";
     return needs.filter((need) => !capabilities.includes(need)).map((need) => `lacks ${need}`)[0];
   });
   if (cursor !== undefined || hindrances.includes(undefined)) return;

@@ -1,10 +1,11 @@
 import * as z from 'zod';
 import { sentAnswer } from '../../contract/answers/messages.ts';
 import { reservationAnswer, reservedAnswer } from '../../contract/answers/reservations.ts';
+import { taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { segment, unless } from '../cluster.ts';
-import { agentPath } from '../standing.ts';
+import { agentPath, workPath } from '../standing.ts';
 import { counted, mcpTool, toolFields } from '../tool.ts';
 
 const { id } = toolFields;
@@ -15,8 +16,19 @@ export const sayTool = mcpTool({
   description: "Send a message to a colleague or a swarm. It waits until it is read. Inform, don't ask.",
   effect: 'write',
   needsAgent: true,
-  input: z.strictObject({ to: id.describe('an agent or a swarm'), text: z.string().min(1).max(8192), work: id.optional() }),
-  async run({ to, text, work }, call) {
+  input: z.strictObject({
+    to: id.describe('an agent or a swarm'),
+    text: z.string().min(1).max(8192),
+    work: id.optional(),
+    signal: id.optional().describe('then `to` is work'),
+  }),
+  async run({ to, text, work, signal }, call) {
+    if (signal !== undefined) {
+      const { state } = await call.ask.write(pickFields(taskChangeAnswer, 'state'), 'POST', `${workPath(to)}/signals/${segment(signal)}`, {
+        value: text,
+      });
+      return { text: `Work ${to} has the signal ${signal}, and is ${state}.`, data: { state } };
+    }
     const { name, swarms } = call.joined();
     const send = (path: string) => call.ask.write(sentSchema, 'POST', `${path}/messages`, { text, from: name, task: work });
     const sent =

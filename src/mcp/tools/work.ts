@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { closedGateAnswer, refusalAnswer, taskAnswer, taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
+import { withoutSteps } from '../../core/steps.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
@@ -8,7 +9,11 @@ import { batchWork, endedWork, workStats } from './past-work.ts';
 
 const { id, ids, limit, part } = toolFields;
 
+/** A model needn't know the capability for steps, because `join` adds it. */
+export const needsField = z.array(z.string()).transform(withoutSteps);
+
 const summarySchema = pickFields(taskAnswer, 'id', 'type', 'title', 'state', 'agent', 'requires', 'swarm', 'waitsFor').extend({
+  requires: needsField,
   waitsFor: z.array(pickFields(closedGateAnswer, 'gate', 'detail', 'next')).optional(),
 });
 const listSchema = pageWith(summarySchema);
@@ -65,7 +70,7 @@ export async function submitAll(tasks: readonly object[], { ask, agent, tracepar
   });
 }
 
-const item = z.strictObject({
+export const workItem = z.strictObject({
   id: id.optional(),
   type: id,
   title: z.string().max(256).optional(),
@@ -76,13 +81,14 @@ const item = z.strictObject({
   key: id.optional().describe('of the work with one key, one piece runs at a time'),
   priority: z.int().min(0).max(9).optional(),
   approval: z.enum(['person', 'vote']).optional(),
+  budget: z.record(z.string(), z.number()).optional().describe('as usd'),
 });
 
 export const submitWorkTool = mcpTool({
   name: 'submit_work',
   description: 'Add work for any agent of the swarm. Give ids, so that a repeat adds nothing.',
   effect: 'idempotent',
-  input: z.strictObject({ items: z.array(item).min(1).max(100) }),
+  input: z.strictObject({ items: z.array(workItem).min(1).max(100) }),
   async run({ items: tasks }, call) {
     const items = await submitAll(tasks, call);
     const refused = items.filter(({ state }) => state === undefined);

@@ -1,5 +1,6 @@
 import { dateAt } from '../../core/dates.ts';
 import { taskArgument } from '../../core/ids.ts';
+import { withoutSteps } from '../../core/steps.ts';
 import { type Agent, type Rest, restAt } from '../../registry/agent.ts';
 import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';
@@ -86,5 +87,8 @@ function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
     if ((looked += needs.length) > maxLooked) break;
   }
   if (closest === undefined) return 'no agent is up';
-  return `no agent has ${needs.join(' and ')}; closest: ${closest.id} lacks ${closest.lacks.join(' and ')}`;
+  // No user has asked for the capability for steps, so it is named only if nothing else is missing.
+  const named = withoutSteps(closest.lacks).length === 0 ? [needs, closest.lacks] : [needs, closest.lacks].map(withoutSteps);
+  const [all, missing] = named.map((names) => names.join(' and '));
+  return `no agent has ${all}; closest: ${closest.id} lacks ${missing}`;
 }

@@ -1,0 +1,59 @@
+import { isUtf8 } from 'node:buffer';
+import { spawn } from 'node:child_process';
+import * as z from 'zod';
+import { codeOf } from '../../../src/core/errors.ts';
+import { stepLimits } from '../../../src/core/steps.ts';
+import type { Context } from '../../cli/context.ts';
+import { noteTo } from '../../cli/output.ts';
+import type { StepEnd } from './step-link.ts';
+
+export interface StepCommand {
+  /** A program with its arguments, which no shell interprets. */
+  readonly words: readonly string[];
+  readonly fatalExits: readonly number[];
+}
+
+/** No more can be saved, because a character has at most three bytes. */
+const maxStdoutBytes = 3 * stepLimits.valueLength;
+
+const binarySchema = z.strictObject({ base64: z.string() });
+
+/** Text stays readable in `task steps`. */
+const valueOfStdout = (bytes: Buffer): unknown => (isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') });
+
+/** The reverse. Any other value is from another kind of worker, and becomes JSON. */
+export function stdoutOfValue(value: unknown): Buffer {
+  const { data } = binarySchema.safeParse(value);
+  if (data !== undefined) return Buffer.from(data.base64, 'base64');
+  return Buffer.from(typeof value === 'string' ? value : `${JSON.stringify(value)}\n`);
+}
+
+/** Runs the command of a step with the stdin and stderr of this process. */
+export const runStepCommand = (
+  { words: [program = '', ...args], fatalExits }: StepCommand,
+  key: string,
+  context: Context,
+): Promise<StepEnd> =>
+  new Promise((resolve) => {
+    const child = spawn(program, args, { env: { ...context.env, QUORATE_STEP_KEY: key }, stdio: ['inherit', 'pipe', 'inherit'] });
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const succeed = (): void => resolve({ is: 'printed', value: valueOfStdout(Buffer.concat(chunks)) });
+    const fail = (exit: number | string): void => resolve({ is: 'failed', exit, isFatal: fatalExits.some((code) => code === exit) });
+    child.stdout.on('data', (chunk: Buffer) => {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      if (bytes <= maxStdoutBytes) return;
+      // The output may be endless. The worker refuses this much of it, and ends the command.
+      child.stdout.pause();
+      succeed();
+    });
+    child.on('error', (error) => {
+      const isMissing = codeOf(error) === 'ENOENT';
+      noteTo(context, isMissing ? `there is no program ${program}; for a line of the shell, write -- sh -c 'LINE'` : error.message);
+      // The exit codes of a shell.
+      fail(isMissing ? 127 : 126);
+    });
+    child.once('close', (code, signal) => (code === 0 ? succeed() : fail(signal ?? code ?? 1)));
+    context.interrupt.addEventListener('abort', () => child.kill());
+  });

@@ -1,0 +1,167 @@
+import { connect } from 'node:net';
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { defined } from '../../../src/core/assert.ts';
+import { amounts } from '../../cli/amounts.ts';
+import { durationMs, list, unitRemarks, wholeNumbers } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
+import { jsonItems } from '../../cli/json-items.ts';
+import { noteTo } from '../../cli/output.ts';
+import { jsonOf, textOf, wordsOf } from '../../cli/payload.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
+import { runStepCommand, stdoutOfValue, type StepCommand } from './step-command.ts';
+import { childSchema, replySchema, type StepCall, StepLink } from './step-link.ts';
+
+/** `step`. */
+export function addStepCommands(program: Command, context: Context): void {
+  const step = program.command('step').description('in a command of `agent run`: save steps, wait, and start other tasks');
+  addSaving(step, context);
+  addWaits(step, context);
+  addChildren(step, context);
+}
+
+function addSaving(step: Command, context: Context): void {
+  step
+    .command('run')
+    .description('run a command unless its step is saved, and print its stdout; a failure ends the attempt')
+    .argument('<name>')
+    .argument('<command...>', 'after --; it gets an idempotency key in QUORATE_STEP_KEY')
+    .option(
+      '--fatal-exit <codes>',
+      'exit codes that are saved as a failure: each run then gets exit code 1, and goes on',
+      wholeNumbers(1, 255),
+    )
+    .addHelpText('after', example('quorate step run fetch -- curl -f https://example.com'))
+    .action(async (name: string, words: readonly string[], { fatalExit = [] }: { readonly fatalExit?: readonly number[] }) =>
+      context.outBytes(stdoutOfValue(await askWorker({ is: 'run', name }, context, { words, fatalExits: fatalExit }))),
+    );
+  step
+    .command('spend')
+    .description("add to the attempt's usage, for budgets; call it in the command of a step")
+    .argument('<amounts>', 'such as usd=0.02,tokens=900', amounts(Number))
+    .addHelpText('after', example('quorate step spend usd=0.02'))
+    .action((spent: Record<string, number>) => printAnswer({ is: 'spend', amounts: spent }, context));
+  step
+    .command('save')
+    .description("replace the task's checkpoint")
+    .argument('<value>', 'text or JSON, @file, or - for stdin')
+    .option('--stay', 'the task prefers this agent after a wait')
+    .addHelpText('after', example(`quorate step save '{"page": 7}'`))
+    .action(async (text: string, { stay = false }: { readonly stay?: boolean }) =>
+      printAnswer({ is: 'save', value: await wordsOf(text, context), stay }, context),
+    );
+  step
+    .command('saved')
+    .description('print the checkpoint, if there is one')
+    .addHelpText('after', example('quorate step saved'))
+    .action(() => printAnswer({ is: 'saved' }, context));
+}
+
+function addWaits(step: Command, context: Context): void {
+  step
+    .command('sleep')
+    .description('end this run, and start the next one after a time')
+    .argument('<name>')
+    .argument('<duration>')
+    .addHelpText('after', example('quorate step sleep cool-off 1h'))
+    .action((name: string, time: string) => {
+      for (const remark of unitRemarks(time)) noteTo(context, remark);
+      return printAnswer({ is: 'sleep', name, ms: msOf(time) }, context);
+    });
+  step
+    .command('wait')
+    .description('wait for a signal, and print its name and value as JSON; after --timeout, print nothing')
+    .argument('<name>')
+    .argument('[signals...]', "their names (default: the step's)")
+    .addHelpText('after', example('quorate step wait parcel packed lost --timeout 3d'))
+    .action((name: string, given: readonly string[], _flags: unknown, command: Command) => {
+      const { timeout } = command.optsWithGlobals<GlobalFlags>();
+      const signals = given.length === 0 ? [name] : given.flatMap((each) => list(each));
+      return printAnswer({ is: 'wait', name, signals, ms: timeout === undefined ? undefined : msOf(timeout) }, context);
+    });
+  step
+    .command('ask')
+    .description("wait for a person's answer, and print it")
+    .argument('<name>')
+    .argument('<question>')
+    .addHelpText('after', example(`quorate step ask help 'Where is the parcel?'`))
+    .action((name: string, question: string) => printAnswer({ is: 'ask', name, question }, context));
+}
+
+function addChildren(step: Command, context: Context): void {
+  step
+    .command('spawn')
+    .description("submit children, and print their ids; needs the worker's --allow-spawn")
+    .argument('<name>')
+    .argument('<tasks>', 'a list or lines of JSON with the fields of HTTP, @file, or - for stdin')
+    .option('--detached', 'they outlive this task')
+    .addHelpText('after', example(`quorate step spawn mails '[{"type": "receipt"}, {"type": "survey"}]'`))
+    .action(async (name: string, text: string, { detached = false }: { readonly detached?: boolean }) => {
+      const ids = await askWorker({ is: 'spawn', name, tasks: childrenIn(await textOf(text, context)), detached }, context);
+      for (const id of z.array(z.string()).parse(ids)) context.out(`${id}\n`);
+    });
+  step
+    .command('join')
+    .description('wait for the children of spawns, and print their ends as JSON')
+    .argument('<name>')
+    .argument('<spawns...>')
+    .option('--first', 'take the first success, and cancel the others')
+    .addHelpText('after', example('quorate step join sent mails'))
+    .action((name: string, spawns: readonly string[], { first = false }: { readonly first?: boolean }) =>
+      printAnswer({ is: 'join', name, spawns: spawns.flatMap((each) => list(each)), first }, context),
+    );
+}
+
+function msOf(time: string): number {
+  const ms = durationMs(time);
+  if (ms === undefined) throw usageError(`${time} is no duration`, 'write for example 90s or 3d');
+  return ms;
+}
+
+const childrenIn = (text: string): z.infer<typeof childSchema>[] =>
+  Array.from(jsonItems(text, 'the list of tasks'), ({ place, value }) => {
+    const { data } = childSchema.safeParse(jsonOf(value, `task ${place}`));
+    if (data === undefined) throw usageError(`task ${place} has no type`, 'write for example {"type": "receipt"}');
+    return data;
+  });
+
+/** Prints a text as it is, and other values as JSON. */
+async function printAnswer(call: StepCall, context: Context): Promise<void> {
+  const value = await askWorker(call, context);
+  if (value === undefined) return;
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  context.out(text.endsWith('\n') ? text : `${text}\n`);
+}
+
+/** Returns the value of a call. Runs the command if the worker asks for that. @throws CliError */
+async function askWorker(call: StepCall, context: Context, command?: StepCommand): Promise<unknown> {
+  const { QUORATE_STEP_SOCKET: path, QUORATE_STEP_KEY: within, QUORATE_FENCE: fence } = context.env;
+  if (path === undefined || path === '')
+    throw fence === undefined
+      ? usageError(
+          'QUORATE_STEP_SOCKET is not set: steps work only in the command of a task',
+          'start this script with `quorate agent run --exec`',
+        )
+      : usageError('the worker has set no QUORATE_STEP_SOCKET', 'upgrade it, and check that it can write in its TMPDIR');
+  const socket = connect({ path, signal: context.interrupt });
+  const link = new StepLink(socket);
+  const read = () =>
+    link.read(replySchema).catch((error: unknown) => {
+      if (context.interrupt.aborted) throw new CliError(exitCodes.interrupted, 'this run of the task ends here');
+      throw new CliError(exitCodes.conflict, `this attempt has ended, or its worker can't be reached: ${messageOf(error)}`);
+    });
+  try {
+    link.send({ call, within });
+    let reply = await read();
+    while (reply.is === 'run') {
+      link.send(await runStepCommand(defined(command, 'only a step with a command is run'), reply.key, context));
+      reply = await read();
+    }
+    if (reply.is === 'value') return reply.value;
+    throw new CliError(reply.is === 'forbidden' ? exitCodes.denied : exitCodes.error, reply.why);
+  } finally {
+    socket.destroy();
+  }
+}

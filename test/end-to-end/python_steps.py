@@ -1,0 +1,184 @@
+"""Cases of python.test.ts about steps, waits, children and budgets."""
+
+import asyncio
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from datetime import timedelta
+from pathlib import Path
+from typing import Any, Callable
+
+from python_cases import client, equal, running, token, until
+from quorate import AsyncClient, AsyncWorker, Context, Fatal, Paused, Record, Step, Worker
+
+AT_ONCE = {"baseMs": 0, "factor": 1, "maxMs": 0}
+
+
+def names_of(task: str) -> list[str]:
+    return [step["name"] for step in client.steps(task)["items"]]
+
+
+def until_waiting(task: str, name: str) -> None:
+    until(lambda: client.steps(task).get("wait", {}).get("name") == name)
+
+
+def charge_and_die() -> None:
+    worker = Worker(name="dying")
+
+    @worker.on("dying")
+    def order(task: Record, ctx: Context) -> None:
+        ctx.step("charge", lambda step: step.key)
+        ctx.save({"page": 7})
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    worker.run()
+
+
+def test_the_saved_step_of_a_killed_worker_does_not_run_again() -> None:
+    task = client.task(client.submit("dying", backoff=AT_ONCE).id)
+    equal(subprocess.run([sys.executable, "-B", __file__, "charge_and_die"]).returncode, -signal.SIGKILL)
+    worker = Worker(name="dying", token=token("work").token)
+    client.request("DELETE", "/v1/agents/dying")
+    worker.on("dying")(lambda task, ctx: [ctx.step("charge", lambda: "again"), ctx.saved])
+    with running(worker):
+        equal(client.wait(task.id).result, [f"{task.id}/{task.created_index}/0/charge", {"page": 7}])
+
+
+def test_the_example_of_the_guide_to_steps_checks_its_payload() -> None:
+    worker = Worker(name="guided")
+    guide = (Path(__file__).parents[2] / "docs/guide/steps.md").read_text("utf-8")
+    exec(guide.split("```python")[1].split("```")[0], {"worker": worker})
+    right, wrong = client.submit("order", {"cents": "500"}), client.submit("order", {})
+    client.signal(right.id, "packed")
+    with running(worker):
+        assert client.wait(right.id).result.startswith(f"500 cents as {right.id}/")
+        dead = client.wait(wrong.id)
+    equal((dead.error, dead.attempt), ("payload: KeyError: 'cents'", 1))
+
+
+def test_waits_free_the_only_slot_and_cost_no_attempt_even_if_they_are_caught() -> None:
+    worker, seen = Worker(name="waiting", capabilities=["person"]), set()
+    worker.on("question")(lambda task, ctx: f"{task.payload} Here.")
+    worker.on("doubling")(lambda task, ctx: 2 * task.payload)
+
+    @worker.on("waiting")
+    def wait(task: Record, ctx: Context) -> Any:
+        seen.add(repr(ctx.step("draw", lambda: (2.0, time.time()))))
+        try:
+            ctx.sleep("nap", timedelta(milliseconds=1))
+        except Paused:
+            return "too early"
+        late, parcel = ctx.wait_for("late", timeout="1ms"), ctx.wait_for("parcel", ["packed", "lost"])
+        ctx.spawn("both", ({"type": "doubling", "payload": n, "max_attempts": 1} for n in (1, 2)))
+        ctx.spawn("race", [{"type": "unwanted"}, {"type": "doubling", "payload": 3}])
+        ends = ctx.join("all", "both") + ctx.join("first", "race", first=True)
+        return [late, parcel.name, parcel.value, [end.result for end in ends], ctx.ask("help", "Where?")]
+
+    task = client.submit("waiting", max_attempts=1)
+    with running(worker):
+        until_waiting(task.id, "parcel")
+        client.signal(task.id, "lost", {"code": 1})
+        equal(client.wait(task.id).result, [None, "lost", {"code": 1}, [2, 4, 6], "Where? Here."])
+    equal(len(seen), 1)
+
+
+def test_a_wait_lets_the_steps_of_other_threads_and_coroutines_finish() -> None:
+    worker, runs = AsyncWorker(name="parallel"), []
+
+    @worker.on("gathering")
+    async def gather(task: Record, ctx: Context) -> Any:
+        async def slow(step: Step) -> str:
+            runs.append(step.name)
+            await ctx.save("within")
+            return await asyncio.sleep(0.2, step.name)
+
+        return [*await asyncio.gather(ctx.step("a", slow), ctx.step("b", slow), ctx.sleep("nap", 0)), ctx.saved]
+
+    @worker.on("threading")
+    def fork(task: Record, ctx: Context) -> None:
+        def slow() -> None:
+            runs.append("c")
+            time.sleep(0.2)
+
+        threading.Thread(target=ctx.step, args=("c", slow)).start()
+        until(lambda: "c" in runs)
+        ctx.sleep("nap", 0)
+
+    async def main() -> None:
+        work = asyncio.create_task(worker.run())
+        async with AsyncClient() as other:
+            equal((await other.wait((await other.submit("gathering")).id)).result, ["a", "b", None, "within"])
+            task = await other.wait((await other.submit("threading")).id)
+            equal(len((await other.steps(task.id))["items"]), 2)
+        worker.stop()
+        await work
+
+    asyncio.run(main())
+    equal(runs, ["a", "b", "c"])
+
+
+def test_only_a_Fatal_of_a_step_is_saved_and_a_retry_from_it_has_a_new_key() -> None:
+    worker, keys = Worker(name="declining"), []
+
+    def decline(step: Step) -> None:
+        keys.append(step.key.split("/", 2)[2])
+        raise Fatal("declined")
+
+    @worker.on("declining")
+    def order(task: Record, ctx: Context) -> None:
+        with contextlib.suppress(Fatal):
+            ctx.step("charge", decline)
+        with contextlib.suppress(BaseException):
+            ctx.step("divide", lambda: 1 / 0)
+
+    task = client.submit("declining", max_attempts=2, backoff=AT_ONCE)
+    with running(worker):
+        dead = client.wait(task.id)
+        equal((dead.error, dead.attempt), ("ZeroDivisionError('division by zero')", 2))
+        client.retry(task.id, from_step="charge")
+        client.wait(task.id)
+    equal(keys, ["0/charge", "1/charge"])
+
+
+def test_a_misuse_of_steps_kills_the_task_at_once() -> None:
+    async def two_waits(ctx: Context) -> None:
+        await asyncio.gather(ctx.sleep("a", 1), ctx.wait_for("b"))
+
+    misuses: dict[str, Callable[[Context], Any]] = {
+        "step a occurs twice": lambda ctx: [ctx.step("a", time.time) for _ in "12"],
+        "must match": lambda ctx: ctx.step("a b", time.time),
+        "step b is inside step a": lambda ctx: ctx.step("a", lambda: ctx.sleep("b", 1)),
+        "step a can't be saved: Object of type set": lambda ctx: ctx.step("a", lambda: {1}),
+        "step a can't be saved: the value has": lambda ctx: ctx.step("a", lambda: "x" * 2_000_000),
+        "up to 365 days": lambda ctx: ctx.sleep("a", "366d"),
+        "its time is 'soon'": lambda ctx: ctx.sleep("a", "soon"),
+        "no spawn has that name": lambda ctx: ctx.join("a", "b"),
+        "tasks.0.type": lambda ctx: ctx.spawn("a", [{}]),
+        "the waits a and b are open at once": two_waits,
+    }
+    worker = Worker(name="misusing")
+    worker.on("misusing")(lambda task, ctx: misuses[task.payload](ctx))
+    with running(worker):
+        for error in misuses:
+            dead = client.wait(client.submit("misusing", error).id)
+            assert error in dead.error and dead.attempt == 1, dead
+
+
+def test_a_budget_stops_a_handler_before_its_next_step() -> None:
+    worker = Worker(name="spending")
+    worker.on("spending")(lambda task, ctx: [ctx.step(name, lambda step: step.spend(usd=1)) for name in "abc"])
+    task = client.submit("spending", budget={"usd": 2}, max_attempts=1)
+    with running(worker):
+        until(lambda: client.task(task.id).state == "blocked")
+        equal(names_of(task.id), ["a", "b"])
+        client.set_budget(task.id, {"usd": 10})
+        ended = client.wait(task.id)
+    equal((ended.state, ended.charged), ("succeeded", {"usd": 3}))
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()

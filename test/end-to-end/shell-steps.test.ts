@@ -1,0 +1,143 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect } from 'chai';
+import { WorkerProcess } from '../agents/worker-process.ts';
+import { run, runWith } from '../daemon/run.ts';
+import { DevCluster, executable, json, post, until } from './dev-cluster.ts';
+
+describe('end to end: quorate step', () => {
+  let cluster: DevCluster;
+  let [base, cwd] = ['', ''];
+  let worker: WorkerProcess;
+
+  /** The worker runs each payload as a script. Its TMPDIR is too long for a socket. */
+  async function start(type: string, ...flags: string[]): Promise<WorkerProcess> {
+    const env = { PATH: `${cwd}:${process.env['PATH']}`, TMPDIR: join(cwd, 't'.repeat(120)) };
+    mkdirSync(env.TMPDIR, { recursive: true });
+    const args = ['--id', type, '--types', type, '--stdin', 'text', '--exec', 'eval "$(cat)"', '--concurrency', '1', ...flags];
+    const started = new WorkerProcess(base, args, { cwd, env });
+    await started.says('registered');
+    return started;
+  }
+  const quorate = async (...args: string[]) => (await run(...args, '--endpoints', base)).out;
+  const submit = (id: string, payload: string, more = {}) =>
+    post(`${base}/v1/tasks`, { id, type: 'sh', payload, maxAttempts: 1, backoff: { baseMs: 0, factor: 1, maxMs: 0 }, ...more });
+  const taskIn = (id: string, ...states: unknown[]) =>
+    until(`task ${id}`, () =>
+      json(`${base}/v1/tasks/${id}`).then((task) => ([...states, 'succeeded', 'dead'].includes(task?.['state']) ? task : undefined)),
+    );
+  const endOf = (id: string, payload: string, more = {}) => submit(id, payload, more).then(() => taskIn(id));
+  const textIn = (file: string): string => readFileSync(join(cwd, file), 'utf8').trim();
+
+  before(async () => {
+    cluster = await DevCluster.up(1);
+    [base = ''] = cluster.endpoints;
+    cwd = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-steps-')));
+    symlinkSync(executable, join(cwd, 'quorate'));
+    worker = await start('sh', '--allow-spawn');
+  });
+  after(async () => {
+    await worker.stop();
+    await cluster.down();
+    rmSync(cwd, { recursive: true });
+  });
+
+  it('prints the bytes that a killed worker has saved, and runs no step again', async () => {
+    const script = String.raw`quorate step run a -- sh -c 'echo ran >>runs; printf "\377\0\n\n"' >bytes
+      [ "$(quorate step saved)" ] || { quorate step save 'page 7'; echo "$QUORATE_STEP_SOCKET" >left; kill -9 $PPID; exit; }
+      quorate step saved`;
+    await submit('killed', script, { maxAttempts: 2 });
+    await worker.exited;
+    for (const path of [dirname(textIn('left')), join(cwd, 'bytes')]) rmSync(path, { recursive: true });
+
+    worker = await start('sh', '--allow-spawn');
+
+    expect(await taskIn('killed')).to.include({ result: 'page 7' });
+    expect([...readFileSync(join(cwd, 'bytes'))]).to.deep.equal([255, 0, 10, 10]);
+    expect(textIn('runs')).to.equal('ran');
+  });
+
+  it('runs the example of the guide', async () => {
+    const guide = readFileSync(new URL('../../../docs/guide/steps.md', import.meta.url), 'utf8');
+    await submit('guide', /^paid=[^`]*/m.exec(guide)?.[0] ?? '');
+    const { createdIndex } = await taskIn('guide', 'blocked');
+
+    await quorate('task', 'signal', 'guide', 'lost', '7');
+
+    expect(await taskIn('guide')).to.include({ result: `guide/${Number(createdIndex)}/0/charge {"name":"lost","value":7}` });
+  });
+
+  it('ends all processes and the socket before a wait, and keeps files and usage', async () => {
+    const script = `trap 'echo {\\"usd\\": 2} >"$QUORATE_USAGE_FILE"' TERM; (trap '' TERM; sleep 100) >/dev/null 2>&1 &
+      echo draft >"$QUORATE_FILES_DIR/a.txt"; echo "$QUORATE_STEP_SOCKET" >socket
+      quorate step spend usd=1; quorate step sleep nap 1h || exit; touch beyond`;
+
+    await submit('nap', script, { budget: { usd: 9 } });
+
+    expect(await taskIn('nap', 'blocked')).to.deep.include({ state: 'blocked', attempt: 0, charged: { usd: 3 } });
+    if (process.platform === 'linux') expect(worker.othersIn(cwd)).to.deep.equal([]);
+    expect([join(cwd, 'beyond'), dirname(textIn('socket'))].filter(existsSync)).to.deep.equal([]);
+    expect(await quorate('task', 'file', 'nap', 'a.txt')).to.equal('draft\n');
+    expect((await runWith({ env: { QUORATE_STEP_SOCKET: textIn('socket') } }, 'step', 'saved')).err).to.contain('this attempt has ended');
+    await worker.says('waits at step nap');
+  });
+
+  it('races children in its only slot', async () => {
+    const script = `quorate step spawn both '[{"id": "slow", "type": "none"}, {"id": "quick", "type": "sh", "payload": "echo 1"}]' >ids
+      quorate step join winner both --first`;
+
+    expect(await endOf('race', script)).to.deep.include({ result: [{ id: 'quick', state: 'succeeded', result: 1 }] });
+    expect(textIn('ids')).to.equal('slow\nquick');
+  });
+
+  it('asks a person without --allow-spawn, but spawns nothing', async () => {
+    const plain = await start('plain');
+    try {
+      await submit('ask', `quorate step ask help 'Which?'; quorate step spawn a '{"type": "sh"}'; echo $?`, { type: 'plain' });
+      await taskIn('ask', 'blocked');
+
+      await quorate('answer', /quorate answer (\S+)/.exec(await quorate('waiting'))?.[1] ?? '', 'this one');
+
+      expect(await taskIn('ask')).to.include({ result: 'this one\n7' });
+    } finally {
+      await plain.stop();
+    }
+  });
+
+  it('saves the step that uses up the budget, and stops before the next', async () => {
+    const script = `quorate step run a -- sh -c 'quorate step spend usd=1; quorate step save 1'; quorate step run b -- touch b`;
+    await submit('dear', script, { budget: { usd: 1 } });
+    await taskIn('dear', 'blocked');
+    expect(existsSync(join(cwd, 'b'))).to.equal(false);
+
+    await quorate('task', 'budget', 'dear', 'usd=5');
+
+    expect(await taskIn('dear')).to.deep.include({ state: 'succeeded', charged: { usd: 1 } });
+  });
+
+  it('lets a script handle a saved failure and a timeout', async () => {
+    const script = `quorate step run a --fatal-exit 3 -- sh -c 'echo ran >>fatal; exit 3' || echo "failed[$(quorate step wait b --timeout 1ms)]"`;
+
+    expect(await endOf('fatal', script)).to.include({ result: 'failed[]' });
+    expect(textIn('fatal')).to.equal('ran');
+  });
+
+  const failures = {
+    'step a: exit 3: no luck': `sh -c 'echo no luck >&2; exit 3'`,
+    'there is no program no-such-program': 'no-such-program',
+    'step b is inside step a': 'quorate step sleep b 1s',
+    "step a can't be saved": 'yes',
+  };
+  for (const [at, [error, command]] of Object.entries(failures).entries())
+    it(`ends the attempt with "${error}", although its script would go on`, async () => {
+      expect((await endOf(`failure-${at}`, `quorate step run a -- ${command}; true`))['error']).to.contain(error);
+    });
+
+  it('says that it needs agent run', async () => {
+    const { code, err } = await run('step', 'run', 'a', '--', 'true');
+
+    expect(code).to.equal(2);
+    expect(err).to.contain('quorate agent run --exec');
+  });
+});
