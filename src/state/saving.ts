@@ -2,6 +2,7 @@ import { stepLimits, stepsCapability } from '../core/steps.ts';
 import { hasRoomForSteps } from '../tasks/children.ts';
 import { taskBudgetGate } from '../tasks/gates/task-budget.ts';
 import type { Logbook, SavedStep } from '../tasks/logbook.ts';
+import { ownNeedsOf, passedOn } from '../tasks/passing.ts';
 import { signatureOf, signatureWith } from '../tasks/signature.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { isHeld, logbookOf, type TaskExtras } from '../tasks/task.ts';
@@ -61,6 +62,9 @@ export const afterProgress = ({ attempt }: StoredTask, logbook: Logbook): TaskEx
 /** Changes the extras of a held task, which has begun now at the latest. From now on it needs an agent with steps. */
 export function writeLogbook(machine: Machine, task: StoredTask, changes: TaskExtras): void {
   if (task.state === 'assigned') become(machine, task, 'running', {}, undefined);
+  // If only a release has asked for the capability, the next release or a retry would drop it.
+  if (task.requires.includes(stepsCapability) && !ownNeedsOf(task).includes(stepsCapability))
+    machine.tasks.move(task, passedOn(task, undefined));
   const extras = { ...task.extras, ...changes };
   if (task.requires.includes(stepsCapability)) return machine.tasks.move(task, { extras, signature: signatureWith(task, extras) });
   const requires = [...task.requires, stepsCapability];

@@ -63,6 +63,18 @@ const retry = (from?: string, id = 'p') => ({ op: 'RetryTask', task: taskId(id),
 const large = JSON.stringify('x'.repeat(stepLimits.valueLength - 100));
 
 describe('state: steps', () => {
+  it('stay away from old agents after a retry, also if a release had asked for their capability', () => {
+    const log = new StepLog();
+    log.must({ op: 'ReleaseTask', ...log.holding('p'), to: stepsCapability });
+    log.starts('p');
+    log.must(log.step('a'));
+    log.fail('p', false);
+
+    log.must(retry());
+
+    expect(log.parent.requires).to.include(stepsCapability);
+  });
+
   it('are saved once, and only under the current fence', () => {
     const log = new StepLog();
     const late = log.step('b');
