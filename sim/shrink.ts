@@ -66,15 +66,19 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
 /** The last of the people or rivals takes their manner with it. */
 function oneFewer(
   clients: Clients,
-  kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areQuick' | 'areChatty' | 'areImpatient' | 'areJoined'>,
+  kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areQuick' | 'areChatty' | 'areStepping' | 'areImpatient' | 'areJoined'>,
 ): Clients {
-  const { areLagging, areSleepy, areQuick, areChatty, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
+  const { areLagging, areSleepy, areQuick, areChatty, areStepping, areImpatient, ...left } = {
+    ...clients,
+    [kind]: (clients[kind] ?? 0) - 1,
+  };
   return {
     ...left,
     ...(areLagging && left.people > 0 && { areLagging }),
     ...(areSleepy && left.people > 0 && { areSleepy }),
     ...(areQuick && left.people > 0 && { areQuick }),
     ...(areChatty && left.people > 0 && { areChatty }),
+    ...(areStepping && left.people > 0 && { areStepping }),
     ...(areImpatient && left.rivals !== 0 && { areImpatient }),
   };
 }

@@ -2,8 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
+import { decoded, encodingOf, isWestern, wideEncodingOf } from '../../src/client/encoding.ts';
 import type { Context } from './context.ts';
-import { decoded, encodingOf, isWestern, wideEncodingOf } from './encoding.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
 import { noteTo } from './output.ts';
 

@@ -11,12 +11,14 @@ import type { NodeService } from '../../src/node/service.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
+import type { StepsHold } from '../invariants/steps/all.ts';
 import type { Plan } from '../plan/plan.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
 import { type CustomerPorts, Customers } from './customers.ts';
 import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
+import { Orders } from './orders.ts';
 import { runPlainAgent } from './plain-agent.ts';
 import { Scribes } from './scribes.ts';
 import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
@@ -38,6 +40,7 @@ export interface PeopleParts {
   /** Returns undefined while the node is down. */
   doorOf(node: number): Door | undefined;
   readonly observer: Observer;
+  readonly steps: StepsHold;
   /** True in a world without faults: every call must succeed, and every task must start soon. */
   readonly isCalm: boolean;
   /** Reports a fault that begins now. Undefined if the plan has no steps, so that the checks of a calm world apply. */
@@ -84,6 +87,7 @@ export class People {
   readonly #customers: Customers;
   readonly #deputies: Deputies;
   #scribes: Scribes | undefined;
+  #orders: Orders | undefined;
   #workers = 0;
   /** Of the workers' clocks. */
   #rate = 1;
@@ -141,7 +145,29 @@ export class People {
     this.#after(this.#below(1000), () => this.#submit(submitter));
     this.#customers.start(this.#parts.isCalm);
     this.#deputies.start(this.#parts.isCalm);
+    if (plan.clients.areStepping) (this.#orders = this.#makeOrders()).start(this.#client());
     if (this.#parts.isCalm) this.#look();
+  }
+
+  #makeOrders(): Orders {
+    const { queue, steps, observer } = this.#parts;
+    return new Orders({
+      queue,
+      steps,
+      readers: this.#allNodes().map((node) => this.#client([node])),
+      clientOf: (agent, uplink) => {
+        const client = this.#client(this.#allNodes(), { rate: this.#rate, onConnect: (socket) => uplink.add(socket) });
+        onWithdrawal(client, () => observer.cutOff(agent));
+        return client;
+      },
+      call: (what, call) => this.#call(what, call),
+      pause: (ms) => this.#pause(ms),
+      disturb: (agent, uplink) => this.#disturb(agent, uplink),
+      onLeaving: (agent) => observer.cutOff(agent),
+      onError: (what, error) => this.#onError(what, error),
+      below: (bound) => this.#below(bound),
+      isOpen: () => this.#isOpen,
+    });
   }
 
   /** Stops submitting tasks; the workers go on. */
@@ -172,7 +198,7 @@ export class People {
 
   /** Number of tasks that have not ended. */
   open({ state }: Replica): number {
-    return this.#openErrands(state).length;
+    return this.#openErrands(state).length + (this.#orders?.open.length ?? 0);
   }
 
   #openErrands(state: Replica['state']): readonly Errand[] {

@@ -8,6 +8,7 @@ import type { StateLimits } from '../../src/tasks/limits.ts';
 import type { Task, TaskState } from '../../src/tasks/task.ts';
 import type { Desk } from '../clients/work/office.ts';
 import { deedsIn } from '../invariants/batch-deeds.ts';
+import type { Deed } from '../invariants/invariant.ts';
 
 /** A state machine without a cluster. It applies each command at once. */
 export class Bench implements Desk {
@@ -18,6 +19,8 @@ export class Bench implements Desk {
   /** The time of the next command. */
   ts = 1_800_000_000_000;
   onAccepted: ((command: Command, events: readonly StateEvent[], isStateAhead?: boolean) => void) | undefined;
+  /** Called with rejected commands too. */
+  onDeed: ((deed: Deed) => void) | undefined;
 
   constructor(random: Random, limits: Partial<StateLimits> = {}) {
     this.random = random;
@@ -61,7 +64,10 @@ export class Bench implements Desk {
       effects: events,
       isFirst: true,
     };
-    for (const { command: each, result, effects, isStateAhead } of deedsIn(whole))
+    for (const deed of deedsIn(whole)) {
+      const { command: each, result, effects, isStateAhead } = deed;
+      this.onDeed?.(deed);
       if (result.ok && result.index === index) this.onAccepted?.(each.command, effects, isStateAhead);
+    }
   }
 }

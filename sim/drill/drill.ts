@@ -2,6 +2,7 @@ import type { Random } from '../../src/core/random.ts';
 import { strategyNames } from '../../src/tasks/strategies/all.ts';
 import { changeQueue, drawRules, put, putSchedule, steerTask, usual } from '../clients/work/steering.ts';
 import { queues } from '../clients/work/tenants.ts';
+import { StepsHold } from '../invariants/steps/all.ts';
 import { checkIndexes } from '../invariants/tables/indexes.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { maxJudged, Rounds } from '../invariants/tables/rounds.ts';
@@ -9,6 +10,7 @@ import { workInvariants, WorkIsInOrder } from '../invariants/work/all.ts';
 import { sendBatches } from './batch-steps.ts';
 import { Bench } from './bench.ts';
 import { drillIntake } from './intake.ts';
+import { logbookMix } from './logbooks.ts';
 import { drillOutput } from './output.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
 import { drillRows } from './rows.ts';
@@ -21,15 +23,32 @@ export function drill(random: Random, steps: number): void {
   drillTurns(new Bench(random));
   // With room for all ended tasks, only their queue's time removes them.
   const maxTerminal = random.below(4) === 0 ? 10_000 : 10;
-  drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps);
+  drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps, plainMix);
   if (random.below(4) === 0) drillCrowd(new Bench(random));
   drillIntake(new Bench(random));
   drillRuns(random, 4);
   drillOutput(new Bench(random));
   drillRows(random, 90);
+  drillLogbooks(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxMovesPerTick: 2 + random.below(30) }), steps / 2);
 }
 
-function drillWork(bench: Bench, steps: number): void {
+/** The kinds of steps, each with its share. */
+type Mix = (bench: Bench, assign: () => void) => readonly (readonly [share: number, step: () => void])[];
+
+function drillLogbooks(bench: Bench, steps: number): void {
+  const invariant = new StepsHold();
+  bench.onDeed = (deed) => invariant.take(deed, bench.state);
+  drillWork(bench, steps, (_, assign) => [
+    ...logbookMix(bench),
+    [8, assign],
+    [4, () => work(bench, false)],
+    [4, () => passTime(bench)],
+    [2, () => steerTask(bench)],
+    [bench.below(2), () => sendBatches(bench, 8)],
+  ]);
+}
+
+function drillWork(bench: Bench, steps: number, mixOf: Mix): void {
   const { state, random } = bench;
   const rounds = new Rounds(random);
   // Here leases end by chance, and not by a leader's judgement.
@@ -41,14 +60,15 @@ function drillWork(bench: Bench, steps: number): void {
   const budget = { perMs: 2000, units: { usd: { limit: 8 } } };
   for (const queue of queues)
     put(bench, queue, { ...usual, strategy: bench.pick(strategyNames), budget: bench.maybe(3, budget), keepMs: 500 + bench.below(5000) });
-  const mix = drawMix(bench, () => rounds.play(state, (command) => bench.send(command)));
+  const kinds = mixOf(bench, () => rounds.play(state, (command) => bench.send(command)));
+  const mix = kinds.flatMap(([share, step]) => Array.from({ length: share + bench.below(share + 1) }, () => step));
   checkAmid(bench, steps, 50, () => bench.pick(mix)());
 }
 
-/** The kinds of steps, each as often as it is likely. The seed also decides whether all attempts fail. */
-function drawMix(bench: Bench, assign: () => void): readonly (() => void)[] {
+/** Tasks without logbooks. The seed decides whether all attempts fail. */
+function plainMix(bench: Bench, assign: () => void): ReturnType<Mix> {
   const [agents, rarity, isFailing] = [3 + bench.below(8), 2 + bench.below(6), bench.oneIn(5)];
-  const kinds: readonly (readonly [share: number, step: () => void])[] = [
+  return [
     [isFailing ? 30 : 12, () => work(bench, isFailing)],
     [8, assign],
     [5, () => submit(bench, rarity)],
@@ -62,7 +82,6 @@ function drawMix(bench: Bench, assign: () => void): readonly (() => void)[] {
     [1, () => changeQueue(bench)],
     [1, () => plan(bench)],
   ];
-  return kinds.flatMap(([share, step]) => Array.from({ length: share + bench.below(share + 1) }, () => step));
 }
 
 /** Moves the time, often just to the next timer. At times no `Tick` comes, so that timers are overdue. */

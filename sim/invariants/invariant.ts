@@ -12,6 +12,7 @@ import type { StateEvent } from '../../src/tasks/events.ts';
 import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import type { KeyEntry } from '../../src/state/key-value.ts';
 import type { ClusterState } from '../../src/state/state.ts';
+import type { TaskExtras } from '../../src/tasks/task.ts';
 import type { AgreedLog } from './agreed-log.ts';
 import type { Disk } from './disk.ts';
 
@@ -41,7 +42,9 @@ export interface ReplicaView {
   readonly liveness?: { readonly patience: number };
   readonly guard?: { readonly current: { readonly epoch: number } } | undefined;
   readonly state: Partial<Pick<ClusterState, 'ts' | 'limits' | 'idempotency'>> &
-    StateView & { readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined } };
+    StateView & {
+      readonly tasks: { get(id: TaskId): { readonly maxAttempts: number; readonly extras?: TaskExtras | undefined } | undefined };
+    };
   readonly divergence: {
     readonly log: { readonly head: { readonly index: LogIndex; readonly chain: Uint8Array } };
     readonly differing: readonly NodeId[];

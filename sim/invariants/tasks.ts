@@ -146,7 +146,7 @@ export class TaskNeverLost implements Invariant {
   }
 }
 
-/** No task has or waits for more attempts than it may have, until a client retries it (docs/guide/work.md). */
+/** No task has or waits for more attempts than it may have since its last step or retry (docs/guide/work.md). */
 export class AttemptsAreLimited implements Invariant {
   readonly name = 'attempts-are-limited';
 
@@ -155,8 +155,12 @@ export class AttemptsAreLimited implements Invariant {
     for (const event of effects) {
       if (event.kind !== 'task' || isTerminal(event.state)) continue;
       const attempt = event.attempt + Number(isWaiting(event.state));
-      const { maxAttempts = Infinity } = state.tasks.get(event.task) ?? {};
-      hold(attempt <= maxAttempts, this.name, () => `${event.task} is ${event.state} for attempt ${attempt} of ${maxAttempts}`);
+      const { maxAttempts = Infinity, extras } = state.tasks.get(event.task) ?? {};
+      hold(
+        attempt - (extras?.attemptsBefore ?? 0) <= maxAttempts,
+        this.name,
+        () => `${event.task} is ${event.state} for attempt ${attempt} of ${maxAttempts}`,
+      );
     }
   }
 }

@@ -5,6 +5,7 @@ import { isBackup } from '../../src/tasks/gates/agent.ts';
 import { roomIn } from '../../src/tasks/gates/all.ts';
 import { mayAssign } from '../../src/tasks/scheduler.ts';
 import type { Agent } from '../../src/registry/agent.ts';
+import { dismissals } from '../../src/tasks/task.ts';
 import { hold, Violation } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
@@ -33,7 +34,7 @@ const lookUs = 250_000;
 /** Time that the cluster may take for what is due: to assign a task, to deliver it, or to mark an agent down. */
 const patienceUs = 2_000_000;
 /** Reasons for which a task may leave an agent that hasn't begun it. A worker releases what it has no time for. */
-const explained: ReadonlySet<string | undefined> = new Set(['client', 'deadline', 'released']);
+const explained: ReadonlySet<string | undefined> = new Set(['client', 'deadline', 'released', ...dismissals]);
 
 /**
  * An assigned task reaches its agent, unless a fault explains why not. Then it is requeued, and doesn't wait for the

@@ -34,3 +34,7 @@ export const withKeys = (plan: Plan, below: Below): Plan =>
 /** In one plan of six, writers and agents send batches. */
 export const withBatches = (plan: Plan, below: Below): Plan =>
   below(6) > 0 ? plan : { ...plan, clients: { ...plan.clients, areJoined: true } };
+
+/** One of three plans with people also has handlers with steps. */
+export const withSteps = (plan: Plan, below: Below): Plan =>
+  plan.clients.people === 0 || below(3) > 0 ? plan : { ...plan, clients: { ...plan.clients, areStepping: true } };

@@ -140,6 +140,7 @@ function formatClients({
   areSleepy,
   areQuick,
   areChatty,
+  areStepping,
   rivals,
   areImpatient,
   ...more
@@ -153,6 +154,7 @@ function formatClients({
     areSleepy ? ' sleepy' : '',
     areQuick ? ' quick' : '',
     areChatty ? ' chatty' : '',
+    areStepping ? ' stepping' : '',
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
     ...(['tenants', 'sessions', 'claimers', 'keys'] as const).map((name) => count(name, more[name])),
@@ -247,6 +249,7 @@ function readClients(r: LineReader): Plan['clients'] {
     ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
     ...(r.maybe('quick') ? { areQuick: true } : {}),
     ...(r.maybe('chatty') ? { areChatty: true } : {}),
+    ...(r.maybe('stepping') ? { areStepping: true } : {}),
     ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
     ...(r.maybe('impatient') ? { areImpatient: true } : {}),
     ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),

@@ -9,6 +9,7 @@ export interface Host {
   /** Returns the function that cancels the job. */
   after(ms: number, job: () => void): () => void;
   now(): number;
+  unixMs(): number;
   random(): number;
 }
 

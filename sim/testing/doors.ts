@@ -1,16 +1,29 @@
+import { batchRoutes } from '../../src/api/routes/batches.ts';
 import { groupRoutes } from '../../src/api/routes/groups.ts';
+import { historyRoutes } from '../../src/api/routes/history.ts';
 import { messageRoutes } from '../../src/api/routes/messages.ts';
 import { nodeRoutes } from '../../src/api/routes/node.ts';
 import { queueStatsRoutes } from '../../src/api/routes/queue-stats.ts';
 import { queueRoutes } from '../../src/api/routes/queues.ts';
 import { reservationRoutes } from '../../src/api/routes/reservations.ts';
 import { scheduleRoutes } from '../../src/api/routes/schedules.ts';
+import { stepRoutes } from '../../src/api/routes/steps.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { HttpDoor } from '../clients/http-door.ts';
 import type { LinesParts } from '../clients/lines.ts';
 import type { World } from '../world/world.ts';
 
-const moreRoutes = [groupRoutes, messageRoutes, queueRoutes, queueStatsRoutes, reservationRoutes, scheduleRoutes];
+const moreRoutes = [
+  batchRoutes,
+  groupRoutes,
+  historyRoutes,
+  messageRoutes,
+  queueRoutes,
+  queueStatsRoutes,
+  reservationRoutes,
+  scheduleRoutes,
+  stepRoutes,
+];
 
 /**
  * The doors of a world's nodes, with all routes that the client calls, but for secrets.

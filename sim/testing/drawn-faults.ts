@@ -1,13 +1,17 @@
 import { defined } from '../../src/core/assert.ts';
 import type { Random } from '../../src/core/random.ts';
+import { defaultSettings } from '../../src/tasks/queues.ts';
+import { isHeld } from '../../src/tasks/task.ts';
 import type { Aim, Program } from './program.ts';
-import { type ProcessFault, readScript } from './script.ts';
+import { type Blow, type ProcessFault, readScript, type StepMoment } from './script.ts';
+import { StepSweep } from './step-sweep.ts';
 import type { FaultsParts, Strikes } from './strikes.ts';
 import { Sweep } from './sweep.ts';
 
 /** Drawn faults come in waves. Those of the nodes begin within `stormMs`, and the rest of a wave is calm. */
 export const waveMs = 30_000;
 const stormMs = 8000;
+const usualAttempts = defaultSettings.task.maxAttempts;
 /**
  * A long fault outlasts the default lease and time to live, so that the cluster takes the task away. Early in a wave
  * it may last until `lateMs`, so that another worker finishes the task meanwhile.
@@ -38,7 +42,8 @@ interface Draw {
 /**
  * The faults that a seed draws, in its own mixture (swarm testing, Groce et al. 2012). The first wave begins at once.
  * They are few enough that a correct worker finishes a short task within a wave, and within the default number of
- * attempts: in any `waveMs` at most two hit processes, and only one of them is long.
+ * attempts: in any `waveMs` at most two hit processes, and only one of them is long. The kills of `StepSweep` may be
+ * more, because each saved step renews the attempts.
  */
 export class DrawnFaults {
   readonly #lines: string[] = [];
@@ -46,6 +51,9 @@ export class DrawnFaults {
   readonly #strikes: Strikes;
   readonly #random: Random;
   readonly #sweep: Sweep;
+  readonly #stepSweep: StepSweep;
+  /** The first task of each type. */
+  readonly #firsts = new Set<string>();
   /** The first task of a type is hit with the chance 3 / (4 * odds). */
   readonly #odds: number;
   #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
@@ -56,6 +64,7 @@ export class DrawnFaults {
     this.#strikes = strikes;
     this.#random = random;
     this.#sweep = new Sweep(seed);
+    this.#stepSweep = new StepSweep(seed);
     this.#odds = oneOf(random, [1, 1, 1, 4]);
     this.#wave();
   }
@@ -69,7 +78,9 @@ export class DrawnFaults {
   aimAt(program: Program, id: string, call: number, ofType: number): Aim | undefined {
     if (this.#hit.has(id)) return undefined;
     const random = this.#random;
-    const sweep = ofType === 1 && this.#sweep.pending !== undefined ? this.#sweep : undefined;
+    if (ofType === 1) this.#firsts.add(id);
+    const goesOn = this.#firsts.has(id) && this.#parts.world.steps.diaries.of(id)?.hasWritten === true;
+    const sweep = (ofType === 1 || goesOn) && this.#sweep.pending !== undefined ? this.#sweep : undefined;
     // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
     const isDrawn = random.below(4 * this.#odds * ofType) <= 2;
     if (sweep === undefined && !isDrawn) return undefined;
@@ -90,6 +101,20 @@ export class DrawnFaults {
     return { delayAt, delayAtEnd: () => (isDrawn && this.#hasRoom(program, ofType === 1) ? afterEndMs : undefined), strike };
   }
 
+  /** A process is at a moment of a step, which `when` names for a script. */
+  onStep(program: Program, moment: StepMoment, step: string, when: string): void {
+    const kind = this.#stepSweep.faultAt(moment, step);
+    if (kind === undefined || program.life.isHalted || (kind === 'pause' && this.#hadLong)) return;
+    const open = [...this.#parts.world.steps.diaries.live];
+    if (open.some(({ last, attemptsBefore }) => isHeld(last.state) && last.attempt - attemptsBefore >= usualAttempts)) return;
+    this.#stepSweep.onStruck(step);
+    this.#deal(program, when, 'worker', { kind, forMs: kind === 'kill' ? 100 : longMs + 4000 });
+  }
+
+  get #hadLong(): boolean {
+    return this.#recent.some(({ isLong, atMs }) => isLong && this.#parts.story.now() - atMs < waveMs);
+  }
+
   /** The fault of the sweep, while the first wave keeps room for it. */
   get #reserved(): Sweep['pending'] {
     return this.#parts.story.now() < waveMs ? this.#sweep.pending : undefined;
@@ -104,15 +129,19 @@ export class DrawnFaults {
   #strike(program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
     if (!this.#hasRoom(program, yields)) return false;
     const [random, atMs] = [this.#random, this.#parts.story.now()];
-    const mayBeLong = this.#reserved?.kind !== 'pause' && !this.#recent.some((each) => each.isLong);
+    const mayBeLong = this.#reserved?.kind !== 'pause' && !this.#stepSweep.awaitsPause && !this.#hadLong;
     const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
     const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);
     const tenths = Math.ceil((isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000) / 100);
     const forMs = (isLong ? longMs : 100) + 100 * (wanted === 'pause' ? tenths - 1 : random.below(tenths));
-    this.#recent = [...this.#recent, { atMs, isLong }];
+    this.#deal(program, when, name, { kind, forMs });
+    return true;
+  }
+
+  #deal(program: Program, when: string, name: string, { kind, forMs }: Blow): void {
+    this.#recent = [...this.#recent, { atMs: this.#parts.story.now(), isLong: forMs >= longMs }];
     this.#lines.push(`${when} for ${forMs / 1000}s ${kind} ${name}`);
     this.#strikes.strike(program, { kind, forMs });
-    return true;
   }
 
   #wave(): void {

@@ -5,7 +5,7 @@ import { formatStep } from '../plan/plan-text.ts';
 import type { Action } from '../plan/plan.ts';
 import { DrawnFaults } from './drawn-faults.ts';
 import type { Aim, Program } from './program.ts';
-import type { AimedBlow, Blow, Script } from './script.ts';
+import type { AimedBlow, Blow, Script, StepBlow, StepMoment } from './script.ts';
 import { type FaultsParts, Strikes } from './strikes.ts';
 
 interface ScriptParts extends FaultsParts {
@@ -27,6 +27,9 @@ export class Faults {
   readonly #calls = new Map<string, number>();
   /** For lines that are added during the run: the calls before them don't count. */
   readonly #callsBefore = new Map<AimedBlow, number>();
+  /** How often each moment of a step was reached, and the count that each line for a step waits for. */
+  readonly #moments = new Map<string, number>();
+  readonly #atSteps = new Map<StepBlow, number>();
   #drawn: DrawnFaults | undefined;
 
   constructor(parts: ScriptParts) {
@@ -52,6 +55,9 @@ export class Faults {
       ...[...this.#waiting]
         .filter((blow) => !mayBeLate || !this.#met.has(blow))
         .map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
+      ...[...this.#atSteps.keys()]
+        .filter(({ when }) => !mayBeLate || !this.#moments.has(when))
+        .map(({ line }) => `'${line}' never happened: no worker or program came to that step so often`),
       ...[...this.#due.values()]
         .filter(({ mayCome }) => !mayBeLate || !mayCome())
         .map(({ line }) => `'${line}' never happened: the test ended before, or the fault found nothing to hit`),
@@ -59,7 +65,7 @@ export class Faults {
   }
 
   /** Adds the lines of a user. Their times count from now. */
-  add({ plan, timed, aimed }: Script): void {
+  add({ plan, timed, aimed, atSteps }: Script): void {
     const { world, story, programs, onWrong } = this.#parts;
     const fromMs = story.now();
     const due = (line: string, atMs: number) => ({ line, mayCome: () => story.now() < fromMs + atMs });
@@ -74,6 +80,7 @@ export class Faults {
         if (program === undefined) onWrong(new ScenarioError(`'${blow.line}' names no worker or program; there are: ${known}`));
         else this.#strike(program, blow);
       });
+    for (const blow of atSteps) this.#atSteps.set(blow, blow.call + (this.#moments.get(blow.when) ?? 0));
     for (const blow of aimed) {
       this.#waiting.add(blow);
       this.#callsBefore.set(blow, this.#calls.get(blow.task) ?? 0);
@@ -100,6 +107,16 @@ export class Faults {
     });
     const drawn = this.#drawn?.aimAt(program, id, this.#calls.get(id) ?? 1, this.#calls.get(type) ?? 1);
     return drawn === undefined ? aims : [...aims, drawn];
+  }
+
+  onStep(program: Program, { type }: WorkerTask, moment: StepMoment, step: string): void {
+    if (this.#parts.programs.get(program.name) !== program) return;
+    const when = `${moment} step ${step}`;
+    const call = (this.#moments.get(when) ?? 0) + 1;
+    this.#moments.set(when, call);
+    for (const [blow, due] of this.#atSteps)
+      if (blow.when === when && due === call && this.#atSteps.delete(blow)) this.#strike(program, blow);
+    this.#drawn?.onStep(program, moment, `${type} ${step}`, call === 1 ? when : `${when} call ${call}`);
   }
 
   #strike(program: Program, blow: Blow): void {

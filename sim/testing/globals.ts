@@ -3,7 +3,6 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
-import { startUnixMs } from '../world/machine-clock.ts';
 import { type Ambient, placeHere, runAt, type Host, type Place } from './ambient.ts';
 
 /** Stands in for a function in simulated code. `real` calls the function itself. */
@@ -82,7 +81,6 @@ const timeoutSignal: StandIn = (host, [ms]) => {
 
 const uuid: StandIn = (host) => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () => Math.floor(16 * host.random()).toString(16));
 
-const unixMs = (host: Host): number => Math.floor(startUnixMs + host.now());
 const clear: StandIn = (_host, [timer], real) => (timer instanceof SimulatedTimer ? void timer.close() : real());
 /** Test runners that collect the output use real timers. */
 const print: StandIn = (_host, _args, real) => runAt(undefined, real);
@@ -101,7 +99,7 @@ const standIns = (): readonly (readonly [owner: object, functions: Readonly<Reco
   [timers, timerFunctions],
   [timerPromises, { setTimeout: timerPromise, setImmediate: (host, args, real) => timerPromise(host, [0, ...args], real) }],
   [AbortSignal, { timeout: timeoutSignal }],
-  [Date, { now: unixMs }],
+  [Date, { now: (host) => host.unixMs() }],
   [performance, { now: (host) => host.now() }],
   [Math, { random: (host) => host.random() }],
   [crypto, { randomUUID: uuid }],
@@ -129,7 +127,7 @@ export function replaceGlobals(ambient: Ambient, mishaps: Mishaps): () => void {
       apply: (target) => String(Reflect.construct(target, placeHere() === undefined ? [] : [Date.now()])),
       construct(target, args, subclass) {
         const host = placeHere()?.host;
-        return Reflect.construct(target, host === undefined || args.length > 0 ? args : [unixMs(host)], subclass);
+        return Reflect.construct(target, host === undefined || args.length > 0 ? args : [host.unixMs()], subclass);
       },
     }),
     intercept(process, 'emit', { apply: (target, self, args) => takes(args, ambient, mishaps) || Reflect.apply(target, self, args) }),

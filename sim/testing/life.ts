@@ -15,6 +15,7 @@ export interface Stage {
   readonly lines: Pick<Lines, 'connect' | 'fetch'>;
   readonly endpoints: readonly string[];
   readonly random: Random;
+  unixMs(): number;
   /** Called whenever simulated code acts. */
   check(who: string): void;
   /** Called with an error that would end a real process. */
@@ -69,6 +70,10 @@ export class Life implements Host {
     return this.#stage.queue.nowUs / 1000;
   }
 
+  unixMs(): number {
+    return this.#stage.unixMs();
+  }
+
   random(): number {
     return this.#stage.random.below(2 ** 32) / 2 ** 32;
   }
@@ -83,6 +88,11 @@ export class Life implements Host {
 
   get isHalted(): boolean {
     return this.isOver || this.#pauses > 0;
+  }
+
+  /** Resolves once the process runs, and never after its end. */
+  async resumed(): Promise<void> {
+    while (this.isHalted) await new Promise<void>((resolve) => this.enter(resolve));
   }
 
   enter(job: () => void): void {

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { maxNodes } from '../plan/plan.ts';
 import { readScript } from './script.ts';
+import { readTaskFile, type TaskFile } from './task-file.ts';
 import type { Duration, SimulateOptions } from './types.ts';
 
 /** The options of a test, checked and with their defaults. */
@@ -12,13 +13,14 @@ export interface Settings {
   readonly isReplay: boolean;
   readonly faults: 'random' | readonly string[];
   readonly limitMs: number;
+  readonly from: TaskFile | undefined;
   readonly pictures: string | false;
 }
 
 export const defaults = { nodes: 3, limitMs: 300_000 } as const;
 
-const names = ['nodes', 'seeds', 'seed', 'faults', 'limit', 'pictures'];
-const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000 };
+const names = ['nodes', 'seeds', 'seed', 'faults', 'limit', 'from', 'pictures'];
+const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 const maxSeeds = 1_000_000;
 /** The seed's higher bits choose the world's random streams. */
 const maxSeed = 2 ** 32 - 1;
@@ -26,11 +28,14 @@ const maxSeed = 2 ** 32 - 1;
 export const dayMs = 86_400_000;
 
 /** @throws RangeError */
-export function millisecondsOf(duration: Duration): number {
+export function millisecondsOf(duration: Duration, maxDays = 1): number {
   const [, count, unit = ''] = /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(String(duration)) ?? [];
   const ms = typeof duration === 'number' ? duration : Number(count) * (unitsMs[unit] ?? Number.NaN);
-  if (ms >= 0 && ms <= dayMs) return ms;
-  throw new RangeError(`${inspect(duration)} is not a duration from 0 to 24 h; write milliseconds, or '250 ms', '30 s', '10 min', '1 h'`);
+  if (ms >= 0 && ms <= maxDays * dayMs) return ms;
+  const most = maxDays === 1 ? '24 h (skip takes more)' : `${maxDays} d`;
+  throw new RangeError(
+    `${inspect(duration)} is not a duration from 0 to ${most}; write milliseconds, or '250 ms', '30 s', '10 min', '1 h'`,
+  );
 }
 
 /** @throws TypeError, RangeError or ScenarioError */
@@ -52,6 +57,7 @@ export function settingsOf(options: SimulateOptions, environment: NodeJS.Process
     isReplay: (environment['QUORATE_SEED'] ?? '') !== '',
     faults: faults === 'random' ? 'random' : scriptOf(faults, nodes),
     limitMs: millisecondsOf(options.limit ?? defaults.limitMs),
+    from: options.from === undefined ? undefined : readTaskFile(options.from),
     pictures,
   };
 }

@@ -1,13 +1,16 @@
 import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskDefinition } from '../../src/client/task-definition.ts';
 import type { TaskHandler, WorkerTask } from '../../src/client/worker/handler.ts';
+import { checkedHandler } from '../../src/client/worker/typed-handler.ts';
 import { isTemporary } from '../../src/core/retry.ts';
 import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type Stage } from './life.ts';
-import type { Blow } from './script.ts';
-import { type Story, wordsOf } from './story.ts';
+import type { Blow, StepMoment } from './script.ts';
+import { type Story, type Stretch, wordsOf } from './story.ts';
 import type { SimulatedAgent, SimulatedWorker } from './types.ts';
+import { watchedSteps } from './watched-steps.ts';
 
 /** A fault that waits for a moment in a call of a handler, or else for its end. */
 export interface Aim {
@@ -23,6 +26,12 @@ export interface ProgramParts {
   readonly story: Story;
   /** Returns the faults for a call of a handler. */
   aimsAt(program: Program, task: WorkerTask): readonly Aim[];
+  /** Strikes if a fault waits for this moment. */
+  onStep(program: Program, task: WorkerTask, moment: StepMoment, step: string): void;
+  /** The function of a step is called. */
+  onRun(fence: number, step: string, key: string): void;
+  /** The steps whose values a handler of the task has got. */
+  knownStepsOf(task: WorkerTask): Set<string>;
 }
 
 /** Time after which a supervisor starts a program again that could not reach the cluster. */
@@ -106,7 +115,7 @@ export class Program {
   async #call(life: Life, handler: TaskHandler, [task, context]: Parameters<TaskHandler>): Promise<unknown> {
     const { stage, story } = this.#parts;
     // The library may have had promise jobs left when a fault hit another handler.
-    while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
+    if (life.isHalted) await life.resumed();
     const tell = (text: string): void => (life.isOver ? undefined : story.tell(this.name, text, task.id));
     const call = story.add(this.name, task.id);
     const aims = new Set(this.#parts.aimsAt(this, task));
@@ -128,25 +137,57 @@ export class Program {
       for (const aim of aims) strikeAfter(aim.delayAt(waits), aim);
     };
     const place: Place = { host: life, who: `the handler of ${task.id}`, onWait };
+    const end = (outcome: Stretch['outcome'], text: string): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      story.end(call, outcome);
+      tell(text);
+      stage.check(place.who);
+      for (const aim of aims) strikeAfter(aim.delayAtEnd(), aim);
+    };
     tell(`begins ${task.id} (attempt ${context.attempt}, fence ${context.fence})`);
-    context.signal.addEventListener('abort', () => tell(`aborts the signal of ${task.id}: ${wordsOf(context.signal.reason)}`));
+    context.signal.addEventListener('abort', () =>
+      hasEnded ? undefined : tell(`aborts the signal of ${task.id}: ${wordsOf(context.signal.reason)}`),
+    );
+    // Then the handler's promise never settles.
+    context.onPause((why) => {
+      end('other', `leaves ${task.id}, which ${why}`);
+      return life.resumed();
+    });
+    this.#watchSteps(life, place, [task, context]);
     try {
       const result = await runAt(place, () => handler(task, context));
-      story.end(call, 'success');
-      tell(`returns from ${task.id}`);
+      end('success', `returns from ${task.id}`);
       return result;
     } catch (error) {
-      story.end(call, 'failure');
-      tell(`throws in ${task.id}: ${wordsOf(error)}`);
-      // The worker would only fail the attempt, and the test might pass.
-      if (isAssertion(error)) stage.onUncaught(place, 'a failed assertion', error);
+      this.#onThrown(place, error);
+      end('failure', `throws in ${task.id}: ${wordsOf(error)}`);
       throw error;
     } finally {
-      stage.check(place.who);
-      hasEnded = true;
-      for (const aim of aims) strikeAfter(aim.delayAtEnd(), aim);
-      while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
+      if (life.isHalted) await life.resumed();
     }
+  }
+
+  /** Changes the context itself, because the worker sets its `saved`. */
+  #watchSteps(life: Life, place: Place, [task, context]: Parameters<TaskHandler>): void {
+    const parts = this.#parts;
+    const watched = watchedSteps(context, {
+      life,
+      place,
+      known: parts.knownStepsOf(task),
+      onMoment: (moment, step) => parts.onStep(this, task, moment, step),
+      onRun: (step, key) => {
+        parts.story.tell(this.name, `runs step ${step} of ${task.id}`, task.id);
+        parts.onRun(context.fence, step, key);
+      },
+      onThrown: (error) => this.#onThrown(place, error),
+    });
+    Object.assign(context, watched);
+  }
+
+  /** The worker would only fail the attempt, and the test might pass. */
+  #onThrown(place: Place, error: unknown): void {
+    if (isAssertion(error)) this.#parts.stage.onUncaught(place, 'a failed assertion', error);
   }
 }
 
@@ -170,8 +211,9 @@ export function workerOf(
   });
   const worker: SimulatedWorker = {
     id: agent.id,
-    onTask(type, handler) {
+    onTask(type: string | TaskDefinition, handler: TaskHandler) {
       if (typeof handler !== 'function') throw new TypeError("onTask takes a type and a handler: onTask('charge', async (task) => …)");
+      if (typeof type === 'object') return worker.onTask(type.type, checkedHandler(type, handler));
       handlers.set(type, handler);
       program.life.enter(() => current?.onTask(type, handler));
       return worker;

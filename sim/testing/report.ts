@@ -1,5 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { inspect } from 'node:util';
 import { defined } from '../../src/core/assert.ts';
 import { RealWaitError } from './ambient.ts';
 import { SimulationFailure } from './failure.ts';
@@ -46,7 +48,9 @@ export function failureOf(settings: Settings, seed: number, { trial, faults, dro
 
 /** The options with which another test repeats the failure. */
 function optionsOf(settings: Settings, seed: number, faults: readonly string[] | undefined): string {
+  const from = settings.from?.path;
   const options = [
+    ...(from === undefined ? [] : [`from: ${inspect(from instanceof URL ? fileURLToPath(from) : from)}`]),
     `seed: ${seed}`,
     ...(faults === undefined ? [] : [`faults: [${faults.map((line) => `'${line}'`).join(', ')}]`]),
     ...(settings.nodes === defaults.nodes ? [] : [`nodes: ${settings.nodes}`]),

@@ -26,6 +26,19 @@ export interface AimedBlow extends Blow {
   readonly afterEndMs: number;
 }
 
+/** Before its function, in the function's first wait, between its return and its save, and after the save. */
+const stepMoments = ['before', 'during', 'after', 'saved'] as const;
+export type StepMoment = (typeof stepMoments)[number];
+
+/** A fault of the process that reaches a moment of a step. */
+export interface StepBlow extends Blow {
+  readonly line: string;
+  /** The moment and the step: `after step charge`. */
+  readonly when: string;
+  /** Counts how often any task has come there, from 1. */
+  readonly call: number;
+}
+
 export interface TimedBlow extends Blow {
   readonly line: string;
   readonly atMs: number;
@@ -37,6 +50,7 @@ export interface Script {
   readonly plan: Plan;
   readonly timed: readonly TimedBlow[];
   readonly aimed: readonly AimedBlow[];
+  readonly atSteps: readonly StepBlow[];
 }
 
 /** The faults that any cluster survives. The others of the scenario language need certificates or audits. */
@@ -52,13 +66,17 @@ const timedLine = new RegExp(String.raw`^at ${time} ${blow} (\S+)$`);
 const aimedLine = new RegExp(
   String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))?(?: after ${time})? ${blow} worker$`,
 );
+const stepLine = new RegExp(String.raw`^((?:${stepMoments.join('|')}) step \S+)(?: call ([1-9]\d*))? ${blow} worker$`);
+
+/** True for a line that waits for a handler or a step. */
+export const isAimed = (line: string): boolean => stepMoments.some((word) => line.startsWith(`${word} `));
 
 /** True for the words that name nodes in a script. */
 export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|others|all|it)$/.test(word);
 
 /** Reads lines of the scenario language, and those that hit processes (docs/guide/testing.md). @throws ScenarioError */
 export function readScript(lines: readonly string[], nodes: number): Script {
-  const [timed, aimed, others]: [TimedBlow[], AimedBlow[], string[]] = [[], [], []];
+  const [timed, aimed, atSteps, others]: [TimedBlow[], AimedBlow[], StepBlow[], string[]] = [[], [], [], []];
   for (const line of lines) {
     const words = line
       .trim()
@@ -66,17 +84,19 @@ export function readScript(lines: readonly string[], nodes: number): Script {
       .replaceAll(/\b(\d+) (m?s)\b/g, '$1$2')
       .replace(/^for /, 'at 0s for ');
     const [, at, length, kind, name] = timedLine.exec(words) ?? [];
+    const [, when, call = '1', stepLength, stepKind] = stepLine.exec(words) ?? [];
     if (name !== undefined && !namesNodes(name)) timed.push({ line, atMs: msOf(at), name, ...blowOf(kind, length) });
-    else if (/^(after|during) /.test(words)) aimed.push(readAimed(words, line));
+    else if (when !== undefined) atSteps.push({ line, when, call: Number(call), ...blowOf(stepKind, stepLength) });
+    else if (isAimed(words)) aimed.push(readAimed(words, line));
     else others.push(words);
   }
-  return { plan: readPlan(others, nodes), timed, aimed };
+  return { plan: readPlan(others, nodes), timed, aimed, atSteps };
 }
 
 /** Reads a line that is added during a run. @throws ScenarioError */
 export function readFault(line: string, nodes: number): Script {
   const script = readScript([line], nodes);
-  if (/^\s*(at|for|every|on|after|during)\s/.test(line)) return script;
+  if (/^\s*(at|for|every|on|before|during|after|saved)\s/.test(line)) return script;
   throw new ScenarioError(`'${line}' holds for the whole test; write it in the option faults`);
 }
 
@@ -86,7 +106,10 @@ const blowOf = (kind = '', length = ''): Blow => ({ kind: processFaults.find((ea
 function readAimed(words: string, line: string): AimedBlow {
   const [, when, task, call = '1', wait, delay, length, kind] = aimedLine.exec(words) ?? [];
   if (task === undefined || (when === 'after' && wait !== undefined))
-    throw refusal(line, `write 'after TASK for 1s kill worker' or 'during TASK wait 2 after 5ms for 12s pause worker'`);
+    throw refusal(
+      line,
+      `write 'after TASK for 1s kill worker' or 'during TASK wait 2 after 5ms for 12s pause worker', or 'after step NAME for 1s kill worker'`,
+    );
   const moment =
     when === 'after'
       ? { wait: Infinity, afterMs: 0, afterEndMs: msOf(delay) }

@@ -4,6 +4,7 @@ import { placeHere, RealWaitError } from './ambient.ts';
 import { waveMs } from './drawn-faults.ts';
 import { type Settings, settingsOf } from './options.ts';
 import { type Finding, failureOf } from './report.ts';
+import { isAimed } from './script.ts';
 import { wordsOf } from './story.ts';
 import { Trial } from './trial.ts';
 import type { SimulatedTest, SimulateOptions, SimulationSummary } from './types.ts';
@@ -78,7 +79,7 @@ async function examine(settings: Settings, seed: number, found: Trial, replay: R
     return true;
   };
   // Most bugs of workers need no fault of a node.
-  const aimed = all.filter((line) => /^(after|during) /.test(line));
+  const aimed = all.filter(isAimed);
   await attempt(aimed);
   // A test that hangs gets faults until its limit. Once it is mended, it ends before them.
   await attempt(best.faults.filter((line) => Number(/^at ([\d.]+)s /.exec(line)?.[1] ?? 0) * 1000 < waveMs));

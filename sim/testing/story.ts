@@ -64,6 +64,7 @@ export class Story implements Invariant {
   onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
     if (!isFirst) return;
     for (const event of effects) {
+      if (event.kind === 'step') this.tell('cluster', `step ${event.name} of ${event.task} is saved`, event.task);
       if (event.kind !== 'task') continue;
       const { task, state, reason, ran } = event;
       if (isTerminal(state)) this.open.delete(task);

@@ -12,7 +12,8 @@ const maxWaits = 12;
 
 /**
  * Three seeds of four try the waits of handlers one by one, because draws would miss a single one too often. The waits
- * are those of the first call for each type of task, counted together in the order in which they begin.
+ * are those of the first call for each type of task, and of the calls that go on from its steps. They are counted
+ * together, in the order in which they begin.
  */
 export class Sweep {
   /** Undefined in the other seeds, and once the wait has come. */

@@ -12,15 +12,19 @@ import { doorsOf } from './doors.ts';
 import { Faults } from './faults.ts';
 import { replaceGlobals, wait } from './globals.ts';
 import type { Stage } from './life.ts';
+import { obstacleIn } from './obstacle.ts';
 import { dayMs, millisecondsOf, type Settings } from './options.ts';
 import { patientLines } from './patient-lines.ts';
 import { Program, type ProgramParts, workerOf } from './program.ts';
+import { Reenactment } from './reenactment.ts';
 import { namesNodes, readFault, readScript, type Script } from './script.ts';
 import { Story, wordsOf } from './story.ts';
+import { type TaskFile, TaskFileError } from './task-file.ts';
 import type { Duration, SimulatedTest, Simulation } from './types.ts';
 import { Unawaited } from './unawaited.ts';
+import { WallClocks } from './wall-clocks.ts';
 
-export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limitMs'> {
+export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limitMs' | 'from'> {
   readonly seed: number;
   readonly invariants?: readonly Invariant[] | undefined;
 }
@@ -45,6 +49,7 @@ const testTimeoutMs = 60_000;
 const lookMs = 50;
 /** Real time that `real` may take, and for which a run listens for real I/O that a handler may still await. */
 const [maxRealMs, lateMs] = [30_000, 200];
+const maxSkipDays = 3650;
 const maxPrograms = 1000;
 const maxMarks = 50_000;
 
@@ -63,6 +68,9 @@ export class Trial {
   readonly #script: Script;
   readonly #ambient = new Ambient((error) => this.#fail({ blame: 'test', error }));
   readonly #lines: Lines;
+  readonly #clocks: WallClocks;
+  /** By task and its number of `retry --from`. */
+  readonly #knownSteps = new Map<string, Set<string>>();
   readonly #stage: Stage;
   readonly #parts: ProgramParts;
   readonly #programs = new Map<string, Program>();
@@ -88,15 +96,25 @@ export class Trial {
     this.world = world;
     this.faults = new Faults({ world, story, programs: this.#programs, onWrong: (error) => this.#fail({ blame: 'test', error }) });
     this.#lines = new Lines({ queue, random: world.stream(streams.lines), doorOf });
+    this.#clocks = new WallClocks(world, story);
     this.#stage = {
       queue,
       lines: this.#lines,
       endpoints: world.indices.map(urlOf),
       random: world.stream(streams.processes),
+      unixMs: () => this.#clocks.unixMs,
       check: (who) => this.#ambient.check(who),
       onUncaught: ({ who }, how, error) => this.#fail({ blame: 'test', error, where: `${how} in ${who}` }),
     };
-    this.#parts = { stage: this.#stage, story, aimsAt: (program, task) => this.faults.aimsAt(program, task) };
+    this.#parts = {
+      stage: this.#stage,
+      story,
+      aimsAt: (program, task) => this.faults.aimsAt(program, task),
+      onStep: (...moment) => this.faults.onStep(...moment),
+      // As an event, so that a violation is not taken for an error of the handler.
+      onRun: (...run) => queue.after(0, () => world.steps.holders.onRun(...run)),
+      knownStepsOf: ({ id }) => this.#knownStepsOf(id),
+    };
   }
 
   /** Simulated time since the test began. */
@@ -114,6 +132,7 @@ export class Trial {
       this.#begin(test);
       await this.#drive();
     } catch (error) {
+      if (error instanceof TaskFileError) throw error;
       // The test's own code runs in its processes, which catch all that it throws.
       this.#fail({ blame: 'quorate', error });
     } finally {
@@ -127,8 +146,11 @@ export class Trial {
 
   #begin(test: SimulatedTest): void {
     const { world } = this;
+    const { from } = this.#options;
+    if (from?.task.endedAt !== undefined) this.#clocks.move(from.task.endedAt - this.#clocks.unixMs);
     world.start();
     while (world.leader === undefined && world.step(foundingUs));
+    if (from !== undefined) this.#import(from);
     this.#startUs = world.queue.nowUs;
     this.faults.add(this.#script);
     if (this.#options.faults === 'random') this.faults.draw(world.stream(streams.faults), this.#options.seed);
@@ -146,6 +168,21 @@ export class Trial {
     const program = new Program({ ...this.#parts, stage }, 'test', main, testTimeoutMs);
     program.start();
     this.#watchLimit();
+  }
+
+  #import(file: TaskFile): void {
+    const { story, world } = this;
+    const { length } = story.lines;
+    new Reenactment(world, file).play();
+    story.lines.length = length;
+    story.tell('cluster', `${file.task.id} goes on from ${this.#knownStepsOf(file.task.id).size} saved steps`);
+  }
+
+  #knownStepsOf(id: string): Set<string> {
+    const { rewinds, steps = [] } = this.world.steps.diaries.of(id) ?? {};
+    const known = this.#knownSteps.get(`${rewinds} ${id}`) ?? new Set(steps.map(({ name }) => name));
+    this.#knownSteps.set(`${rewinds} ${id}`, known);
+    return known;
   }
 
   async #drive(): Promise<void> {
@@ -169,7 +206,7 @@ export class Trial {
     const leftMs = Math.min(this.#deadlineMs, dayMs + this.#options.limitMs) - this.nowMs;
     if (leftMs >= 0) return this.world.queue.after(Math.ceil(leftMs * 1000) + 1000, () => this.#watchLimit());
     const error = new Error(
-      `the test has not ended after ${Math.round(this.nowMs / 1000)} s of simulated time; if it needs longer, raise limit`,
+      `the test has not ended after ${Math.round(this.nowMs / 1000)} s of simulated time; if it needs longer, raise limit${this.#obstacle()}`,
     );
     return this.#fail({ blame: 'test', error });
   }
@@ -194,8 +231,11 @@ export class Trial {
     const sleep = async (duration: Duration, signal?: AbortSignal): Promise<void> =>
       wait(this.#place().host, millisecondsOf(duration), signal);
     const run = async (duration: Duration): Promise<void> => sleep(this.#allow(duration));
-    const isSettled = (): boolean =>
-      story.unfinished() === '' && [...this.#programs.values()].every(({ aimedUntilUs }) => aimedUntilUs < this.world.queue.nowUs);
+    const skip = async (duration: Duration): Promise<void> => this.#clocks.skip(millisecondsOf(duration, maxSkipDays), () => sleep(lookMs));
+    const isSettled = (): boolean => {
+      this.#clocks.skipSleep();
+      return story.unfinished() === '' && [...this.#programs.values()].every(({ aimedUntilUs }) => aimedUntilUs < this.world.queue.nowUs);
+    };
     const settle = async (within?: Duration): Promise<void> => void (await this.#until(isSettled, within, () => 'the work did not end'));
     return {
       seed: this.#options.seed,
@@ -206,6 +246,7 @@ export class Trial {
       },
       program: (name, main) => void this.#launch(name, main),
       run: (duration) => this.#unawaited.watch('run', run(duration)),
+      skip: (duration) => this.#unawaited.watch('skip', skip(duration)),
       sleep,
       until: (condition, within) =>
         this.#unawaited.watch(
@@ -250,8 +291,14 @@ export class Trial {
     for (const endMs = this.nowMs + ms; ; await wait(host, lookMs)) {
       const value = await condition();
       if (isTruthy(value)) return value;
-      if (this.nowMs >= endMs) throw new Error(`${what()} within ${ms / 1000} s of simulated time`);
+      if (this.nowMs >= endMs) throw new Error(`${what()} within ${ms / 1000} s of simulated time${this.#obstacle()}`);
     }
+  }
+
+  /** A further line for the error of a test that has run out of time. */
+  #obstacle(): string {
+    const obstacle = obstacleIn(this.world, this.#clocks.unixMs);
+    return obstacle === undefined ? '' : `\n${obstacle}`;
   }
 
   /** Jobs run one at a time, each at a moment of its own, so that their order is always the same. */

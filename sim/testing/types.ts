@@ -1,9 +1,11 @@
 import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskDefinition } from '../../src/client/task-definition.ts';
 import type { TaskHandler } from '../../src/client/worker/handler.ts';
 import type { AgentRegistration } from '../../src/client/types.ts';
+import type { TypedHandler } from '../../src/client/worker/typed-handler.ts';
 
-/** Simulated time: milliseconds, or a text such as `'250 ms'`, `'30 s'`, `'10 min'` or `'1 h'`. */
-export type Duration = number | `${number}${'' | ' '}${'ms' | 's' | 'm' | 'min' | 'h'}`;
+/** Simulated time: milliseconds, or a text such as `'250 ms'`, `'30 s'`, `'10 min'`, `'1 h'` or `'3 d'`. */
+export type Duration = number | `${number}${'' | ' '}${'ms' | 's' | 'm' | 'min' | 'h' | 'd'}`;
 
 export interface SimulateOptions {
   /** Nodes of the cluster, 1 to 15; 3 when absent. */
@@ -14,7 +16,7 @@ export interface SimulateOptions {
   readonly seed?: number | undefined;
   /**
    * `'random'` (the default) draws faults of nodes and workers from the seed. A script names them, one in each line:
-   * `['at 2s for 3s crash leader', 'after order-1 for 1s kill worker']`.
+   * `['at 2s for 3s crash leader', 'after order-1 for 1s kill worker', 'after step charge for 1s kill worker']`.
    */
   readonly faults?: 'random' | 'none' | (string & {}) | readonly string[] | undefined;
   /**
@@ -22,6 +24,11 @@ export interface SimulateOptions {
    * `run`, `until` or `settle` comes on top.
    */
   readonly limit?: Duration | undefined;
+  /**
+   * A file of `quorate history export ID`. Each run begins with that task pending, with its saved steps, as after a
+   * retry. The clocks begin at its end.
+   */
+  readonly from?: string | URL | undefined;
   /** Folder for the picture of a failure, or false for no picture; `.quorate/failures` when absent. */
   readonly pictures?: string | false | undefined;
 }
@@ -32,6 +39,11 @@ export type SimulatedAgent = Partial<AgentRegistration>;
 /** A production `Worker` in a process of its own. It starts by itself, and again after its process was killed. */
 export interface SimulatedWorker {
   readonly id: string;
+  /** Checks each payload before the handler, and its result afterwards. */
+  onTask<Payload, Returned>(
+    definition: TaskDefinition<unknown, Payload, Returned, unknown>,
+    handler: TypedHandler<NoInfer<Payload>, NoInfer<Returned>>,
+  ): SimulatedWorker;
   /** The type `*` handles all tasks that have no handler of their own. */
   onTask(type: string, handler: TaskHandler): SimulatedWorker;
   /** Drains the worker. It doesn't start again. */
@@ -51,13 +63,18 @@ export interface Simulation {
   readonly program: (name: string, main: (client: QuorateClient) => unknown) => void;
   /** Lets this much simulated time pass. */
   readonly run: (duration: Duration) => Promise<void>;
+  /**
+   * Moves all wall clocks, once tasks only wait. Sleeps, timeouts, delays and deadlines within that time end in their
+   * order, and handlers go on in between. Timers and `now` don't move.
+   */
+  readonly skip: (duration: Duration) => Promise<void>;
   /** Waits in simulated time, for handlers. Rejects with the signal's reason if that aborts. */
   readonly sleep: (duration: Duration, signal?: AbortSignal) => Promise<void>;
   /** Lets time pass until `condition` is truthy, and returns its value. Rejects after 2 minutes by default. */
   readonly until: <T>(condition: () => T | PromiseLike<T>, within?: Duration) => Promise<Exclude<T, false | null | undefined>>;
   /**
    * Lets time pass until all tasks and all handlers have ended, and the faults right after them have struck. Rejects
-   * after 2 minutes by default.
+   * after 2 minutes by default, and says what a task waits for. It skips the time of `ctx.sleep`.
    */
   readonly settle: (within?: Duration) => Promise<void>;
   /** Adds a line of a script of faults, with times from now: `fault('for 3s crash leader')`. */

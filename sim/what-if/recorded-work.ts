@@ -12,6 +12,7 @@ import { decodeEntry } from '../../src/wire/commands.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
 import { deedsIn } from '../invariants/batch-deeds.ts';
 import type { Deed } from '../invariants/invariant.ts';
+import { isWrite } from '../invariants/steps/diaries.ts';
 
 /** A command with its place and time in the log. */
 export interface Logged {
@@ -77,6 +78,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'RetryTask',
   'PurgeTask',
   'OpenGate',
+  'PutTaskBudget',
   'PutQueue',
   'DeleteQueue',
   'PutRoutes',
@@ -105,6 +107,8 @@ export class RecordedWork {
   readonly lives = new Map<number, Life>();
   /** Agents and queues from before the stretch, whose settings are guessed. */
   readonly guessed: readonly Logged[];
+  /** A task with steps, if there is one. The model can't play it, because its attempts begin from scratch. */
+  readonly taskWithSteps: TaskId | undefined;
   readonly fromTs: number;
   readonly toTs: number;
   readonly #inputs: Logged[] = [];
@@ -132,6 +136,7 @@ export class RecordedWork {
 
   private constructor(log: readonly Logged[], guessed: readonly Logged[]) {
     this.guessed = guessed;
+    this.taskWithSteps = log.flatMap(({ command }) => commandsIn(command)).find(isWrite)?.task;
     for (const logged of [...this.guessed, ...log]) this.#apply(logged);
     [this.fromTs, this.toTs] = [log[0]?.ts ?? 0, this.#state.ts];
     // Agents that left after the last work would have stayed if there had been more.

@@ -72,7 +72,8 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, ha
     auditEveryMs: auditMs,
     stateVersion,
     release,
-    limits,
+    // A test may skip days, which the timers of its clients don't notice. So they would not renew their sessions.
+    limits: hasGuests ? { sessionTtlMs: Infinity, ...limits } : limits,
     work,
     // Files need the usual room, and a user's handlers may attach some.
     history: hasGuests || clients.areChatty ? usualHistoryLimits : historyLimitsOf(index),

@@ -13,7 +13,7 @@ import { startUnixMs } from './machine-clock.ts';
 
 /** The invariants that depend on the plan, and that only the observer talks to. */
 export function planInvariants(
-  world: LinkedWorld & { readonly releases: ReleaseFacts; readonly work: Invariant },
+  world: LinkedWorld & { readonly releases: ReleaseFacts; readonly work: Invariant; readonly steps: Invariant },
   { plan, hasGuests = false }: { readonly plan: Plan; readonly hasGuests?: boolean },
   ids: readonly NodeId[],
   ports: TreatmentPorts,
@@ -22,6 +22,7 @@ export function planInvariants(
   return [
     new BatchesAreWhole(ports.hadLiars),
     ...releaseInvariants(world.releases, plan, ports.hadLiars),
+    ...(hasGuests || plan.clients.areStepping ? [world.steps] : []),
     ...((plan.clients.tenants ?? 0) > 0 ? [world.work] : []),
     ...(hasGuests
       ? []

@@ -3,6 +3,7 @@ import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
+import { StepsHold } from '../invariants/steps/all.ts';
 import { Attackers, type Manner } from './attackers.ts';
 import type { Build } from './build.ts';
 import { clientPortsOf } from './client-ports.ts';
@@ -85,6 +86,8 @@ export class World implements MachineWorld {
   readonly load: Load;
   /** Takes part only in a world with tenants. */
   readonly work = new WorkIsInOrder();
+  /** Takes part only in a world with guests or stepping people. */
+  readonly steps = new StepsHold();
   /** Undefined in a world in which autopilot only advises. */
   readonly pilot: Pilot | undefined;
   /** Undefined in a world without users of the client library. */
@@ -201,6 +204,7 @@ export class World implements MachineWorld {
       nodes,
       doorOf: (node) => (this.machine(node).isRewritten ? undefined : this.machine(node).door),
       observer: this.observer,
+      steps: this.steps,
       isCalm: this.isCalm,
       trouble: steps.length === 0 ? undefined : (forMs) => this.trouble(forMs),
     });

@@ -1,8 +1,11 @@
 import type { Gap } from '../history/queries.ts';
 import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
+import type { Logbook } from '../tasks/logbook.ts';
 import { rowOf } from '../tasks/rows.ts';
 import { durationMsOf, type Task, waitedMsOf } from '../tasks/task.ts';
 import { spentBy } from '../tasks/usage.ts';
+import { stepsView } from './saved-steps.ts';
+import { shownJson } from './text.ts';
 import { amountsView, dateOf, taskView, type Viewer } from './views.ts';
 
 /** Undefined if there are none. */
@@ -16,7 +19,17 @@ export const endView = (node: Viewer, { task }: RecordOf<'end'>, isRetried: bool
     reason: task.history.at(-1)?.reason,
     retried: isRetried || undefined,
     archived: true,
+    ...(full && task.extras?.logbook && logbookView(task.extras.logbook)),
   });
+
+/** With the outcomes of the children, so that a test can go on from here. */
+function logbookView(logbook: Logbook): Record<string, unknown> {
+  const { items: steps, saved, signals, children } = stepsView(logbook);
+  const outcomes = new Map<string, object>(
+    logbook.ends.map(({ id, result, error }) => [id, { result: result && shownJson(result), error }]),
+  );
+  return { steps, saved, signals, children: children.map((child) => Object.assign(child, outcomes.get(child.id))) };
+}
 
 /** It is the same for a summary and for a whole task, so for all nodes, whether they have written the record or not. */
 function summaryView(task: Task): Record<string, unknown> {

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import type { stepsAnswer } from '../contract/steps.ts';
+import type { stepsAnswer } from '../contract/answers/steps.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { stepLimits } from '../core/steps.ts';
 import type { LargeValue } from '../intake/stream-room.ts';

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { maxNameLength, taskLabels } from '../state/bounds.ts';
 import { historyKeepMs, maxErasedAtOnce } from '../tasks/history-table.ts';
 import { answerParts } from './answers/parts.ts';
+import { stepsAnswer } from './answers/steps.ts';
 import { taskAnswerFields } from './answers/tasks.ts';
 import { requestParts } from './requests/parts.ts';
 
@@ -81,7 +82,16 @@ export const eraseBody = z.strictObject({ ids: z.array(taskName).min(1).max(maxE
 
 export const gapsAnswer = answerParts.gaps;
 
+/** The fields of a whole task that has used steps. */
+export const endLogbook = {
+  steps: stepsAnswer.shape.items.optional(),
+  saved: stepsAnswer.shape.saved,
+  signals: stepsAnswer.shape.signals.optional(),
+  children: z.array(stepsAnswer.shape.children.element.extend({ result: z.unknown().optional(), error: text.optional() })).optional(),
+};
+
 const endMarks = {
+  ...endLogbook,
   endedAt: date,
   retried: z.literal(true).optional().describe('the task was revived after this end'),
 };
@@ -89,7 +99,7 @@ const endMarks = {
 /** The fields that only a whole task has. */
 const large = { payload: true, requires: true, priority: true, maxAttempts: true, leaseMs: true, backoff: true, history: true } as const;
 
-/** Without `full`, it has neither payload, result, stack nor settings, and only the beginning of the error. */
+/** Without `full`, it has neither payload, result, steps, stack nor settings, and only the beginning of the error. */
 export const endAnswer = named(
   'End',
   z.object({ ...taskAnswerFields, ...endMarks, reason: text.optional().describe('why it ended without success') }).partial(large),

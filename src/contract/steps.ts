@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { stepKinds, stepLimits } from '../core/steps.ts';
+import { stepLimits } from '../core/steps.ts';
 import { maxDelayMs, maxErrorLength } from '../state/bounds.ts';
 import { movesAfterSave } from '../state/results.ts';
 import { answerParts } from './answers/parts.ts';
@@ -7,7 +7,7 @@ import { requestParts } from './requests/parts.ts';
 import { amountsBody, completeBody, taskBody, taskParams } from './requests/tasks.ts';
 
 const { name, index, whole, count, consistency } = requestParts;
-const { text, date, named, gaps } = answerParts;
+const { text, named } = answerParts;
 
 const holder = completeBody.pick({ fence: true, usage: true });
 const value = z.unknown().optional().describe('any JSON value; null if absent');
@@ -60,36 +60,5 @@ export const savedAnswer = named(
       .enum(movesAfterSave)
       .describe('release: its budget is used up, so release the task before a further step; cancel: it is cancelled'),
     ids: z.array(text).optional().describe('of the children'),
-  }),
-);
-
-export const stepsAnswer = named(
-  'TaskSteps',
-  z.object({
-    items: z.array(
-      z.object({
-        name: text,
-        kind: z.enum(stepKinds),
-        value: z.unknown(),
-        error: text.optional(),
-        fence: z.int().describe('of the attempt in which it began'),
-        startedAt: date,
-        endedAt: date,
-      }),
-    ),
-    saved: z.unknown().optional().describe('its checkpoint'),
-    wait: z
-      .object({
-        name: text,
-        kind: z.enum(['sleep', 'signal', 'join', 'race']),
-        names: z.array(text),
-        startedAt: date,
-        until: date.optional(),
-      })
-      .optional()
-      .describe('its open wait, with the names of signals or spawns'),
-    signals: z.array(z.object({ name: text, value: z.unknown(), sentAt: date })).describe('those that no wait has taken'),
-    children: z.array(z.object({ id: text, spawn: text, ended: text.optional().describe('the state of its first end') })),
-    gaps,
   }),
 );

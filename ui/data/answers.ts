@@ -6,13 +6,13 @@ import type { partitionAnswer, splitsAnswer } from '../../src/contract/answers/p
 import type { queueAnswer } from '../../src/contract/answers/queues.ts';
 import type { scheduleAnswer } from '../../src/contract/answers/schedules.ts';
 import type { statusAnswer } from '../../src/contract/answers/status.ts';
+import type { stepsAnswer } from '../../src/contract/answers/steps.ts';
 import type { outputAnswer } from '../../src/contract/answers/task-output.ts';
 import type { taskAnswer } from '../../src/contract/answers/tasks.ts';
 import type { flowAnswer } from '../../src/contract/answers/trees.ts';
 import type { voteAnswer } from '../../src/contract/answers/votes.ts';
 import type { waitingAnswer } from '../../src/contract/answers/waiting.ts';
 import type { endAnswer, taskHistoryAnswer } from '../../src/contract/history.ts';
-import type { stepsAnswer } from '../../src/contract/steps.ts';
 
 // Answers of the node. The page comes from the same node, so it takes them as they are described, without a check.
 

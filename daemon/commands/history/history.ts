@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import * as z from 'zod';
 import { type HistoryFilter, type HistoryQuery, historyQueryOf } from '../../../src/client/calls/history.ts';
 import { gapsText } from '../../../src/client/calls/pages.ts';
 import { endAnswer, taskHistoryAnswer } from '../../../src/contract/history.ts';
@@ -6,12 +7,13 @@ import { pickFields } from '../../../src/contract/lenient.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { pairsText, shortError } from '../../cli/facts.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import { tableText } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { onTask } from '../../cli/short-ids.ts';
+import { onTask, withTask } from '../../cli/short-ids.ts';
 import { addErase } from './erase.ts';
 import { withFilter } from './filter.ts';
 import { addSettings } from './settings.ts';
@@ -32,6 +34,7 @@ const endSchema = pickFields(
   'retried',
 );
 const recordsSchema = pickFields(taskHistoryAnswer, 'attempts', 'files', 'isCut', 'gaps').extend({ ends: endSchema.array() });
+const wholeEndsSchema = pickFields(taskHistoryAnswer, 'gaps').extend({ ends: z.array(z.unknown()) });
 
 /** `history list`, which is the default, `get`, `stats`, `export`, `erase`, `set`, `status`. */
 export function addHistoryCommands(program: Command, context: Context): void {
@@ -54,8 +57,14 @@ export function addHistoryCommands(program: Command, context: Context): void {
     .addHelpText('after', example('quorate history get fix-7'))
     .action(onTask(context, 'reads', showRecords));
   withFilter(history.command('export').description('print whole tasks as lines of JSON, the oldest first; exit 4 if some may lack'))
+    .argument('[ids...]', 'only the last ends of these tasks, in place of a filter')
     .addHelpText('after', example('quorate history export --since 1d'))
-    .action((filter: HistoryFilter, command: Command) => exportEnds(filter, openSession(command, context)));
+    .action(async (ids: readonly string[], filter: HistoryFilter, command: Command) => {
+      if (ids.length > 0 && Object.keys(filter).length > 0) throw usageError('name either tasks, or a filter', 'leave out one of them');
+      const session = openSession(command, context);
+      if (ids.length === 0) await exportEnds(filter, session);
+      for (const given of new Set(ids)) await withTask(given, 'reads', session, (id) => exportLastEnd(id, session));
+    });
   addStats(history, context);
   addErase(history, context);
   addSettings(history, context);
@@ -106,4 +115,13 @@ async function exportEnds(filter: HistoryFilter, session: Session): Promise<void
   for await (const items of pages.read('/v1/history', historyQueryOf({ ...filter, order: 'oldest', full: true })))
     session.printer.line(items.map((item) => JSON.stringify(item)).join('\n'));
   pages.failOnGaps();
+}
+
+async function exportLastEnd(id: string, { http, printer, settings: { consistency } }: Session): Promise<void> {
+  const answer = await http.persistent('GET', `/v1/history/tasks/${encodeURIComponent(id)}`, { query: { consistency } });
+  const { ends, gaps } = wholeEndsSchema.parse(answer);
+  if (gaps !== undefined) printer.note(`There is a gap: ${gapsText(gaps)}`);
+  if (ends.length === 0)
+    throw new CliError(exitCodes.notFound, `the history has no end of task ${id}`, "wait for its end, or see its queue's setting history");
+  printer.line(JSON.stringify(ends.at(-1)));
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
+import { stepsAnswer } from '../../../src/contract/answers/steps.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
-import { stepsAnswer } from '../../../src/contract/steps.ts';
 import { submittedSchema, taskPath } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';

@@ -10,13 +10,15 @@ export const fits = ({ agent, generation, types }: ClaimRequest, task: Task): bo
 /** True if the agent is told what the state says of the task. */
 export function isTrueTo(task: Task, handed: HandedTask, { queues, ts }: ClusterState): boolean {
   const hasBudget = queues.get(task.queue)?.settings.budget !== undefined;
+  const isLast = task.attempt - (task.extras?.attemptsBefore ?? 0) === task.maxAttempts;
   const { deadlineMs = Infinity, queue = defaultQueue } = handed;
   const leftMs = Math.max(0, (task.deadlineTs ?? Infinity) - ts);
   return (
     (['type', 'payload', 'attempt', 'fence', 'leaseMs'] as const).every((field) => handed[field] === task[field]) &&
     (['correlation', 'traceparent', 'baggage'] as const).every((field) => handed[field] === task.extras?.[field]) &&
     queue === task.queue &&
-    handed.mustBegin === (task.extras?.attemptTimeoutMs !== undefined || hasBudget || task.attempt === task.maxAttempts || wasLost(task)) &&
+    (handed.steps ?? 0) === (task.extras?.logbook?.steps.length ?? 0) &&
+    handed.mustBegin === (task.extras?.attemptTimeoutMs !== undefined || hasBudget || isLast || wasLost(task)) &&
     // The log's time may have stood still.
     (leftMs === Infinity ? deadlineMs === leftMs : deadlineMs >= 0 && deadlineMs <= leftMs)
   );

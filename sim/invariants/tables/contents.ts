@@ -48,6 +48,7 @@ function tasksOf({ tasks, registry }: ClusterState): unknown {
       const { losses = 0, waitsFor = [] } = task.extras ?? {};
       return { ...task.toJSON(), extras: { ...task.extras, losses, waitsFor }, isKeyAwaited: tasks.keys.isAwaited(task) };
     }),
+    payers: [...tasks.families.payers()].toSorted(),
     purged: tasks.purgedIds(),
     orphans: tasks.orphans(),
     counts: { ...tasks.counts(), live, liveText, liveOtherText, liveErrorText, names: graph.size },

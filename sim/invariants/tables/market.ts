@@ -101,8 +101,10 @@ export class Market {
   }
 }
 
-const isDistrusted = ({ excluded, attempt, maxAttempts }: Task, { id, breaker }: Agent): boolean =>
-  excluded.includes(id) && breaker !== undefined && (breaker.trialTs !== undefined || attempt === maxAttempts - 1);
+const isDistrusted = ({ excluded, attempt, maxAttempts, extras }: Task, { id, breaker }: Agent): boolean =>
+  excluded.includes(id) &&
+  breaker !== undefined &&
+  (breaker.trialTs !== undefined || attempt - (extras?.attemptsBefore ?? 0) === maxAttempts - 1);
 
 const isBetter = ({ excluded }: Task, other: Agent, agent: Agent): boolean =>
   !excluded.includes(other.id) || (other.breaker?.failures ?? 0) < (agent.breaker?.failures ?? 0);

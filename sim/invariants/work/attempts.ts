@@ -15,11 +15,12 @@ export function dueOnTime(): WorkInvariant {
       const { ts, state, waitedMs = 0 } = event;
       const { baseMs, factor, maxMs } = task.terms.backoff;
       const [fromTs, toTs] = spans.get(task) ?? [task.terms.dueTs, task.terms.dueTs];
-      const waitMs = Math.min(maxMs, baseMs * factor ** (task.last.attempt - 1));
+      const waitMs = Math.min(maxMs, baseMs * factor ** (task.last.attempt - task.diary.attemptsBefore - 1));
       if (command.op === 'RetryTask' && isTerminal(task.last.state)) spans.set(task, [ts, ts]);
       else if (isRest(command) && isHeld(task.last.state)) spans.set(task, [fromTs, ts]);
       else if (state === 'retry_wait') spans.set(task, [ts + Math.floor(0.75 * waitMs), ts + waitMs]);
-      else if (state === 'pending' && task.last.state === 'blocked') spans.set(task, [Math.max(fromTs, ts), Math.max(toTs, ts)]);
+      else if (state === 'pending' && task.last.state === 'blocked' && event.reason !== 'budget_raised')
+        spans.set(task, [Math.max(fromTs, ts), Math.max(toTs, ts)]);
       const isRight = state !== 'assigned' || (waitedMs >= 0 && ts - waitedMs >= fromTs && ts - waitedMs <= toTs);
       return unless(isRight, () => `${task.id} starts at ${ts} after waiting ${waitedMs} ms, and was due from ${fromTs} to ${toTs}`);
     },
@@ -28,14 +29,14 @@ export function dueOnTime(): WorkInvariant {
 
 /**
  * A task is dead exactly if a failure is not retryable, or its last attempt is over. A cancelled one doesn't come back.
- * What a draining agent releases costs no attempt ("Failing well").
+ * A wait costs no attempt, nor does what a draining agent releases ("Failing well").
  */
 export const attemptsEndRightly: WorkInvariant = {
   name: 'attempts-end-rightly',
   onEvent({ tasks, agents, version }, event, command) {
     const task = event.kind === 'task' && !isHeld(event.state) ? tasks.get(event.task) : undefined;
     if (event.kind !== 'task' || task === undefined || !isHeld(task.last.state) || version < 3) return undefined;
-    const { id, last, terms, returns } = task;
+    const { id, last, terms, returns, diary } = task;
     const isCounted = event.attempt === last.attempt;
     const isDraining = last.agent !== undefined && agents.get(last.agent)?.state === 'draining';
     if (command.op === 'CompleteTask') return unless(event.state === 'succeeded', () => `${id} is ${event.state} after its completion`);
@@ -44,9 +45,11 @@ export const attemptsEndRightly: WorkInvariant = {
         event.state === (last.reason === 'deadline' ? 'expired' : 'cancelled'),
         () => `${id} was cancelled, and is ${event.state}`,
       );
+    if (command.op === 'WaitTask') return unless(!isCounted && event.state === 'blocked', () => `${id} lost an attempt to its wait`);
     if (command.op === 'ReleaseTask' && isDraining && isCounted && returns.unbegun + 10 * returns.begun <= 32)
       return `${id} lost an attempt to the drain of ${last.agent}`;
-    const isOver = (command.op === 'FailTask' && !command.retryable) || (isCounted && last.attempt === terms.maxAttempts);
+    const isOver =
+      (command.op === 'FailTask' && !command.retryable) || (isCounted && last.attempt === diary.attemptsBefore + terms.maxAttempts);
     return unless(
       isOver === (event.state === 'dead'),
       () => `${id} is ${event.state} after attempt ${last.attempt} of ${terms.maxAttempts}`,
@@ -56,13 +59,17 @@ export const attemptsEndRightly: WorkInvariant = {
 
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_gone', 'agent_replaced']);
 
-/** No agent holds two tasks that were each lost twice while they ran ("Breakers and outages"). */
+/** No agent holds two tasks that were each lost twice since their last step ("Breakers and outages"). */
 export function suspectsRunApart(): WorkInvariant {
   const counts = new WeakMap<BookedTask, number>();
   const isSuspect = (task: BookedTask): boolean => (counts.get(task) ?? 0) >= 2;
   const isAt = ({ state, agent }: EventOf<'task'>, holder: string): boolean => isHeld(state) && agent === holder;
   return {
     name: 'suspects-run-apart',
+    onCommand({ tasks, diaries }, command) {
+      const task = diaries.isProgress(command) ? tasks.get(command.task) : undefined;
+      return void (task && counts.delete(task));
+    },
     onEvent({ tasks, version }, event) {
       const task = event.kind === 'task' && version >= 3 ? tasks.get(event.task) : undefined;
       if (event.kind !== 'task' || task === undefined) return undefined;

@@ -9,6 +9,7 @@ import type { StateEvent } from '../../../src/tasks/events.ts';
 import { defaultSettings, type QueueSettings } from '../../../src/tasks/queues.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
 import { indexOfFence, isFailure, isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
+import { Diaries, type Diary, isWrite, millionths } from '../steps/diaries.ts';
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 
@@ -24,6 +25,7 @@ export interface BookedTask {
   readonly queue: string;
   /** Rises with every task. */
   readonly number: number;
+  readonly diary: Diary;
   options: TaskOptions;
   terms: Terms;
   readonly waitsFor: Set<TaskId>;
@@ -66,7 +68,6 @@ interface Streak {
 
 const noStreak = (): Streak => ({ count: 0, lastTask: undefined, trialTs: undefined, sinceTs: undefined });
 const newAttempt = (): BookedTask['attempt'] => ({ isReceived: false, hasBegun: false, hasLastReport: false, used: new Map() });
-const millionths = (amount: number): number => Math.round(amount * 1e6);
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_replaced']);
 
 /**
@@ -82,6 +83,7 @@ export class Book {
   /** Without those that were dropped. */
   readonly tasks = new Map<TaskId, BookedTask>();
   readonly live = new Set<BookedTask>();
+  readonly diaries = new Diaries();
   readonly agents = new Map<AgentId, BookedAgent>();
   readonly seats = new Map<string, EventOf<'seat'> & { readonly generation: number | undefined }>();
   readonly heirs = new Map<string, readonly Heir[]>();
@@ -134,6 +136,7 @@ export class Book {
   onCommand(command: Command, { version, queues, tasks: kept, ts, index }: ClusterState): void {
     this.version = version;
     if (version >= 6) this.upgradedAt = Math.min(this.upgradedAt, index);
+    this.diaries.onCommand(command, ts, (task) => kept.get(task) !== undefined);
     if (command.op === 'PutQueue') {
       const queue = this.queue(command.queue);
       const { settings } = queues.of(command);
@@ -161,7 +164,11 @@ export class Book {
       if (command.gate === 'after') this.#passOver(task);
       else task.isApproved = true;
     } else if (command.op === 'ReceiveTasks') for (const { task } of command.tasks) this.#task(task).attempt.isReceived = true;
-    else if ('usage' in command && command.usage !== undefined)
+    else if (isWrite(command)) {
+      const [task, isLast] = [this.#task(command.task), command.op === 'WaitTask'];
+      if (task.last.fence === command.fence && (isLast || command.usage !== undefined))
+        this.#onUsage(task, command.usage ?? {}, isLast, ts);
+    } else if ('usage' in command && command.usage !== undefined)
       this.#onUsage(this.#task(command.task), command.usage, command.op !== 'ReportUsage', ts);
     else if (isRest(command)) this.#onUsage(this.#task(command.task), {}, true, ts);
   }
@@ -205,7 +212,8 @@ export class Book {
   }
 
   #onTask(event: EventOf<'task'>, command: Command): void {
-    const task = this.tasks.get(event.task) ?? this.#add(event, command);
+    const diary = this.diaries.onEvent(event, command);
+    const task = this.tasks.get(event.task) ?? this.#add(event, command, diary);
     if (isHeld(task.last.state) && !isHeld(event.state)) this.#onLeft(task, event, command);
     if (event.state === 'assigned') this.#onAssigned(task, event);
     if (event.state === 'running') task.attempt.hasBegun = true;
@@ -223,20 +231,21 @@ export class Book {
     [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
   }
 
-  #add(event: EventOf<'task'>, command: Command): BookedTask {
+  #add(event: EventOf<'task'>, command: Command, diary: Diary): BookedTask {
     const submission = defined(
       command.op === 'FireSchedule'
         ? this.#scheduled.get(command.schedule)
         : submissionsIn(command).find(({ task }) => task === event.task),
       'the first event of a task is of its submission',
     );
-    const { options = {} } = submission;
+    const { options = {}, swarm = diary.tie && this.#task(diary.tie.parent.id).terms.swarm } = submission;
     const task = {
       id: event.task,
       queue: event.queue,
       number: this.#created++,
+      diary,
       options,
-      terms: termsOf(submission, this.queue(event.queue).settings, event),
+      terms: termsOf({ ...submission, swarm }, this.queue(event.queue).settings, event),
       waitsFor: new Set(options.after),
       isApproved: false,
       last: event,
@@ -260,12 +269,14 @@ export class Book {
     const { last, attempt } = task;
     if (event.attempt < last.attempt && event.state === 'pending' && !isRest(command))
       task.returns[attempt.hasBegun ? 'begun' : 'unbegun']++;
+    if (event.reason === 'waiting') task.returns = { unbegun: 0, begun: 0 };
     const agent = last.agent === undefined ? undefined : this.agents.get(last.agent);
     if (this.version < 3 || agent === undefined) return;
     if ((attempt.hasBegun || isAnswer(command)) && !attempt.hasLastReport)
       this.#spend(task.queue, event.ts, (unit, reserve) => reserve - (attempt.used.get(unit) ?? 0));
     const queue = this.queue(task.queue);
-    if (event.state === 'succeeded') for (const streak of [agent.streak, queue.streak]) Object.assign(streak, noStreak());
+    if (event.state === 'succeeded' || event.reason === 'waiting')
+      for (const streak of [agent.streak, queue.streak]) Object.assign(streak, noStreak());
     const hasFailed =
       last.state !== 'cancelling' && (command.op === 'FailTask' ? command.retryable : command.op === 'Tick' || losses.has(event.reason));
     if (!hasFailed || agent.failedAt === event.index) return;
@@ -327,4 +338,4 @@ export const isRest = (command: Command): command is CommandOf<'ReleaseTask'> & 
   command.op === 'ReleaseTask' && command.rest !== undefined;
 
 export const submissionsIn = (command: Command): readonly Submission[] =>
-  command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' ? command.tasks : [];
+  command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' || command.op === 'SpawnTasks' ? command.tasks : [];

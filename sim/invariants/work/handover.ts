@@ -1,4 +1,5 @@
 import type { AgentId, TaskId } from '../../../src/core/ids.ts';
+import { stepsCapability } from '../../../src/core/steps.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { defaultSettings } from '../../../src/tasks/queues.ts';
 import { isHeld } from '../../../src/tasks/task.ts';
@@ -11,6 +12,9 @@ const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires,
   (registration.queues?.includes(queue) ?? true) &&
   requires.every((need) => registration.capabilities.includes(need)) &&
   (swarm === undefined || registration.swarms.includes(swarm));
+
+/** After these, a checkpoint with `stay` passes its task to the same agent. */
+const staysAfter: ReadonlySet<unknown> = new Set(['waiting', 'agent_down', 'agent_gone', 'agent_replaced']);
 
 /**
  * A task starts only at an agent of its swarm and queue with all that it requires, also what a release has added.
@@ -27,7 +31,12 @@ export function onlyAbleAgents(): WorkInvariant {
       if (command.op === 'RetryTask') passedTo.delete(command.task);
       return undefined;
     },
-    onStart({ agents, seats }, { task: { id, terms } }, agent) {
+    onEvent({ diaries }, event) {
+      if (event.kind === 'task' && staysAfter.has(event.reason) && diaries.of(event.task)?.checkpoint?.stay === true)
+        passedTo.set(event.task, `agent:${event.ran?.agent}`);
+      return undefined;
+    },
+    onStart({ agents, seats }, { task: { id, terms, diary } }, agent) {
       const to = passedTo.get(id);
       const isName = to?.startsWith('agent:') === true;
       const needs = to === undefined || isName ? terms : { ...terms, requires: [...terms.requires, to] };
@@ -35,7 +44,8 @@ export function onlyAbleAgents(): WorkInvariant {
       if (isName) passedTo.delete(id);
       const named = [...agents.values()].find(({ registration }) => to === `agent:${registration.agent}`);
       if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
-      const { agent: name, role, group = '' } = named.registration;
+      const { agent: name, role, group = '', capabilities } = named.registration;
+      if (diary.hasWritten && !capabilities.includes(stepsCapability)) return undefined;
       if (terms.swarm === undefined && confined.has(name)) return undefined;
       return unless(role !== undefined && seats.get(group)?.holder !== name, () => `it was passed to ${name}`);
     },

@@ -10,13 +10,14 @@ import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 // names.
 
 /**
- * A submission leaves at most `maxWaiting` waiting tasks in a queue. A rejected task exists nowhere ("A full queue").
+ * A submission leaves at most `maxWaiting` waiting tasks in a queue, and a spawn twice as many. A rejected task exists
+ * nowhere ("A full queue").
  */
 export const withinWaiting: WorkInvariant = {
   name: 'within-waiting',
-  onEvent(book, event) {
+  onEvent(book, event, { op }) {
     if (event.kind !== 'task' || book.tasks.has(event.task)) return undefined;
-    const { maxWaiting } = book.queue(event.queue).settings;
+    const maxWaiting = (op === 'SpawnTasks' ? 2 : 1) * book.queue(event.queue).settings.maxWaiting;
     return unless(book.liveIn(event.queue, isWaiting).length < maxWaiting, () => `${event.task} joins ${maxWaiting} in ${event.queue}`);
   },
   onState: (book, { tasks }) => firstFlaw(tasks, ({ id }) => unless(book.tasks.has(id), () => `${id} exists, but was not accepted`)),
@@ -88,16 +89,20 @@ export const oneHolderPerSeat: WorkInvariant = {
   },
 };
 
-/** Once all ends are passed on, a task is `blocked` exactly if `after` or `approval` is closed ("Gates"). */
+/**
+ * Once all ends are passed on, a task is `blocked` exactly if `after`, `approval` or `wait` is closed, or if it would
+ * be pending beyond its budget ("Gates").
+ */
 export const blockedWhileClosed: WorkInvariant = {
   name: 'blocked-while-closed',
   afterCommand: (book, state) => blockedWhileClosed.onState?.(book, state),
   onState(book, { tasks }) {
     if (tasks.graph.due !== undefined) return undefined;
-    return firstFlaw(book.live, ({ id, last: { state }, waitsFor, options, isApproved }) => {
+    return firstFlaw(book.live, ({ id, last: { state }, waitsFor, options, isApproved, diary }) => {
       const failed = [...waitsFor].find((before) => isTerminal(book.tasks.get(before)?.last.state ?? 'blocked'));
       if (failed !== undefined && options.afterFailure === 'cancel') return `${id} is ${state}, although ${failed} has failed`;
-      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved);
+      const isUnpaid = diary.isOverBudget && (state === 'pending' || state === 'blocked');
+      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved) || diary.wait !== undefined || isUnpaid;
       return unless(isClosed === (state === 'blocked'), () => `${id} is ${state}, and its gates are ${isClosed ? 'closed' : 'open'}`);
     });
   },
@@ -234,7 +239,7 @@ export const countsMatch: WorkInvariant = {
     const pairs: (readonly [what: string, counted: unknown, recounted: unknown])[] = [
       ['unfinished tasks', tasks.live, live.length],
       ['open breakers', registry.broken, [...registry.all()].filter((agent) => agent.state === 'up' && isBroken(agent)).length],
-      ['names in after', tasks.graph.size, live.flatMap(({ options }) => options.after ?? []).length],
+      ['names in after', tasks.graph.size, live.flatMap(namedBy).length],
       ...live.map(({ id, last }) => [`the state of ${id}`, tasks.get(id)?.state, last.state] as const),
       ...[...book.agents.keys()].map((id) => [`the load of ${id}`, registry.get(id)?.load, book.heldBy(id)] as const),
       ...[...book.seats].map(([group, { fence }]) => [`the fence of ${group}`, seats.get(group)?.fence, fence] as const),
@@ -315,9 +320,13 @@ export const onlyBegunAttemptsCount: WorkInvariant = {
   },
 };
 
+/** The tasks that an unfinished one keeps from removal: its predecessors, and the ancestor with its budget. */
+const namedBy = ({ id, options: { after = [] }, diary: { payer } }: BookedTask): readonly TaskId[] =>
+  payer === undefined || payer.id === id ? after : [...after, payer.id];
+
 /** The dead tasks of a queue that no unfinished task names. */
 function lettersIn({ tasks, live }: Book, queue: string): readonly BookedTask[] {
-  const named = new Set([...live].flatMap(({ options }) => options.after ?? []));
+  const named = new Set([...live].flatMap(namedBy));
   return [...tasks.values()].filter((task) => task.queue === queue && task.last.state === 'dead' && !named.has(task.id));
 }
 

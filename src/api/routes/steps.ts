@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { stepsAnswer } from '../../contract/answers/steps.ts';
 import { taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { type TaskRequest, taskParams } from '../../contract/requests/tasks.ts';
@@ -8,7 +9,6 @@ import {
   signalBody,
   signalParams,
   stepBody,
-  stepsAnswer,
   stepsQuery,
   taskBudgetBody,
   taskCheckpointBody,

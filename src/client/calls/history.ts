@@ -4,6 +4,7 @@ import { inPath } from '../arguments.ts';
 import type { HttpQuery } from '../link/http-options.ts';
 import type { HistoryGap, ReadOptions, TaskRecord, Usage, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
+import type { TaskSteps } from './steps.ts';
 
 type EndState = 'succeeded' | FailedState;
 /** A date, its text in ISO 8601, or Unix milliseconds. */
@@ -43,6 +44,11 @@ export interface EndRecord extends TaskRecord {
   readonly reason?: string;
   /** It was requeued after this end. */
   readonly retried?: true;
+  /** These four are set in a whole task that has used steps. */
+  readonly steps?: TaskSteps['items'];
+  readonly saved?: unknown;
+  readonly signals?: TaskSteps['signals'];
+  readonly children?: readonly (TaskSteps['children'][number] & { readonly result?: unknown; readonly error?: string })[];
 }
 
 type LargeFields = 'payload' | 'requires' | 'priority' | 'maxAttempts' | 'leaseMs' | 'backoff' | 'history';

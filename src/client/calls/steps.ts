@@ -60,7 +60,7 @@ export type WaitRequest = Omit<Own<CommandOf<'WaitTask'>>, 'op'>;
 /** The calls behind the steps of a handler. Each may be repeated. */
 export const stepCalls = (via: Requester) => ({
   /** Reads all that the earlier holders have saved, and outlasts outages. */
-  async load({ taskId, fence }: ClaimedTask, signal: AbortSignal): Promise<LoadedSteps> {
+  async load({ taskId, fence }: Pick<ClaimedTask, 'taskId' | 'fence'>, signal: AbortSignal): Promise<LoadedSteps> {
     const pageFrom = (from: number) =>
       via.patiently(signal, () =>
         via.request<LoadedSteps & { readonly total: number }>('steps', [taskId, fence, from], { signal, timeoutMs: patientReadMs }),

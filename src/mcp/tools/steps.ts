@@ -1,7 +1,8 @@
 import * as z from 'zod';
+import { stepsAnswer } from '../../contract/answers/steps.ts';
 import { taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { itemOf, pickFields } from '../../contract/lenient.ts';
-import { savedAnswer, stepsAnswer } from '../../contract/steps.ts';
+import { savedAnswer } from '../../contract/steps.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { stepLimits } from '../../core/steps.ts';
 import type { Asker } from '../cluster.ts';

@@ -75,6 +75,20 @@ describe('simulator: replay of a log', () => {
     expect(replayed).to.deep.equal(recorded);
   });
 
+  it('refuses a log with steps, and names the task', async () => {
+    const log = new Logging();
+    log.register('shop', { capabilities: ['quorate.steps'] });
+    const task = log.submit();
+    log.assign();
+    const fence = log.state.tasks.get(task)?.fence ?? 0;
+    log.apply({ op: 'WaitTask', task, fence, usage: undefined, name: 'nap', kind: 'sleep', names: [], ms: 10 });
+
+    const { out, err } = await ask(log.text());
+
+    expect(out).to.equal('');
+    expect(err).to.include(`task ${task} `).and.include('uses steps, waits or children');
+  });
+
   it('lets another strategy find the faster agent', async () => {
     const { whatIf } = await columns(fastAndSlow().text(), '--strategy', 'load-aware');
 

@@ -18,6 +18,11 @@ const maxAgents = 20;
 export function replayLog(text: string, path: string, flags: WhatIfFlags, context: Context, printer: Printer): void {
   allowOnly(flags, ['strategy', 'lease', 'loseAgent', 'from', 'to'], 'a log');
   const work = context.blocking(() => RecordedWork.of(entriesIn(text, path)));
+  if (work.taskWithSteps !== undefined)
+    throw usageError(
+      `task ${work.taskWithSteps} in ${path} uses steps, waits or children, which a replay of the log can't play`,
+      'export a stretch without them, or test that task with simulate({ from }) of quorate/testing',
+    );
   const submissions = work.submissions(flags.from ?? 0, flags.to ?? Infinity);
   if (submissions.size === 0)
     throw usageError(`no task was submitted in this stretch of ${path}`, 'export a log with tasks, or widen --from and --to');

@@ -222,6 +222,9 @@ describe('batches and their history @slow', () => {
       result: 'fine',
     });
     expect((await quorate('history stats --since 1h --by queue')).out).to.match(/\npast +1 +1 +0 +0 .*usd=0.5\n[^]*past-2 +no such/);
+    expect(JSON.parse((await quorate('history export past-2')).out)).to.include({ payload: 'bad', state: 'dead' });
+    expect((await quorate('history export past-2 --queue past')).err).to.contain('either tasks, or a filter');
+    expect((await quorate('history export past-3')).err).to.contain('no task past-3');
     expect((await quorate('history get past-2')).out).to.match(/\n1 +clerk .*no such customer/);
     expect((await quorate('explain task past-2')).out).to.contain('quorate task rerun past-2');
     expect((await quorate('task retry past-2')).err).to.contain('quorate task rerun past-2');

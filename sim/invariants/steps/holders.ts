@@ -1,0 +1,47 @@
+import { defined } from '../../../src/core/assert.ts';
+import { hold } from '../../violation.ts';
+import type { Diary } from './diaries.ts';
+
+/** A task as it was assigned. */
+interface Assignment extends Pick<Diary, 'steps' | 'rewinds'> {
+  readonly diary: Diary;
+}
+
+const name = 'holders-read-all-steps';
+
+/**
+ * A holder reads every step that was acknowledged before its assignment, at any node, and runs none of them again. All
+ * runs of a step have one key, which no other step has (docs/guide/steps.md).
+ */
+export class Holders {
+  readonly #byFence = new Map<number, Assignment>();
+  readonly #keys = new Map<Diary, Map<string, string>>();
+  readonly #usedKeys = new Set<string>();
+
+  onAssigned(diary: Diary): void {
+    this.#byFence.set(diary.last.fence, { diary, steps: diary.steps, rewinds: diary.rewinds });
+  }
+
+  /** A node has answered with the names of the steps, or with undefined for a stale fence. */
+  onRead(fence: number, names: readonly string[] | undefined): void {
+    const { diary, steps } = this.#assignmentOf(fence);
+    const isRight = names === undefined ? !diary.isHeldUnder(fence) : steps.every((step, at) => names[at] === step.name);
+    hold(isRight, name, () => `the holder of ${diary.id} reads ${names?.length ?? 'none'} of its ${steps.length} steps`);
+  }
+
+  /** A worker calls the function of a step. */
+  onRun(fence: number, step: string, key: string): void {
+    const { diary, steps, rewinds } = this.#assignmentOf(fence);
+    hold(!steps.some((saved) => saved.name === step), name, () => `the saved step ${step} of ${diary.id} runs again`);
+    const keys = this.#keys.get(diary) ?? new Map<string, string>();
+    const earlier = keys.get(`${rewinds} ${step}`);
+    const isOwn = earlier === undefined ? !this.#usedKeys.has(key) : earlier === key;
+    hold(isOwn, 'one-key-per-step', () => `step ${step} of ${diary.id} has the key ${key} after ${earlier ?? 'another step'}`);
+    this.#keys.set(diary, keys.set(`${rewinds} ${step}`, key));
+    this.#usedKeys.add(key);
+  }
+
+  #assignmentOf(fence: number): Assignment {
+    return defined(this.#byFence.get(fence), "a holder's fence is in the log");
+  }
+}

@@ -1,0 +1,186 @@
+import { stepsCapability } from '../../../src/core/steps.ts';
+import type { CommandResult } from '../../../src/state/results.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import type { Logbook } from '../../../src/tasks/logbook.ts';
+import { dismissals, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
+import { hold } from '../../violation.ts';
+import { differenceOf } from '../difference.ts';
+import { type Diary, endsText, type NotedStep, stepOf, type TaskEvent, type Write } from './diaries.ts';
+
+/** An invariant of docs/guide/steps.md. Each hook throws a `Violation`. */
+export interface StepRule {
+  /** A holder's command, also a rejected one. The diary doesn't have it yet. */
+  onWrite?(diary: Diary, write: Write, result: CommandResult, state: ClusterState): void;
+  /** The diary has all earlier events. */
+  onEvent?(diary: Diary, event: TaskEvent, state: ClusterState): void;
+  /** Compares the diary with the state, after a command. `isIdle`: that was a `Tick` which found no task due. */
+  onState?(diary: Diary, task: Task, state: ClusterState, isIdle: boolean): void;
+}
+
+function same(invariant: string, what: string, found: unknown, expected: unknown): void {
+  const difference = differenceOf(found, expected);
+  hold(difference === undefined, invariant, () => `${what}${difference}`);
+}
+
+/** Compares the chosen steps of a diary with those at their places in the state. */
+function sameSteps(invariant: string, { id, steps }: Diary, logbook: Logbook, isChosen: (step: NotedStep) => boolean): void {
+  for (const [at, step] of steps.entries()) {
+    if (!isChosen(step)) continue;
+    const { name, kind, value = '', error } = logbook.steps[at] ?? {};
+    const found = [name, kind, kind === 'join' ? endsText(JSON.parse(value)) : value, error];
+    same(invariant, `step ${step.name} of ${id}`, found, [step.name, step.kind, step.value, step.error]);
+  }
+}
+
+const isRace = ({ write }: NotedStep): boolean => write.op === 'WaitTask' && write.kind === 'race';
+
+/** True for a command that comes again, as after a lost answer. */
+function isRepeat(diary: Diary, write: Write): boolean {
+  if (write.op === 'SaveCheckpoint') return false;
+  const known = diary.steps.find(({ name }) => name === write.name);
+  if (write.op === 'WaitTask')
+    return [known?.write, diary.wait].some((first) => first?.op === write.op && first.name === write.name && first.fence === write.fence);
+  const { kind, value, error } = stepOf(write);
+  return diary.isHeldUnder(write.fence) && known?.kind === kind && known.value === value && known.error === error;
+}
+
+/** The task's dismissal has ended it, or the next `Tick` does. */
+const isBeingCancelled = ({ last }: Diary, state: ClusterState, isIdle: boolean): boolean =>
+  last.state === 'cancelling' || (!isIdle && (state.nextDueTs() ?? Infinity) <= state.ts);
+
+/** Only the current fence adds steps. A saved step changes only by `RetryTask`. */
+const stepsAreFenced: StepRule = {
+  onWrite(diary, write, { ok }) {
+    if (!ok || isRepeat(diary, write)) return;
+    const { id, last, steps } = diary;
+    hold(
+      diary.isHeldUnder(write.fence),
+      'steps-are-fenced',
+      () => `${write.op} has fence ${write.fence}, and ${id} is ${last.state} under ${last.fence}`,
+    );
+    const known = steps.find(({ name }) => 'name' in write && name === write.name);
+    hold(known === undefined, 'steps-are-fenced', () => `step ${known?.name} of ${id} is acknowledged with two contents`);
+  },
+  onState(diary, task) {
+    const logbook = logbookOf(task);
+    const summaryOf = ({ steps, checkpoint }: Diary | Logbook) => ({ steps: steps.length, checkpoint: checkpoint?.value });
+    same('steps-are-fenced', diary.id, summaryOf(logbook), summaryOf(diary));
+    sameSteps('steps-are-fenced', diary, logbook, ({ kind }) => kind === 'run');
+  },
+};
+
+/** A save whose answer was lost is accepted again. */
+const savesMayRepeat: StepRule = {
+  onWrite(diary, write, { ok }) {
+    if (isRepeat(diary, write)) hold(ok, 'saves-may-repeat', () => `the repeat of ${write.op} for ${diary.id} is rejected`);
+  },
+};
+
+/** A task that has saved something goes only to agents that read it. `Holders` checks that they do. */
+const holdersReadAllSteps: StepRule = {
+  onEvent({ id, steps, checkpoint }, { state, agent }, { registry }) {
+    if (state !== 'assigned' || agent === undefined || (steps.length === 0 && checkpoint === undefined)) return;
+    const isAble = registry.get(agent)?.capabilities.includes(stepsCapability) === true;
+    hold(isAble, 'holders-read-all-steps', () => `${id} goes to ${agent}, which knows no steps`);
+  },
+};
+
+/** Each wait has one outcome, which the order of the log decides. Each signal ends at most one wait, or is kept. */
+const oneOutcomePerWait: StepRule = {
+  onEvent(diary, { state, reason, ts }) {
+    const { id, wait } = diary;
+    if (reason !== 'woken' && (wait === undefined || state !== 'pending')) return;
+    const isMet = reason === 'woken' && wait !== undefined && (diary.outcome !== undefined || ts >= wait.untilTs);
+    hold(isMet, 'one-outcome-per-wait', () => `${id} goes on (${reason}), although it has no wait with an outcome`);
+  },
+  onState(diary, task) {
+    const logbook = logbookOf(task);
+    const summaryOf = ({ wait, inbox }: Diary | Logbook) => ({ wait: wait?.name, inbox: inbox.map(({ name, value }) => [name, value]) });
+    same('one-outcome-per-wait', diary.id, summaryOf(logbook), summaryOf(diary));
+    sameSteps('one-outcome-per-wait', diary, logbook, (step) => step.write.op === 'WaitTask' && !isRace(step));
+  },
+};
+
+/** No task is blocked by a wait whose condition holds, unless a `Tick` is due. */
+const waitsEndWhenDue: StepRule = {
+  onState({ id, wait, outcome }, _task, state, isIdle) {
+    if (wait === undefined) return;
+    hold(outcome === undefined, 'waits-end-when-due', () => `${id} waits at ${wait.name}, whose outcome is ${outcome}`);
+    const hasTimer = (state.nextDueTs() ?? Infinity) <= wait.untilTs && !(isIdle && wait.untilTs <= state.ts);
+    hold(hasTimer, 'waits-end-when-due', () => `no Tick ends the wait ${wait.name} of ${id} at ${wait.untilTs}`);
+  },
+};
+
+/** Children exist exactly if their step was saved. They are cancelled exactly if their parent no longer needs them. */
+const childrenMatchSteps: StepRule = {
+  onWrite(diary, write, { ok, index }, { tasks }) {
+    if (write.op !== 'SpawnTasks') return;
+    const made = write.tasks.filter(({ task }) => tasks.get(task)?.createdIndex === index).length;
+    const due = ok && !isRepeat(diary, write) ? write.tasks.length : 0;
+    hold(made === due, 'children-match-steps', () => `step ${write.name} of ${diary.id} has made ${made} children, and not ${due}`);
+  },
+  onEvent({ id, dismissal }, { reason }) {
+    if (dismissals.some((each) => each === reason)) same('children-match-steps', `the dismissal of ${id}`, reason, dismissal);
+  },
+  onState(diary, task, state, isIdle) {
+    const logbook = logbookOf(task);
+    const idsOf = ({ children }: Diary | Logbook): readonly string[] => children.map(({ id }) => id);
+    same('children-match-steps', `the children of ${diary.id}`, idsOf(logbook), idsOf(diary));
+    sameSteps('children-match-steps', diary, logbook, ({ kind }) => kind === 'spawn');
+    if (diary.dismissal !== undefined && diary.dismissal !== 'race_lost')
+      hold(isBeingCancelled(diary, state, isIdle), 'children-match-steps', () => `${diary.id} goes on after ${diary.dismissal}`);
+  },
+};
+
+/** No parent is in the way of its children: not by a full queue, its turn, or its place in the line of a key. */
+const begunWorkCanEnd: StepRule = {
+  onWrite({ id, options }, write, result, { tasks, queues }) {
+    if (write.op !== 'SpawnTasks') return;
+    const name = 'begun-work-can-end';
+    if (!result.ok) {
+      const queue = queues.get(String(result.failure.data?.['queue']));
+      if (queue === undefined || queue.settings.intake !== undefined) return;
+      const waiting = [...tasks].filter((task) => task.queue === queue.name && isWaiting(task.state)).length;
+      hold(waiting + write.tasks.length > 2 * queue.settings.maxWaiting, name, () => `${id} can't spawn beside ${waiting} waiting tasks`);
+    }
+    for (const { task, delayMs, options: own } of write.detached ? [] : write.tasks) {
+      const child = tasks.get(task);
+      if (child?.createdIndex !== result.index) continue;
+      hold(own?.inOrder !== true || own.key !== options.key, name, () => `${task} waits in line behind its parent ${id}`);
+      if (delayMs === 0) same(name, `the turn of ${task}`, child.notBeforeTs, tasks.get(id)?.notBeforeTs);
+    }
+  },
+};
+
+/** A race has the first child that succeeds as its only winner, and the others are cancelled. */
+const oneWinnerPerRace: StepRule = {
+  onState(diary, task, state, isIdle) {
+    sameSteps('one-winner-per-race', diary, logbookOf(task), isRace);
+    if (diary.dismissal === 'race_lost')
+      hold(isBeingCancelled(diary, state, isIdle), 'one-winner-per-race', () => `${diary.id} has lost its race, and goes on`);
+  },
+};
+
+/** A budget counts all attempts of its task and of its descendants. Once it is used up, none of them starts. */
+const withinTaskBudget: StepRule = {
+  onEvent({ id, payer, isOverBudget }, { state }) {
+    if (state === 'assigned' && payer !== undefined)
+      hold(!isOverBudget, 'within-task-budget', () => `${id} starts, although the budget of ${payer.id} is used up`);
+  },
+  onState({ id, accounts }, { extras }) {
+    for (const [unit, { spent }] of accounts) same('within-task-budget', `the ${unit} of ${id}`, extras?.charged?.get(unit) ?? 0, spent);
+  },
+};
+
+/** Causes come before their consequences. */
+export const stepRules: readonly StepRule[] = [
+  stepsAreFenced,
+  savesMayRepeat,
+  holdersReadAllSteps,
+  oneOutcomePerWait,
+  waitsEndWhenDue,
+  childrenMatchSteps,
+  begunWorkCanEnd,
+  oneWinnerPerRace,
+  withinTaskBudget,
+];

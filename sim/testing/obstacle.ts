@@ -1,0 +1,25 @@
+import { agentReasonOf, reasonsOf } from '../../src/tasks/gates/explain.ts';
+import { logbookOf, type Task } from '../../src/tasks/task.ts';
+import { leaderOf } from '../world/leader-of.ts';
+import type { World } from '../world/world.ts';
+
+/** Says what an unfinished task waits for, and what a test can do about it. It prefers a child to its parent. */
+export function obstacleIn(world: World, ts: number): string | undefined {
+  const state = leaderOf(world)?.state;
+  for (const { id, wait } of world.steps.diaries.live) {
+    const task = state?.tasks.get(id);
+    if (state === undefined || task === undefined || wait?.kind === 'join' || wait?.kind === 'race') continue;
+    const [reason] = [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)];
+    if (reason !== undefined) return `${id}: ${reason.detail}${adviceOn(task, reason.gate)}`;
+  }
+  return undefined;
+}
+
+function adviceOn(task: Task, gate: string): string {
+  const { wait } = logbookOf(task);
+  if (wait?.kind === 'signal')
+    return `; call client.tasks.signal('${task.id}', '${wait.names[0]}')${wait.untilTs === undefined ? '' : ', or skip() its timeout'}`;
+  if (gate === 'task-budget') return '; call client.tasks.setBudget()';
+  if (gate === 'time') return '; skip() that time';
+  return task.requires.includes('person') ? `; answer it with worker({ capabilities: ['person'] }).onTask('${task.type}', …)` : '';
+}

@@ -1,0 +1,41 @@
+import * as z from 'zod';
+import { endAnswer, endLogbook, endStates } from './history.ts';
+
+/** A line of `quorate history export`, as far as a test needs it. A person may have edited it. */
+export const exportedTask = endAnswer
+  .pick({
+    payload: true,
+    result: true,
+    error: true,
+    requires: true,
+    swarm: true,
+    queue: true,
+    title: true,
+    labels: true,
+    after: true,
+    parent: true,
+    budget: true,
+    charged: true,
+    correlation: true,
+    baggage: true,
+    maxAttempts: true,
+    saved: true,
+    signals: true,
+    children: true,
+  })
+  .partial()
+  .extend({
+    id: z.string(),
+    type: z.string(),
+    endedAt: endAnswer.shape.endedAt.transform((time) => Date.parse(time)).optional(),
+    state: z.enum(endStates),
+    steps: z.array(endLogbook.steps.unwrap().element.pick({ name: true, kind: true, value: true, error: true })).default([]),
+  });
+
+export type ExportedTask = z.infer<typeof exportedTask>;
+
+/** The values of the steps `signal` and `join`. */
+export const waitOutcomes = {
+  signal: z.object({ name: z.string(), value: z.unknown() }).nullable(),
+  join: z.array(z.object({ id: z.string() })),
+};
