@@ -1,5 +1,4 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
@@ -209,7 +208,9 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
 /** The record keeps a task's place among its extras, also if it has no others. */
 export function readExtras(fields: RecordFields): { readonly extras: TaskExtras | undefined; readonly place: number } {
   const [options, place] = [readOptions(fields), fields.number()];
-  const extras = merged(options, readGained(fields));
+  // With all its absent fields, V8 would keep the object as a hash table.
+  const present = [...Object.entries(options), ...Object.entries(readGained(fields))].filter(([, value]) => value !== undefined);
+  const extras: TaskExtras = Object.fromEntries(present);
   return { place, extras: place > 0 && mayShare(extras, undefined) && optionsText(extras) === '{}' ? undefined : extras };
 }
 

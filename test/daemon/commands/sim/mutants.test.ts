@@ -17,7 +17,7 @@ describe('daemon: sim mutants @slow', () => {
 
   it('takes an even sample with --every', async () => {
     const namesOf = async (...flags: string[]) =>
-      (await runWith({}, 'sim', 'mutants', '--list', ...flags)).out.match(/^[a-z]\d+-\S+/gm) ?? [];
+      (await runWith({}, 'sim', 'mutants', '--list', ...flags)).out.match(/^[a-z]+\d+-\S+/gm) ?? [];
 
     expect(await namesOf('--every', '12')).to.deep.equal((await namesOf()).filter((_, i) => i % 12 === 11)).and.not.be.empty;
   });
