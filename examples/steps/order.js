@@ -13,7 +13,7 @@ async function charge(cents, key) {
   const id = encodeURIComponent(key);
   await mkdir('charges', { recursive: true });
   await writeFile(`charges/${id}`, String(cents));
-  console.log(`charged ${cents} cents`);
+  process.stdout.write(`charged ${cents} cents\n`);
   return { id };
 }
 
@@ -34,6 +34,6 @@ worker.onTask(order, async ({ payload }, ctx) => {
   await ctx.join('sent', 'mails');
   return paid.id;
 });
-worker.onTask('mail', async ({ payload }) => `sent the ${payload}`);
+worker.onTask('mail', async ({ payload }) => `sent the ${String(payload)}`);
 
 await worker.start();

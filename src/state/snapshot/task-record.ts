@@ -1,4 +1,5 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
