@@ -1077,7 +1077,8 @@ class _Steps:
         await self.spawn(name, [task], False)
         [answer] = await self.join(f"{name}:answer", name, False)
         if answer.state != "succeeded":
-            raise Fatal(f"step {name} got no answer: its question is {answer.state}")
+            advice = f"to ask again, retry the task with --from {name}"
+            raise Fatal(f"step {name} got no answer: its question is {answer.state}; {advice}")
         if "omitted" in answer:
             answer = await _beside_loop(partial(self._insist, "GET", _path("tasks", answer.id)))
         return answer.result

@@ -15,10 +15,16 @@ export class Families {
   readonly #members = new Map<TaskId, Set<StoredTask>>();
   /** Pending members whose budget is used up. Each command ends by blocking them. */
   readonly #overdrawn = new Set<StoredTask>();
+  readonly #exhausted = new Set<TaskId>();
 
   /** The payers that have unfinished members, in any order. */
   payers(): Iterable<TaskId> {
     return this.#members.keys();
+  }
+
+  /** Those of them whose budget is used up. */
+  exhausted(): Iterable<TaskId> {
+    return this.#exhausted;
   }
 
   sizeOf({ id }: Task): number {
@@ -43,7 +49,11 @@ export class Families {
     if (members.size === 0) this.#members.delete(payer.id);
     else this.#members.set(payer.id, members);
     this.#overdrawn.delete(task);
-    if (exhaustedUnitOf(payer) === undefined) return;
+    if (members.size === 0 || exhaustedUnitOf(payer) === undefined) {
+      this.#exhausted.delete(payer.id);
+      return;
+    }
+    this.#exhausted.add(payer.id);
     for (const member of task === payer ? members : [task]) if (member.state === 'pending') this.#overdrawn.add(member);
   }
 }

@@ -94,6 +94,7 @@ export class TaskTable {
   readonly #tasks = new Map<TaskId, StoredTask>();
   readonly #all = new SortedList<StoredTask>(byCreation);
   readonly #byState: Readonly<Record<TaskState, SortedList<StoredTask>>>;
+  readonly #undecided = inOrder();
   /** Held tasks by agent. Agents without tasks are absent. */
   readonly #byAgent = new SteadyMap<AgentId, Set<StoredTask>>();
   /** How many of these are suspects. Agents without any are absent. */
@@ -249,6 +250,11 @@ export class TaskTable {
       if (isOfKind && (state ?? task.state) === task.state && (agent ?? task.agent) === task.agent) items.push(task);
     }
     return { items, next: undefined };
+  }
+
+  /** The oldest tasks that an approval or a predecessor has blocked. */
+  undecided(limit: number): readonly Task[] {
+    return this.#undecided.leading(limit);
   }
 
   /** The rows of a batch that are here, in their order, from this one on. */
@@ -513,6 +519,7 @@ export class TaskTable {
     this.#memory += runMemory(run);
     this.of(task.queue).count(task.state, run.length);
     if (task.state === 'pending') this.#pending.add(run, this.#nowTs);
+    if (task.state === 'blocked' && (task.extras?.asked ?? task.extras?.waitsFor?.[0]) !== undefined) this.#undecided.add(task);
     if (task.state === 'assigned') this.#pending.onAssigned(task);
     const payer = task.extras && this.payerOf(task);
     if (payer !== undefined) this.families.review(task, payer);
@@ -540,6 +547,7 @@ export class TaskTable {
     this.#memory -= runMemory(run);
     this.of(task.queue).count(task.state, -run.length);
     if (task.state === 'pending') this.#pending.remove(run);
+    if (task.state === 'blocked') this.#undecided.delete(task);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');

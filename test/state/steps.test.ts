@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import { stepLimits, stepsCapability } from '../../src/core/steps.ts';
+import { type Notice, Notifications } from '../../src/node/telemetry/notifications.ts';
 import { waitingIn } from '../../src/node/work/waiting.ts';
 import type { CommandOf } from '../../src/state/commands.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
@@ -193,6 +194,29 @@ describe('state: a wait', () => {
     expect(log.values).to.deep.equal({ w1: { name: 'b', value: 1 }, w2: { name: 'a', value: 2 }, w3: null });
   });
 
+  it('is explained with the signals that it has not taken, which may be misspelled', () => {
+    const log = new StepLog();
+    for (const command of [log.wait('w', 'signal', ['packed']), signal('pakced'), signal('pakced')]) log.must(command);
+
+    expect(reasonsOf(log.state, log.parent, log.ts)[0]?.detail).to.equal('step w waits for the signal packed (unread: pakced)');
+  });
+
+  it('hides nothing that waits for a person, however many tasks sleep @slow', () => {
+    const log = new StepLog();
+    for (let k = 0; k < 20_000; k++) {
+      log.submit(`t${k}`);
+      log.starts(`t${k}`);
+      log.must(log.wait('nap', 'sleep', [], 86_400_000, `t${k}`));
+    }
+    log.submit('asks', { approval: 'person' });
+    log.submit('next', { after: ['p'] });
+    log.fail('p');
+
+    const { items, isCut } = waitingIn(log.state, log.ts);
+
+    expect([items.map(({ task }) => task), isCut]).to.deep.equal([['asks', 'next'], false]);
+  });
+
   it('gets its signal although others fill the inbox', () => {
     const log = new StepLog();
     log.must(log.wait('w', 'signal', ['go']));
@@ -301,6 +325,26 @@ describe('state: the budget of a task', () => {
     log.must(raise);
     expect(log.states('p', 'c2', 'c3')).to.deep.equal(['pending', 'pending', 'pending']);
   });
+
+  for (const way of ['retry', 'wait'])
+    it(`is told to a person once if it is used up before a ${way}`, () => {
+      const log = new StepLog(root);
+      const sent: Notice[] = [];
+      const notifications = new Notifications({
+        state: () => log.state,
+        voteOf: () => undefined,
+        isOld: () => false,
+        clock: { unixMs: () => log.ts },
+        send: (notice) => void sent.push(notice),
+      });
+      log.must(log.step('a', { usage: { usd: 5 } }));
+      if (way === 'retry') log.fail('p');
+      log.must(way === 'retry' ? retry() : log.wait('w', 'signal', ['go']));
+
+      notifications.onEvents(log.events);
+
+      expect(sent.map(({ itemOf }) => itemOf()?.next)).to.deep.equal(['quorate task budget p usd=10']);
+    });
 
   it('outlasts its task for as long as detached successors run', () => {
     const log = new StepLog(root);

@@ -49,6 +49,7 @@ function tasksOf({ tasks, registry }: ClusterState): unknown {
       return { ...task.toJSON(), extras: { ...task.extras, losses, waitsFor }, isKeyAwaited: tasks.keys.isAwaited(task) };
     }),
     payers: [...tasks.families.payers()].toSorted(),
+    exhausted: [...tasks.families.exhausted()].toSorted(),
     purged: tasks.purgedIds(),
     orphans: tasks.orphans(),
     counts: { ...tasks.counts(), live, liveText, liveOtherText, liveErrorText, names: graph.size },

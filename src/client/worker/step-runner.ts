@@ -111,7 +111,10 @@ export class StepRunner {
       false,
     );
     const [answer] = await this.join(`${name}:answer`, name, false);
-    if (answer?.state !== 'succeeded') throw new FatalTaskError(`step ${name} got no answer: its question is ${answer?.state}`);
+    if (answer?.state !== 'succeeded')
+      throw new FatalTaskError(
+        `step ${name} got no answer: its question is ${answer?.state}; to ask again, retry the task with --from ${name}`,
+      );
     return answer.omitted ? (await this.#parts.client.tasks.get(answer.id)).result : answer.result;
   }
 

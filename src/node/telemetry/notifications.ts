@@ -5,6 +5,7 @@ import type { TaskId } from '../../core/ids.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
+import { exhaustedUnitOf } from '../../tasks/families.ts';
 import { isDecidedBy } from '../../tasks/graph.ts';
 import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
@@ -34,7 +35,7 @@ interface NotificationsParts {
   readonly voteOf: (id: string) => VoteView | undefined;
   /** Whether an event was sent before this node's start, as far as it can tell. */
   readonly isOld: (event: NodeEvent) => boolean;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'unixMs'>;
   readonly send: (notice: Notice) => void;
 }
 
@@ -92,17 +93,18 @@ export class Notifications {
     const { tasks } = this.#parts.state();
     const task = tasks.get(event.task);
     if (task === undefined) return;
+    if (state === 'blocked') this.#noteBudget(tasks.payerOf(task) ?? task, event);
     if (!isWaiting(state)) {
       if (hasFailed(task))
         for (const edge of tasks.graph.after(task)) if (!isDecidedBy(edge.task, task)) this.#noteTask(edge.task.id, 'after', event);
     } else if (state === 'pending') {
       if (task.requires.includes('person')) this.#noteTask(task.id, 'agent', event);
-    } else if (reason === 'over_budget') this.#noteBudget(tasks.payerOf(task) ?? task, event);
-    else if (state === 'blocked' && (reason === 'retried' || (reason === undefined && fence === 0)))
+    } else if (state === 'blocked' && (reason === 'retried' || (reason === undefined && fence === 0)))
       for (const gate of ['approval', 'after']) this.#noteTask(task.id, gate, event);
   }
 
   #noteBudget(payer: Task, { ts }: TaskChange): void {
+    if (exhaustedUnitOf(payer) === undefined) return;
     const name = `task ${payer.id} ${payer.createdIndex} budget ${Object.values(payer.extras?.budget ?? {}).join()}`;
     if (this.#budgets.has(name)) return;
     this.#budgets.set(name, true);

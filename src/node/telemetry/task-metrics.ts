@@ -3,7 +3,7 @@ import type { ClusterState } from '../../state/state.ts';
 import { Durations } from '../../tasks/figures.ts';
 import { dueTsOf } from '../../tasks/task.ts';
 import type { QueueStats } from '../work/queue-stats.ts';
-import { oldestTasks } from '../work/waiting.ts';
+import { maxLookedTasks } from '../work/waiting.ts';
 import { bucketsOf, family, type Sample } from './work-metrics.ts';
 import { attemptOutcomeOf, attemptOutcomes, type TaskChange } from './task-spans.ts';
 
@@ -71,7 +71,7 @@ export class TaskMetrics {
       attemptOutcomes.map((outcome): Sample => [{ type, outcome }, figures.attempts[outcome]]),
     );
     const usage = [...this.#usage].flatMap(([queue, amounts]) => [...amounts].map(([unit, amount]): Sample => [{ queue, unit }, amount]));
-    const approvals = oldestTasks(state, 'blocked').items.filter(({ extras }) => extras?.asked !== undefined).length;
+    const approvals = state.tasks.undecided(maxLookedTasks).filter(({ extras }) => extras?.asked !== undefined).length;
     return [
       family('task_wait_seconds', 'histogram', 'Time from when a task was due to its assignment', waited),
       family('task_run_seconds', 'histogram', 'Time from an assignment to its success or failure, by type', ran),
@@ -86,7 +86,7 @@ export class TaskMetrics {
   /** Questions are left out, because a person may take days. */
   #oldestReady(state: ClusterState, ts: number): readonly Sample[] {
     const oldest = new Map([...this.#queues.totals.keys()].map((label) => [label, ts]));
-    for (const task of oldestTasks(state, 'pending').items) {
+    for (const task of state.tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxLookedTasks).items) {
       const { queue, requires } = task;
       const label = this.#queues.labelOf(queue);
       if (!requires.includes('person')) oldest.set(label, Math.min(oldest.get(label) ?? ts, dueTsOf(task)));

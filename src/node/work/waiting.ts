@@ -8,7 +8,6 @@ import { hasOutage, outageGate } from '../../tasks/gates/outage.ts';
 import { pausedGate } from '../../tasks/gates/paused.ts';
 import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
 import type { Queue } from '../../tasks/queues.ts';
-import type { TaskPage } from '../../tasks/task-table.ts';
 import { isFailure, type Task } from '../../tasks/task.ts';
 
 /** A closed gate that a person has to open, or the rest of an agent. */
@@ -20,22 +19,21 @@ export interface WaitingItem extends GateReason {
   readonly title?: string | undefined;
 }
 
-/** Limits of the items of a list, and of the tasks that are looked at for it. */
-const [maxItems, maxLooked] = [1000, 20_000];
+/** Limit of the items of a list. */
+const maxItems = 1000;
 
-/** The oldest tasks in a state, as many as a node may look at in one go. */
-export const oldestTasks = ({ tasks }: ClusterState, state: 'blocked' | 'pending'): TaskPage =>
-  tasks.list({ state, type: undefined, agent: undefined }, 0, maxLooked);
+/** As many tasks as a node may look at in one go. */
+export const maxLookedTasks = 20_000;
 
 export function waitingIn(state: ClusterState, ts: number): { readonly items: readonly WaitingItem[]; readonly isCut: boolean } {
   const items = [...state.queues.values()].flatMap((queue) => waitingAtQueue(state, queue, ts));
-  for (const id of state.tasks.families.payers()) {
+  for (const id of state.tasks.families.exhausted()) {
     if (items.length >= maxItems) break;
     const payer = state.tasks.get(id);
     if (payer !== undefined) items.push(...waitingAtPayer(state, payer, ts));
   }
-  const blocked = oldestTasks(state, 'blocked');
-  for (const tasks of [blocked.items, state.tasks.pending.questions()])
+  const blocked = state.tasks.undecided(maxLookedTasks);
+  for (const tasks of [blocked, state.tasks.pending.questions()])
     for (const task of tasks) {
       if (items.length >= maxItems) break;
       items.push(...waitingAtTask(state, task, ts));
@@ -46,7 +44,7 @@ export function waitingIn(state: ClusterState, ts: number): { readonly items: re
     if (rest !== undefined)
       items.push({ gate: 'rest', queue: rest.queue, agent: agent.id, detail: `agent ${agent.id} rests ${restText(rest, ts)}` });
   }
-  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || blocked.next !== undefined };
+  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || blocked.length === maxLookedTasks };
 }
 
 export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): readonly WaitingItem[] {

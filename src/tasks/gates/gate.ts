@@ -62,8 +62,8 @@ export function whereText({ state, agent, assignedTs, endedTs }: Task, ts: numbe
 export const quoted = (before: string, text: string | undefined): string =>
   text === undefined ? '' : `${before}${JSON.stringify(text.slice(0, 200))}`;
 
-/** Tasks that an explanation names. */
+/** Tasks or signals that an explanation names. */
 const maxNamed = 3;
 
-export const firstOf = (tasks: readonly Task[], textOf: (task: Task) => string): string =>
-  tasks.slice(0, maxNamed).map(textOf).join(', ') + (tasks.length > maxNamed ? ` and ${tasks.length - maxNamed} more` : '');
+export const firstOf = <Item>(items: readonly Item[], textOf: (item: Item) => string): string =>
+  items.slice(0, maxNamed).map(textOf).join(', ') + (items.length > maxNamed ? ` and ${items.length - maxNamed} more` : '');

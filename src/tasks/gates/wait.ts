@@ -17,10 +17,13 @@ export const waitGate: TaskGate = {
   },
 };
 
-const awaitedSignal = ({ id }: Task, { names }: OpenWait): GateReason => ({
-  detail: `the signal ${names.join(' or ')}`,
-  next: `quorate task signal ${taskArgument(id)} ${names[0]}`,
-});
+function awaitedSignal(task: Task, { names }: OpenWait): GateReason {
+  const unread = [...new Set(logbookOf(task).inbox.map(({ name }) => name))];
+  return {
+    detail: `the signal ${names.join(' or ')}${unread.length === 0 ? '' : ` (unread: ${firstOf(unread, String)})`}`,
+    next: `quorate task signal ${taskArgument(task.id)} ${names[0]}`,
+  };
+}
 
 function awaitedChildren({ tasks }: GateTables, task: Task, wait: OpenWait, ts: number): GateReason {
   const logbook = logbookOf(task);

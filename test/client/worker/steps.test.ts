@@ -145,6 +145,14 @@ describe('client: the steps of a handler', () => {
     expect([task()?.state, names(), ran]).to.deep.equal(['cancelled', ['a'], ['cleaned']]);
   });
 
+  it('say how to ask again after a question without an answer', async () => {
+    await run((ctx) => ctx.sleep('nap', '6s').then(() => ctx.ask('help', 'Why?')));
+    worker.onTask('question', () => Promise.reject(new FatalTaskError('no idea')));
+    await pass(4);
+
+    expect(task()?.error).to.equal('step help got no answer: its question is dead; to ask again, retry the task with --from help');
+  });
+
   it('do not run during an upgrade', async () => {
     await run((ctx) => ctx.step('a', () => ran.push('a')), { maxAttempts: 1 }, 5);
 
