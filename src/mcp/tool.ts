@@ -78,8 +78,8 @@ interface Waiter<Ticket> {
 interface ToolFacts {
   readonly name: string;
   readonly description: string;
-  /** `read`: changes nothing. `idempotent`: a repeat changes nothing more. */
-  readonly effect: 'read' | 'idempotent' | 'write';
+  /** `read`: changes nothing. `idempotent`: a repeat changes nothing more. `destructive`: the same, but it deletes. */
+  readonly effect: 'read' | 'idempotent' | 'destructive' | 'write';
   /** True if the caller must have joined. */
   readonly needsAgent?: true;
 }

@@ -4,6 +4,7 @@ import { maxToolIds, type McpTool, toolFields } from './tool.ts';
 import { colleaguesTool, joinTool } from './tools/agents.ts';
 import { finishTool, reportTool, takeWorkTool } from './tools/holding.ts';
 import { notesTool, writeNoteTool } from './tools/notes.ts';
+import { eraseWorkTool } from './tools/past-work.ts';
 import { reserveTool, sayTool } from './tools/together.ts';
 import { askVoteTool, voteTool } from './tools/votes.ts';
 import { waitTool } from './tools/wait.ts';
@@ -27,17 +28,20 @@ export const mcpTools: readonly McpTool[] = [
   voteTool,
 ];
 
+/** A model gets a tool that destroys data only if its user names it. */
+const nameable: readonly McpTool[] = [...mcpTools, eraseWorkTool];
+
 const core: readonly McpTool[] = [joinTool, takeWorkTool, reportTool, finishTool, waitTool];
 
 /** The tools of a comma-separated list of `all`, `core` and names. @throws QuorateError for an unknown name. */
 export function toolsNamed(list = 'all'): readonly McpTool[] {
   const chosen = list.split(',').flatMap((word) => {
-    const found = word === 'all' ? mcpTools : word === 'core' ? core : mcpTools.filter(({ name }) => name === word.trim());
+    const found = word === 'all' ? mcpTools : word === 'core' ? core : nameable.filter(({ name }) => name === word.trim());
     if (found.length > 0) return found;
-    const known = ['all', 'core', ...mcpTools.map(({ name }) => name)].join(', ');
+    const known = ['all', 'core', ...nameable.map(({ name }) => name)].join(', ');
     throw new QuorateError(failure('invalid_argument', `there is no tool ${JSON.stringify(word)}; choose from ${known}`));
   });
-  return mcpTools.filter((each) => chosen.includes(each));
+  return nameable.filter((each) => chosen.includes(each));
 }
 
 const schemas = new Map<McpTool, z.core.JSONSchema.BaseSchema>();
@@ -54,7 +58,12 @@ export function toolView(each: McpTool, usesHandles: boolean): Readonly<Record<s
     name,
     description,
     inputSchema: { type: 'object', ...(required.length === 0 ? {} : { required }), properties },
-    annotations: { readOnlyHint: effect === 'read', destructiveHint: false, idempotentHint: effect !== 'write', openWorldHint: false },
+    annotations: {
+      readOnlyHint: effect === 'read',
+      destructiveHint: effect === 'destructive',
+      idempotentHint: effect !== 'write',
+      openWorldHint: false,
+    },
   };
 }
 
@@ -66,5 +75,6 @@ function shorten(schema: z.core.JSONSchema.BaseSchema): void {
   if (schema.maxItems === maxToolIds) delete schema.maxItems;
   delete schema.pattern;
   delete schema.propertyNames;
-  if (schema.additionalProperties === false) delete schema.additionalProperties;
+  // Neither `false` nor the schema of any value has a key.
+  if (Object.keys(schema.additionalProperties ?? {}).length === 0) delete schema.additionalProperties;
 }

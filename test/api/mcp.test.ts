@@ -267,6 +267,33 @@ describe('api: MCP', () => {
     expect(await anyone('work', { history: { search: 'RING-2' } })).to.nested.include({ 'items[0].id': 'spring-2', 'items.length': 1 });
   });
 
+  it('submits a copy of ended work, with the given fields in place of its own', async () => {
+    await anyone('submit_work', { items: [{ id: 'original', type: 'copied', payload: 7, title: 'old', requires: ['copying'] }] });
+    const rerun = () => anyone('submit_work', { items: [{ id: 'copy', rerun: 'original', title: 'new' }] });
+
+    expect(await rerun()).to.include({ code: 'wrong_state' });
+    await fetch(`${local.base}/v1/tasks/original`, { method: 'DELETE' });
+    await rerun();
+
+    expect((await anyone('work', { work: 'copy' }))['work']).to.include({ type: 'copied', payload: 7, title: 'new', state: 'pending' });
+    expect(await anyone('submit_work', { items: [{ id: 'typeless' }] })).to.include({ code: 'invalid_argument' });
+    await fetch(`${local.base}/v1/tasks/copy`, { method: 'DELETE' });
+  });
+
+  it('erases ended work only if that tool was asked for by name', async () => {
+    await anyone('submit_work', { items: [{ id: 'private', type: 'erased', requires: ['erasing'] }] });
+    await fetch(`${local.base}/v1/tasks/private`, { method: 'DELETE' });
+    const statusAfterErasing = async (tools: string): Promise<number> => {
+      const params = { name: 'erase_work', arguments: { ids: ['private'] } };
+      const headers = { 'content-type': 'application/json', accept: 'application/json, text/event-stream' };
+      const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'tools/call', params });
+      await (await fetch(`${local.base}/mcp?tools=${tools}`, { method: 'POST', headers, body })).text();
+      return (await fetch(`${local.base}/v1/tasks/private`)).status;
+    };
+
+    expect([await statusAfterErasing('all'), await statusAfterErasing('all,erase_work')]).to.deep.equal([200, 404]);
+  });
+
   describe('messages, notes and reservations', () => {
     it('gives the default rules to a swarm that has none of its own', async () => {
       await anyone('write_note', { key: 'rules/default', text: 'never push' });

@@ -1,12 +1,13 @@
+import * as z from 'zod';
 import { batchAnswer, rowsAnswer } from '../../contract/answers/batches.ts';
 import { statsAnswer } from '../../contract/history-stats.ts';
-import { endAnswer, endsAnswer } from '../../contract/history.ts';
+import { endAnswer, endsAnswer, erasedAnswer } from '../../contract/history.ts';
 import { lenient, pickFields } from '../../contract/lenient.ts';
 import { summedStats } from '../../contract/stats-sums.ts';
 import { type Asker, type McpRequest, segment } from '../cluster.ts';
-import { counted, type ToolOutcome } from '../tool.ts';
+import { counted, mcpTool, type ToolOutcome, toolFields } from '../tool.ts';
 
-// The listings of the tool `work` that rest on the history.
+// The listings of the tool `work` that rest on the history, and erasure.
 
 const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps', 'missingCells').extend({
   items: pickFields(
@@ -46,3 +47,14 @@ export async function batchWork(ask: Asker, id: string, query: McpRequest['query
   const text = `Batch ${id} is ${batch.state}: ${batch.counts.succeeded} of ${counted(batch.total, 'row')} have succeeded.${remarksOn(page)}`;
   return { text, data: { batch, ...page }, rest: 'parts' };
 }
+
+export const eraseWorkTool = mcpTool({
+  name: 'erase_work',
+  description: 'Erase ended work for good, with its results, output and files.',
+  effect: 'destructive',
+  input: z.strictObject({ ids: toolFields.ids.min(1) }),
+  async run({ ids }, { ask }) {
+    const data = await ask.write(pickFields(erasedAnswer, 'erased'), 'POST', '/v1/history/erase', { ids });
+    return { text: 'No record with exactly these ids is left.', data };
+  },
+});

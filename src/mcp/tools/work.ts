@@ -1,6 +1,8 @@
 import * as z from 'zod';
 import { closedGateAnswer, refusalAnswer, taskAnswer, taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
+import { rerunOf } from '../../contract/rerun.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
 import { withoutSteps } from '../../core/steps.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
@@ -84,12 +86,24 @@ export const workItem = z.strictObject({
   budget: z.record(z.string(), z.number()).optional().describe('as usd'),
 });
 
+const newOrCopiedItem = workItem
+  .extend({ type: id.optional(), rerun: id.optional().describe('ended work to copy') })
+  .refine(({ type, rerun }) => (type ?? rerun) !== undefined, { path: ['type'], error: 'required, unless rerun is given' });
+
+async function copyOf(ask: Asker, work: string): Promise<object> {
+  const task = await recordOfWork(ask, work);
+  if (!hasEnded(task)) throw new QuorateError(failure('wrong_state', `work ${work} is still ${task.state}`));
+  return rerunOf(task);
+}
+
 export const submitWorkTool = mcpTool({
   name: 'submit_work',
   description: 'Add work for any agent of the swarm. Give ids, so that a repeat adds nothing.',
   effect: 'idempotent',
-  input: z.strictObject({ items: z.array(workItem).min(1).max(100) }),
-  async run({ items: tasks }, call) {
+  input: z.strictObject({ items: z.array(newOrCopiedItem).min(1).max(100) }),
+  async run({ items: given }, call) {
+    const tasks: object[] = [];
+    for (const { rerun, ...fields } of given) tasks.push(rerun === undefined ? fields : { ...(await copyOf(call.ask, rerun)), ...fields });
     const items = await submitAll(tasks, call);
     const refused = items.filter(({ state }) => state === undefined);
     const [first] = refused;
