@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util';
 import { type TaskContext, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
 import type { Environment } from '../../cli/settings.ts';
 import type { Format } from './result.ts';
@@ -46,7 +47,7 @@ export class ExitError extends Error {
     const { bytes = Buffer.of(), droppedBytes = 0 } = stderr ?? {};
     const how = typeof exit === 'number' ? `exit ${exit}` : `exit by signal ${exit}`;
     const cut = droppedBytes === 0 ? '' : `[${droppedBytes} bytes of stderr are cut; \`quorate task output ${taskId}\` has more] `;
-    const said = `${cut}${bytes.toString('utf8').trim()}`;
+    const said = `${cut}${stripVTControlCharacters(bytes.toString('utf8')).trim()}`;
     super(said === '' ? how : `${how}: ${said}`);
     this.exit = how;
   }

@@ -83,6 +83,15 @@ describe('agent run: the output of a command becomes the result', () => {
     expect(message).to.equal(`exit 3: [197956 bytes of stderr are cut; \`quorate task output t\` has more] ${'é'.repeat(1022)}end`);
   });
 
+  it('leaves the colours of stderr out of the error', async () => {
+    const command = start('printf "\\033[31mno\\033[0m\\n" >&2; exit 3');
+
+    const { message } = new ExitError(await command.result, 't');
+    await command.gone();
+
+    expect(message).to.equal('exit 3: no');
+  });
+
   it('ends with the command, though a process in the background keeps the output open', async () => {
     const command = start('sleep 1000 & echo started');
 
