@@ -485,9 +485,12 @@ class Client:
             pass
         return task
 
-    def output(self, id: str, *, attempt: int | None = None) -> Record:
-        """Returns the `text` of an attempt, by default the newest. If a part is not kept, `earlier` has the rest."""
-        return self.request("GET", _path("tasks", id, "/output"), attempt=attempt)
+    def output(self, id: str, *, attempt: int | None = None, attempt_fence: int | None = None) -> Record:
+        """Returns the `text` of an attempt, by default the newest. If a part is not kept, `earlier` has the rest.
+
+        For the output from before its waits, pass each of its `earlier_runs` as `attempt_fence`.
+        """
+        return self.request("GET", _path("tasks", id, "/output"), attempt=attempt, attemptFence=attempt_fence)
 
     def file(self, id: str, name: str, *, attempt: int | None = None) -> bytes:
         """Returns an attached file, by default of the newest attempt that has one with this name."""

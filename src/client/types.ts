@@ -430,6 +430,8 @@ export interface TaskOutput {
   readonly text: string;
   /** The parts before `text`, if something between them is not kept. */
   readonly earlier?: readonly { readonly offset: number; readonly end: number; readonly text: string }[];
+  /** The fences of the attempt's runs before its waits, the oldest first. Read each with `attemptFence`. */
+  readonly earlierRuns?: readonly number[];
   /** The task has left the state, and only the history has it. */
   readonly archived?: true;
   /** Times for which the history lacks records. */

@@ -1,9 +1,11 @@
+import { pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { type BatchAnswer, readBatch } from '../../cli/answers/batches.ts';
+import { type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
-import { pairsText } from '../../cli/facts.ts';
+import { gateLines, pairsText } from '../../cli/facts.ts';
 import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
@@ -13,6 +15,8 @@ import { count } from '../explain/explanations.ts';
 const [lookMs, logMs] = [250, 10_000];
 /** The pace is that of so many last changes. */
 const maxSamples = 200;
+/** If no row runs, every so many looks ask for the reason. */
+const looksPerReason = 12;
 
 export const failedIn = ({ counts }: BatchAnswer): number => counts.dead + counts.expired;
 export const endedIn = (batch: BatchAnswer): number => batch.counts.succeeded + batch.counts.cancelled + failedIn(batch);
@@ -105,10 +109,27 @@ export async function awaitBatch(
 }
 
 async function followed(id: string, session: Session, line: ProgressLine, endMs: number): Promise<BatchAnswer> {
-  for (; ; await pause(lookMs, session.context.interrupt)) {
+  const toldGates = new Set<string>();
+  for (let idleLooks = 0; ; await pause(lookMs, session.context.interrupt)) {
     const batch = await readBatch(id, session);
     line.show(batch);
     if (batch.state === 'ended') return batch;
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `batch ${id} is still ${batch.state}`);
+    idleLooks = batch.counts.running === 0 ? idleLooks + 1 : 0;
+    if (idleLooks < looksPerReason) continue;
+    idleLooks = 0;
+    // The wait goes on without a reason, for example if the row has just left.
+    const row = await firstPendingRow(id, session).catch(() => undefined);
+    const gates = row?.waitsFor?.filter(({ gate }) => !toldGates.has(gate)) ?? [];
+    if (row === undefined || gates.length === 0) continue;
+    for (const { gate } of gates) toldGates.add(gate);
+    line.end();
+    session.context.err(`${visible(row.id)} waits at ${gateLines(gates).join('\n')}\n`);
   }
+}
+
+async function firstPendingRow(batch: string, { http }: Session): Promise<TaskAnswer | undefined> {
+  const [row] = pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { batch, state: 'pending', limit: 1 } })).items;
+  // A list doesn't say why no agent takes a task.
+  return row && taskSchema.parse(await http.request('GET', taskPath(row.id)));
 }

@@ -30,7 +30,8 @@ export function addErase(history: Command, context: Context): void {
       const unknown = await unknownAmong(named, session);
       await eraseAll(ids, session);
       if (unknown.length > 0) session.printer.note(`Nothing was found of ${few(unknown)}; an erasure needs the whole id`);
-      session.printer.value({ erased: ids.length }, () => `erased all records of ${count(ids.length, 'id')}`);
+      const erased = ids.length - unknown.length;
+      session.printer.value({ erased }, () => `erased all records of ${count(erased, 'id')}`);
       pages.failOnGaps();
     });
 }

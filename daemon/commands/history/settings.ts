@@ -24,6 +24,8 @@ export function addSettings(history: Command, context: Context): void {
     .addHelpText('after', example('quorate history set --keep 90d'))
     .action(async ({ keep: keepMs, floor: floorTs }: { readonly keep?: number; readonly floor?: number }, command: Command) => {
       if ((keepMs ?? floorTs) === undefined) throw usageError('there is nothing to set', 'give --keep or --floor');
+      if (floorTs !== undefined && floorTs > Date.now())
+        throw usageError('--floor is in the future, so it would erase the whole history', 'if you mean that, give --floor now');
       const { http, printer } = openSession(command, context);
       const request = { body: { keepMs, floorTs }, isRepeatable: true, idempotencyKey: crypto.randomUUID() };
       const answer = await http.request('PUT', '/v1/history/settings', request);

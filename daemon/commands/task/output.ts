@@ -11,7 +11,7 @@ import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 
-const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text', 'earlier', 'gaps').loose();
+const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text', 'earlier', 'earlierRuns', 'gaps').loose();
 type Output = z.infer<typeof outputSchema>;
 
 interface OutputFlags {
@@ -30,30 +30,30 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
     .description('print the output of an attempt: its first 4 MiB and its last 64 KiB')
     .argument('<id>')
     .option('--attempt <n>', 'from 1 (default: the newest)', wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .option('--fence <n>', 'choose it by its fence, because waits and retries repeat numbers', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--fence <n>', 'only the run with this fence; each wait or retry begins another', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('-f, --follow', 'go on until the task has ended')
     .addHelpText('after', example('quorate task output 7f3c --follow'))
     .action(
       onTask(context, 'reads', async (id, session, { follow = false, attempt, fence: attemptFence }: OutputFlags) => {
         const { http, printer, settings } = session;
         const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
+        let isEmpty = true;
         for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
           const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence, attempt, attemptFence };
           const output = outputSchema.parse(
             await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
           );
           const isLast = !follow || terminal.has(output.state);
-          // The attempt before may have written more after the last read.
-          if (printer.format === 'table' && last !== undefined && last.fence !== 0 && last.fence !== output.fence)
-            await http.request('GET', path, { query: { ...query, attemptFence: last.fence } }).then(
-              (rest) => show(session, outputSchema.parse(rest), last),
-              () => {},
-            );
-          if (printer.format === 'table') show(session, output, last);
+          const readRun = async (fence: number): Promise<Output> =>
+            outputSchema.parse(await http.awaited(path, { query: { ...query, attemptFence: fence } }));
+          if (printer.format === 'table')
+            for await (const run of runsUpTo(output, last, readRun, printer)) {
+              show(session, run, last);
+              isEmpty &&= run.end === 0;
+            }
           else if (!follow) printer.value(output, () => '');
           else if (isLast || output.text !== '') printer.event(output, () => '');
-          if (isLast && output.end === 0 && printer.format === 'table')
-            printer.note(`task ${id} is ${output.state}, and no node has output of it`);
+          if (isLast && isEmpty && printer.format === 'table') printer.note(`task ${id} is ${output.state}, and no node has output of it`);
           if (last === undefined) noteGaps(printer, output.gaps);
           if (isLast) return;
           last = output;
@@ -62,8 +62,25 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
     );
 }
 
+/** Yields what was written since the `last` read, run by run, and notes where another attempt begins. */
+async function* runsUpTo(
+  output: Output,
+  last: Output | undefined,
+  read: (fence: number) => Promise<Output>,
+  printer: Session['printer'],
+): AsyncGenerator<Output> {
+  const [{ earlierRuns = [] }, lastFence] = [output, last?.fence ?? 0];
+  if (lastFence !== 0 && lastFence !== output.fence) {
+    // That run may have written more after the last read.
+    const rest = await read(lastFence).catch(() => undefined);
+    if (rest !== undefined) yield rest;
+    if (!earlierRuns.includes(lastFence)) printer.note('-- another attempt has begun');
+  }
+  for (const fence of earlierRuns) if (fence > lastFence) yield await read(fence);
+  yield output;
+}
+
 function show({ printer, context }: Session, output: Output, last: Output | undefined): void {
-  if (last !== undefined && last.fence !== 0 && last.fence !== output.fence) printer.note('-- another attempt has begun');
   let shownEnd = last?.fence === output.fence ? last.end : 0;
   for (const { offset, end, text } of [...(output.earlier ?? []), output]) {
     if (offset > shownEnd) printer.note(`-- ${offset - shownEnd} bytes are not kept`);

@@ -1,12 +1,13 @@
 import type { RowSelection } from '../../contract/requests/batches.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
-import { taskId } from '../../core/ids.ts';
+import { taskArgument, taskId } from '../../core/ids.ts';
 import { isTemporaryCode } from '../../core/retry.ts';
-import { testOf } from '../../history/queries.ts';
+import { type Gap, testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxRevivedRows } from '../../state/commands/revive-rows.ts';
 import { type Revival, revivalOf } from '../../state/revival.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
+import { emptyLogbook } from '../../tasks/logbook.ts';
 import { rowOf } from '../../tasks/rows.ts';
 import { type FailedState, isTerminal, maxTasksPerCommand, type Task } from '../../tasks/task.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
@@ -69,24 +70,31 @@ export async function retryRows(
   const failureOf = (task: Task): FailedState | undefined => states.find((state) => state === task.state);
   const range = { after: cursor, limit: row === undefined ? Infinity : 1, isWanted: (task: Task) => failureOf(task) !== undefined };
   const { rows, last, gaps } = await readRows(node, batch, range, context);
-  const [present, archived, doubtful]: [Task[], Revival[], RowOutcome[]] = [[], [], []];
+  const [present, archived, leftOut]: [Task[], Revival[], RowOutcome[]] = [[], [], []];
   for (const [number, { task, isArchived }] of [...rows].toSorted(([a], [b]) => a - b)) {
     const was = failureOf(task);
     if (was === undefined || (row ?? number) !== number || !isChosen(task) || (task.history.at(-1)?.index ?? 0) > index) continue;
-    if (!isArchived) present.push(task);
-    else if (gaps.every(({ lastTs }) => lastTs < (task.endedTs ?? 0))) archived.push(revivalOf(task, was));
-    else
-      doubtful.push({
-        id: task.id,
-        refusal: failure('unavailable', 'it may have succeeded during a gap of the history; see quorate task rerun'),
-      });
+    const refusal = isArchived ? refusalOfRevival(task, gaps) : undefined;
+    if (refusal !== undefined) leftOut.push({ id: task.id, refusal });
+    else if (isArchived) archived.push(revivalOf(task, was));
+    else present.push(task);
   }
   // These first, because rows that fail again may push them out of the state.
   const retried = await changeEach('RetryTask', present, context.submit);
   return answerOf(
-    [...retried, ...(await revive(batch, archived, context.submit)), ...doubtful],
+    [...retried, ...(await revive(batch, archived, context.submit)), ...leftOut],
     row === undefined ? cursorAfter(last, batch) : undefined,
   );
+}
+
+/** Refuses a row from the history if running it could repeat what it has done. */
+function refusalOfRevival({ id, endedTs = 0, extras }: Task, gaps: readonly Gap[]): Failure | undefined {
+  if (gaps.some(({ lastTs }) => lastTs >= endedTs))
+    return failure('unavailable', 'it may have succeeded during a gap of the history; see quorate task rerun');
+  const { steps, checkpoint } = extras?.logbook ?? emptyLogbook;
+  if (steps.length === 0 && checkpoint === undefined) return undefined;
+  const next = `quorate task rerun ${taskArgument(id)} starts a copy from the beginning`;
+  return failure('wrong_state', `only the history has it, so its saved steps would run again; ${next}`);
 }
 
 const answerOf = (outcomes: readonly RowOutcome[], cursor: string | undefined) => ({

@@ -2,7 +2,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Gap, Lookup, RecordVisitor } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
-import { attemptIn, type PastAttempt } from '../../tasks/history-records.ts';
+import { attemptIn, bringsError, type PastAttempt } from '../../tasks/history-records.ts';
 import type { Task } from '../../tasks/task.ts';
 import { gapsView } from '../history-views.ts';
 import type { RouteContext } from '../route.ts';
@@ -45,6 +45,22 @@ export class TaskRecords {
       { key: id, since: createdTs, full, where: (each) => each.createdIndex === createdIndex && where?.(each) !== false },
       visit,
     );
+  }
+
+  /** The fences of the same attempt before this one, the oldest first. A wait ends a run, but not its attempt. */
+  async runsBefore(task: Task, fence: number): Promise<readonly number[]> {
+    const fences: number[] = [];
+    let { attempt } = task;
+    await this.of(task, { full: false }, (record) => {
+      if (record.kind === 'end' && record.task.fence < fence) return 'stop';
+      const past = attemptIn(record);
+      if (past === undefined || past.fence > fence) return 'next';
+      if (past.fence === fence) attempt = past.attempt;
+      else if (past.attempt === attempt && !bringsError(past.reason)) fences.push(past.fence);
+      else return 'stop';
+      return 'next';
+    });
+    return fences.toReversed();
   }
 
   /** The fence of the attempt that a request names, if it names one. @throws QuorateError if there is none. */

@@ -40,8 +40,11 @@ export const taskOutputRoute = (node: NodeService): Route =>
         await reading.addStored(records, task);
         await reading.addRecent(ask);
       }
+      const isNewRun = fence > 0 && fence !== query.fence && query.attemptFence === undefined;
+      const runs = isNewRun ? await records.runsBefore(task, fence) : [];
+      const earlierRuns = runs.length === 0 ? undefined : runs;
       await turn();
-      return { body: { id, state, fence, ...reading.view(), archived: isArchived || undefined, gaps: records.gaps } };
+      return { body: { id, state, fence, ...reading.view(), earlierRuns, archived: isArchived || undefined, gaps: records.gaps } };
     },
   });
 

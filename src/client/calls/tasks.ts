@@ -34,6 +34,8 @@ import { fileCalls } from './files.ts';
 import { patientReadMs, type Requester, type WritePlan } from './requester.ts';
 import type { TaskSteps } from './steps.ts';
 
+type OutputOptions = AttemptOptions & { readonly after?: TaskOutput | undefined; readonly attemptFence?: number | undefined };
+
 type Changed = TaskAnswer & LegacyAnswer;
 type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
 
@@ -65,10 +67,8 @@ export function taskCalls(via: Requester) {
     result: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<TaskRecord> =>
       awaitEnd(via, id, options.signal),
     /** The output of an attempt. With `after`, only what follows that answer. */
-    output: (
-      id: string,
-      { after, attempt, ...options }: AttemptOptions & { readonly after?: TaskOutput | undefined } = {},
-    ): Promise<TaskOutput> => via.get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence, attempt }),
+    output: (id: string, { after, attempt, attemptFence, ...options }: OutputOptions = {}): Promise<TaskOutput> =>
+      via.get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence, attempt, attemptFence }),
     ...fileCalls(via),
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => via.list('/v1/tasks', options, { ...query }),

@@ -13,6 +13,7 @@ export const outputAnswer = z.object({
     .array(z.object({ offset: z.int(), end: z.int(), text: z.string() }))
     .optional()
     .describe('the parts before `text`; the bytes between them are not kept'),
+  earlierRuns: z.array(z.int()).optional().describe("the fences of the attempt's runs before its waits; read each with `attemptFence`"),
   archived: z.literal(true).optional().describe('only the history has the task'),
   gaps: gapsAnswer,
 });

@@ -33,6 +33,14 @@ describe('batches and their history @slow', () => {
       if (isFirst && JSON.stringify(payload).includes('bad')) throw new FatalTaskError('no such customer');
       return 'fine';
     });
+    worker.onTask('nap', async ({ payload }, ctx) => {
+      for (const name of ['one', 'two']) {
+        await ctx.step(name, () => ctx.output(`${name} `));
+        await ctx.sleep(`after-${name}`, '50ms');
+      }
+      ctx.output('end');
+      if (payload === 'bad') throw new FatalTaskError('no such customer');
+    });
     await worker.start();
   });
   after(async () => {
@@ -73,6 +81,39 @@ describe('batches and their history @slow', () => {
       expect((await table())[2]).to.equal('00074,bad,succeeded,fine,,1,S,0.25');
       expect((await quorate(`history --batch ${id} --state dead`)).out).to.contain('dead (retried)');
     });
+
+  it('leave out of a retry the archived rows that have saved steps', async () => {
+    await forgetful('stepped');
+    await quorate('task submit nap --from - --id stepped --queue stepped --wait', 'bad');
+    await archive();
+
+    const { code, err } = await quorate('task retry --batch stepped');
+
+    expect([code, await statesOf('stepped')]).to.deep.equal([1, 'dead']);
+    expect(err).to.contain('its saved steps').and.to.contain('quorate task rerun stepped-1');
+  });
+
+  it('have the output of all runs of an attempt, and of no other attempt', async () => {
+    await quorate('task submit nap --from - --id naps', 'bad');
+
+    for (const flag of [' --follow', '', ' --attempt 1'])
+      expect(await quorate(`task output naps-1${flag}`)).to.include({ out: 'one two end', err: '' });
+    const { earlierRuns = [] } = await client.tasks.output('naps-1');
+    expect((await quorate(`task output naps-1 --fence ${earlierRuns[1]}`)).out).to.equal('two ');
+    expect(await client.tasks.output('naps-1', { attemptFence: earlierRuns[0] })).to.include({ text: 'one ' });
+    await quorate('task retry naps-1');
+    await quorate('batch wait naps');
+    expect((await quorate('task output naps-1')).out).to.equal('end');
+  });
+
+  it('say why no row starts while they are awaited', async () => {
+    const stop = new AbortController();
+    const err = (text: string) => /unfit-1 waits.*no agent has.*welding/s.test(text) && stop.abort();
+
+    const line = 'task submit look --from - --id unfit --requires welding --wait --timeout 20s';
+
+    expect(await quorate(line, 'a', { interrupt: stop.signal, err })).to.include({ code: 130 });
+  });
 
   it('wait for a full queue, and go on after an interrupt', async () => {
     await quorate('queue set narrow --max-waiting 10');
@@ -232,6 +273,7 @@ describe('batches and their history @slow', () => {
     expect((await quorate('history erase --label tenant=acme')).err).to.contain('would erase 3 tasks');
     expect(await json('history erase --label tenant=acme --yes')).to.deep.equal({ erased: 3 });
     expect((await quorate('history erase past-9')).err).to.contain('Nothing was found of past-9');
+    expect((await quorate('history erase past-8')).out).to.equal('erased all records of 0 ids\n');
     expect(await quorate('task results --batch past')).to.include({ code: 4 });
   });
 
@@ -256,6 +298,12 @@ describe('batches and their history @slow', () => {
 
     expect((await quorate('history status')).out).to.match(/kept for 90d\nNODE.*\n.* 2048 MiB .* 0\n/);
     expect(await quorate('history set --keep 1m')).to.include({ code: 2 });
+  });
+
+  it('are not erased by a floor with a mistyped year', async () => {
+    expect(await quorate(`history set --floor ${new Date().getFullYear() + 2}-01-01`)).to.include({ code: 2 });
+    expect(await client.history.settings()).to.include({ floorTs: 0 });
+    expect(await quorate('history set --floor now')).to.include({ code: 0 });
   });
 });
 
