@@ -3,6 +3,7 @@ import { pause } from '../daemon/cli/http.ts';
 import { median } from '../daemon/cli/median.ts';
 import { lanes, withOwnCluster } from '../daemon/commands/bench/measuring.ts';
 import { createClient, createWorker, type QuorateClient, type TaskHandler } from '../src/client/index.ts';
+import { isTemporary } from '../src/core/retry.ts';
 import { useOf } from './footprint.ts';
 
 export interface StepsFlags {
@@ -47,7 +48,7 @@ export function benchSteps({ steps, sleepers, rounds }: StepsFlags, { executable
       await rateOf(client, sleepers, (_, { sleep }) => sleep('nap', '1d'), interrupt);
       const idlePercent = [without, await idlePercentOf(endpoints, interrupt)] as const;
       for (const verb of ['kill', 'restart']) for (const node of ['1', '2', '3']) await dev(verb, node);
-      const { waiting: sleepersAfterRestart } = await client.queues.get('default');
+      const sleepersAfterRestart = await waitingOnceServed(client, interrupt);
       return {
         bench: 'steps',
         commitsPerStep,
@@ -102,4 +103,15 @@ async function idlePercentOf(endpoints: readonly string[], interrupt: AbortSigna
   const beforeMs = await cpuMs();
   await pause(idleMs, interrupt);
   return Math.round((1000 * ((await cpuMs()) - beforeMs)) / (idleMs * endpoints.length)) / 10;
+}
+
+async function waitingOnceServed(client: QuorateClient, signal: AbortSignal): Promise<number> {
+  for (;;) {
+    try {
+      return (await client.queues.get('default', { signal })).waiting;
+    } catch (error) {
+      if (!isTemporary(error, 'outage')) throw error;
+    }
+    await pause(200, signal);
+  }
 }

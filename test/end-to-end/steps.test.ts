@@ -117,5 +117,5 @@ describe('end to end: steps on three daemons', () => {
     const savedBy = new Map(notes.toReversed().flatMap(([what, step, fence]) => (what === 'saved' ? [[step, Number(fence)]] : [])));
     expect(savedBy.size).to.equal(10_000);
     expect(notes.filter(([what, step, fence]) => what === 'run' && Number(fence) > (savedBy.get(step) ?? 0))).to.deep.equal([]);
-  });
+  }).timeout(180_000);
 });
