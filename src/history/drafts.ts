@@ -1,5 +1,5 @@
 import type { HistoryRecord } from '../tasks/history-records.ts';
-import { errorLength, needsLength } from '../tasks/task.ts';
+import { otherTextOf } from '../tasks/task.ts';
 import type { Block } from '../wire/history-block.ts';
 import { continuesRun } from '../wire/history-runs.ts';
 import type { HistoryLimits } from './limits.ts';
@@ -21,7 +21,7 @@ export function weightOfRecord(record: HistoryRecord, before?: HistoryRecord): n
     case 'end': {
       const { task } = record;
       const isAlike = before?.kind === 'end' && before.task.shared === task.shared && before.task.extras === task.extras;
-      return fixed + task.payload.length + (task.result?.length ?? 0) + (isAlike ? 0 : needsLength(task) + errorLength(task));
+      return fixed + task.payload.length + (task.result?.length ?? 0) + (isAlike ? 0 : otherTextOf(task));
     }
     case 'attempt':
       return fixed + (record.error?.length ?? 0) + (record.stack?.length ?? 0);

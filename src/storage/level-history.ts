@@ -14,9 +14,10 @@ export const historyDirectory = 'history';
 
 /**
  * LevelDB maps each open table into memory, where all that was read of it stays resident. These are the fewest and the
- * smallest tables that it allows: 64 of 1 MiB.
+ * smallest tables that it allows: 64 of 1 MiB. The write buffer holds several flushes, so that fewer tables are
+ * merged. One thread merges those of all databases, and the log's writes wait for it.
  */
-const tuning = { maxOpenFiles: 74, maxFileSize: 2 ** 20, cacheSize: 2 ** 20 };
+const tuning = { maxOpenFiles: 74, maxFileSize: 2 ** 20, cacheSize: 2 ** 20, writeBufferSize: 16 * 2 ** 20 };
 
 /** The history's own LevelDB. Nothing that happens to it concerns the log. */
 export class LevelHistory implements HistoryEngine {
