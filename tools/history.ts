@@ -19,6 +19,7 @@ import { benchedId, fillHistory, type HistoryShape } from './history-fill.ts';
 interface HistoryFlags extends HistoryShape {
   readonly tasks: readonly number[];
   readonly jobs: number;
+  readonly quota: number;
   readonly rounds: number;
 }
 
@@ -37,6 +38,7 @@ export function addHistoryBench(bench: Command, context: Context, isJson: () => 
     .option('--days <n>', 'days within which they ended', wholeNumber(1, 29), 29)
     .option('--value-bytes <n>', 'bytes of each payload', wholeNumber(1, 2048), 100)
     .option('--jobs <n>', 'tasks for each measurement of the rate', wholeNumber(1, 1_000_000), 100_000)
+    .option('--quota <MiB>', 'history-bytes for the rate; the least deletes all the time', wholeNumber(64, 1_000_000), 64)
     .option('--rounds <n>', 'measurements with and without a history, in alternation', wholeNumber(0, 100), 6)
     .action(async (flags: HistoryFlags) => {
       for (const tasks of flags.tasks) {
@@ -126,12 +128,15 @@ async function measureReads(tasks: number, shape: HistoryShape, { executable, in
   }
 }
 
-/** Three nodes with the least quota, so that it deletes all the time. */
-function measureRates({ jobs, rounds }: HistoryFlags, { executable, interrupt }: Context): Promise<Record<'all' | 'none', number[]>> {
+/** Measures on three nodes. */
+function measureRates(
+  { jobs, rounds, quota }: HistoryFlags,
+  { executable, interrupt }: Context,
+): Promise<Record<'all' | 'none', number[]>> {
   const measure = async (endpoints: readonly string[], { directory, dev }: OwnCluster) => {
     await dev('down');
     for (const path of [1, 2, 3].map((node) => join(directory, `node-${node}`, 'node.toml')))
-      await writeFile(path, (await readFile(path, 'utf8')).replace(/^history-bytes = .*/m, 'history-bytes = "64MiB"'));
+      await writeFile(path, (await readFile(path, 'utf8')).replace(/^history-bytes = .*/m, `history-bytes = "${quota}MiB"`));
     await dev('up', '--detach');
     const rateWith = async (history: string): Promise<number> => {
       await ask(`${endpoints[0]}/v1/queues/default`, { method: 'PUT', body: JSON.stringify({ history }) });
@@ -144,7 +149,7 @@ function measureRates({ jobs, rounds }: HistoryFlags, { executable, interrupt }:
     for (let round = 0; round < rounds; round++)
       for (const mode of round % 2 === 0 ? (['none', 'all'] as const) : (['all', 'none'] as const)) rates[mode].push(await rateWith(mode));
     const { status } = historySettingsAnswer.parse(await ask(`${endpoints[0]}/v1/history/settings`));
-    if (status.maxBytes !== 2 ** 26 || status.missingRecords > 0)
+    if (status.maxBytes !== quota * 2 ** 20 || status.missingRecords > 0)
       throw new Error(`the history did not do its work: ${JSON.stringify(status)}`);
     return rates;
   };
