@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
+import type { PresetName } from '../../daemon/commands/agent/presets.ts';
 import { type Conversation, providers, type Refusal, type Reply } from './providers.ts';
 
 /** One answer of the model. It costs 1,100 tokens unless it says otherwise. */
@@ -9,6 +10,8 @@ export interface Step extends Partial<Omit<Reply, 'call'>> {
   /** Inputs by the name of a tool. The model calls the one that it is offered. */
   readonly calls?: Readonly<Record<string, object>>;
   readonly refuse?: Refusal;
+  /** The end of a `limit`, since the epoch. The default is in an hour. Google's refusal names no time. */
+  readonly resetsAtMs?: number;
 }
 
 export type Script = (conversation: Conversation) => Step | Promise<Step>;
@@ -27,15 +30,21 @@ export function shell(command: string): Step {
   };
 }
 
+/** Dollars for a million tokens read and written, as the tools that tell a cost estimate it for their models here. */
+const prices: Partial<Record<PresetName, Reply['tokens']>> = { claude: [4, 20], opencode: [3, 15] };
+
 export interface Model {
   readonly url: string;
   readonly heard: readonly Conversation[];
+  /** The sum of all answers so far, in the units that this tool reports. An answer that nobody waits for is free. */
+  billed(tool: PresetName): { readonly tokens: number; readonly usd?: number };
   close(): void;
 }
 
-/** A scripted model on loopback. Its usage limit ends in an hour. */
+/** A scripted model on loopback. */
 export async function startModel(script: Script): Promise<Model> {
   const heard: Conversation[] = [];
+  let [read, written] = [0, 0];
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
     const provider = providers.find(({ path }) => request.method === 'POST' && path.test(request.url ?? ''));
     if (provider === undefined) return response.writeHead(404).end('{}');
@@ -43,22 +52,33 @@ export async function startModel(script: Script): Promise<Model> {
     // Such a request asks for the title of a session.
     const isAside = conversation.tools.length === 0;
     if (!isAside) heard.push(conversation);
-    const { calls = {}, refuse, ...reply }: Step = isAside ? { text: '{"title": "A test"}', tokens: [0, 0] } : await script(conversation);
+    const step: Step = isAside ? { text: '{"title": "A test"}', tokens: [0, 0] } : await script(conversation);
+    const { calls = {}, refuse, resetsAtMs = Date.now() + 3_600_000, tokens = [1000, 100], ...reply } = step;
+    if (response.destroyed) return undefined;
     if (refuse !== undefined) {
-      const [status, error, headers] = provider.refusals(Math.floor(Date.now() / 1000) + 3600)[refuse];
+      const [status, error, headers] = provider.refusals(Math.ceil(resetsAtMs / 1000))[refuse];
       return response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(JSON.stringify({ type: 'error', error }));
     }
     const [call] = conversation.tools.flatMap((tool) => {
       const input = calls[tool.name.replace(/^mcp__.*__/, '')];
       return input === undefined ? [] : { tool, input };
     });
+    [read, written] = [read + tokens[0], written + tokens[1]];
     response.writeHead(200, { 'content-type': 'text/event-stream' });
-    for (const event of provider.events({ tokens: [1000, 100], ...reply, call }))
+    for (const event of provider.events({ tokens, ...reply, call }))
       response.write(`${typeof event['type'] === 'string' ? `event: ${event['type']}\n` : ''}data: ${JSON.stringify(event)}\n\n`);
     return response.end();
   }
   // A tool may be killed in the middle of a request.
   const server = createServer((request, response) => void answer(request, response).catch(() => response.destroy()));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, heard, close: () => server.close().closeAllConnections() };
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    heard,
+    billed(tool) {
+      const price = prices[tool];
+      return { tokens: read + written, ...(price && { usd: (read * price[0] + written * price[1]) / 1e6 }) };
+    },
+    close: () => server.close().closeAllConnections(),
+  };
 }

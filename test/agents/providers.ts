@@ -87,7 +87,7 @@ const anthropic: Provider = {
         'anthropic-ratelimit-unified-status': 'rejected',
         'anthropic-ratelimit-unified-reset': resetsAt,
         'anthropic-ratelimit-unified-representative-claim': 'five_hour',
-        'retry-after': 3600,
+        'retry-after': Math.max(1, resetsAt - Math.floor(Date.now() / 1000)),
       },
     ],
     credit: [400, { type: 'invalid_request_error', message: 'Your credit balance is too low to access the Anthropic API.' }],
