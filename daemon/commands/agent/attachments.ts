@@ -13,7 +13,10 @@ import type { Attempt } from './job.ts';
  * Runs a command with an empty folder, and attaches the files that it leaves there, also if it fails. If one is
  * refused, the attempt fails and the folder stays, so that nothing is lost.
  */
-export async function withAttachments<T>({ context, note }: Attempt, run: (folder: string) => Promise<T>): Promise<T> {
+export async function withAttachments<T>(
+  { context, note }: Pick<Attempt, 'context' | 'note'>,
+  run: (folder: string) => Promise<T>,
+): Promise<T> {
   const folder = join(tmpdir(), `quorate-files-${randomUUID()}`);
   // A command that attaches nothing needs no disk. Another one fails when it writes.
   await mkdir(folder, { mode: 0o700 }).catch(() => {});

@@ -3,10 +3,16 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FatalTaskError, type TaskContext } from '../../../src/client/index.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { endSchema, requestSchema, type StepCall, type StepLink, type StepReply } from '../step/step-link.ts';
+import type { Checkpoint } from './checkpoint.ts';
 import type { UsageMeter } from './usage-meter.ts';
 
 export interface CommandStepsParts {
   readonly context: TaskContext;
+  readonly checkpoint: Checkpoint;
+  /** The values of the attempt's steps by name, which the commands of its rounds share. */
+  readonly values: Map<string, unknown>;
+  /** Saves the command's files, because a run that skips a saved step needs them. */
+  readonly saveFiles: (() => Promise<void>) | undefined;
   readonly maySpawn: boolean;
   readonly spend: UsageMeter['spend'];
   /** Takes in what the command has written to its usage file, so that the next save carries it. */
@@ -15,14 +21,17 @@ export interface CommandStepsParts {
   readonly errorOf: (exit: number | string) => Error;
 }
 
-/** Turns the calls of `quorate step` in one attempt into those of its handler's context, which has all the rules. */
+/** Turns the calls of `quorate step` by one command into those of its handler's context, which has all the rules. */
 export class CommandSteps {
   readonly #parts: CommandStepsParts;
   /** By the key of each running step: makes a call as if from within that step's function. */
   readonly #scopes = new Map<string, ReturnType<typeof AsyncLocalStorage.snapshot>>();
+  /** A handler may use each name once, so the steps of earlier rounds are answered from here. */
+  readonly #earlier: ReadonlyMap<string, unknown>;
 
   constructor(parts: CommandStepsParts) {
     this.#parts = parts;
+    this.#earlier = new Map(parts.values);
   }
 
   /** Answers the request of one connection. Never settles if that ends the run. */
@@ -35,12 +44,15 @@ export class CommandSteps {
     if (call.is === 'spawn' && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
     this.#parts.readUsage();
+    if ('name' in call && this.#earlier.has(call.name)) return { is: 'value', value: this.#earlier.get(call.name) };
     const scope = this.#scopes.get(within);
-    return { is: 'value', value: await (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link))) };
+    const value = await (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));
+    if ('name' in call) this.#parts.values.set(call.name, value);
+    return { is: 'value', value };
   }
 
-  #call(call: StepCall, link: StepLink): unknown {
-    const { context, spend } = this.#parts;
+  async #call(call: StepCall, link: StepLink): Promise<unknown> {
+    const { context, checkpoint, spend, saveFiles } = this.#parts;
     switch (call.is) {
       case 'run':
         return context.step(call.name, ({ key }) => this.#run(call.name, key, link));
@@ -55,9 +67,10 @@ export class CommandSteps {
       case 'join':
         return context.join(call.name, call.spawns, { first: call.first });
       case 'save':
-        return context.save(call.value, { stay: call.stay });
+        await saveFiles?.();
+        return checkpoint.saveOfCommand(call.value, call.stay);
       case 'saved':
-        return context.saved;
+        return checkpoint.ofCommand;
       case 'spend':
         return spend(call.amounts);
     }
@@ -71,7 +84,10 @@ export class CommandSteps {
     const end = await link.read(endSchema).catch(() => ({ is: 'failed', exit: 'SIGTERM', isFatal: false }) as const);
     this.#scopes.delete(key);
     this.#parts.readUsage();
-    if (end.is === 'printed') return end.value;
+    if (end.is === 'printed') {
+      await this.#parts.saveFiles?.();
+      return end.value;
+    }
     // The command's stderr comes through another pipe, which this turn may have yet to read.
     await nextTurn();
     const cause = this.#parts.errorOf(end.exit);

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { type TaskContext, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
 import type { Environment } from '../../cli/settings.ts';
+import type { Checkpoint } from './checkpoint.ts';
 import type { Format } from './result.ts';
 import type { Printed, SubprocessOptions, SubprocessResult } from './subprocess.ts';
 
@@ -31,9 +32,28 @@ export interface Attempt {
   readonly context: TaskContext;
   /** Adds a remark to the worker's log and the task's output. */
   readonly note: (text: string) => void;
+  readonly checkpoint: Checkpoint;
+  /** The folder in which its jobs run. */
+  readonly folder: string;
+  /** Returns the job's result. Each job reports its own totals to `task.usage`, and the attempt adds them up. */
+  readonly run: (job: Job) => Promise<unknown>;
 }
 
-export type JobOf = (attempt: Attempt) => Promise<Job> | Job;
+/** One request to a command or a coding tool. An attempt has several if a check fails. */
+export interface Turn {
+  /** From 1. A turn that was interrupted is taken again with the same number. */
+  readonly round: number;
+  /** The output of a failed check or the words of a reviewer, as a message that follows the task's prompt. */
+  readonly request?: string | undefined;
+  /** A message about the work that the folder has already, for a tool that doesn't remember it. */
+  readonly earlierWork?: string | undefined;
+}
+
+/** Returns the answer. */
+export type TakeTurn = (turn: Turn) => Promise<unknown>;
+
+/** A command or a coding tool. It is called once in an attempt. */
+export type Performer = (attempt: Attempt) => Promise<TakeTurn> | TakeTurn;
 
 /** No task can succeed at this worker until a person acts. The task goes back, and the worker stops. */
 export class WorkerBrokenError extends WorkerUnavailableError {}
@@ -63,14 +83,14 @@ export interface ShellChoice {
 /** Text as it is, and other values as JSON. */
 export const plainTextOf = (payload: unknown): string => (typeof payload === 'string' ? payload : JSON.stringify(payload));
 
-export const shellJobs =
-  ({ command, stdin, unavailableExits }: ShellChoice): JobOf =>
-  ({ task, context }) => {
+export const shellPerformer =
+  ({ command, stdin, unavailableExits }: ShellChoice): Performer =>
+  ({ task, context, run }) => {
     const errorOf = (ended: Exit): Error => {
       const error = new ExitError(ended, task.id);
       return unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message) : error;
     };
-    return {
+    const job: Job = {
       command,
       stdin: stdin === 'text' ? plainTextOf(task.payload ?? '') : JSON.stringify(task.payload),
       leftovers: 'stay',
@@ -81,6 +101,7 @@ export const shellJobs =
         throw errorOf(ended);
       },
     };
+    return () => run(job);
   };
 
 /** Gives a task back. It costs only the usage that was reported, and not its queue's reserve. */

@@ -6,7 +6,7 @@ import { systemTimers } from '../../../src/core/system-time.ts';
 import { maxAmount } from '../../../src/state/bounds.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
-import { type Attempt, ExitError, type Job, type JobOf, unavailable, WorkerBrokenError } from './job.ts';
+import { type Attempt, ExitError, type Job, type Performer, unavailable, WorkerBrokenError } from './job.ts';
 import { type PresetName, presets, promptOf } from './presets.ts';
 import type { Printed, SubprocessResult } from './subprocess.ts';
 import { JsonValues, Lines } from './tools/lines.ts';
@@ -57,7 +57,7 @@ async function reservesOf(client: QuorateClient, queue: string): Promise<Amounts
   );
 }
 
-export function presetJobs(choice: PresetChoice, client: QuorateClient, log: (text: string) => void): JobOf {
+export function presetPerformer(choice: PresetChoice, client: QuorateClient, log: (text: string) => void): Performer {
   const sessions = new Map<string, Amounts>();
   let hasWarned = false;
   return async (attempt) => {
@@ -67,7 +67,7 @@ export function presetJobs(choice: PresetChoice, client: QuorateClient, log: (te
       hasWarned = true;
       return {};
     });
-    return new PresetRun(choice, attempt, { reserves, sessions, timers: systemTimers });
+    return () => attempt.run(new PresetRun(choice, attempt, { reserves, sessions, timers: systemTimers }));
   };
 }
 
@@ -89,7 +89,7 @@ export class PresetRun implements Job {
   readonly env = { QUORATE_USAGE_FILE: undefined };
   readonly leftovers = 'end';
   readonly #choice: PresetChoice;
-  readonly #attempt: Attempt;
+  readonly #attempt: Pick<Attempt, 'task' | 'context' | 'note'>;
   readonly #parts: PresetRunParts;
   readonly #report: Report = { notes: new Set() };
   readonly #read: (value: unknown) => string | undefined;
@@ -104,7 +104,7 @@ export class PresetRun implements Job {
   /** The phase in which the tool was stopped. An error that it prints after that comes from the signal. */
   #stoppedIn: Phase | undefined;
 
-  constructor(choice: PresetChoice, attempt: Attempt, parts: PresetRunParts) {
+  constructor(choice: PresetChoice, attempt: Pick<Attempt, 'task' | 'context' | 'note'>, parts: PresetRunParts) {
     const { args, stdin = String, reader } = presets[choice.name];
     this.command = [choice.name, ...args(choice.args, choice.budget['usd'])];
     this.stdin = stdin(promptOf(attempt.task));

@@ -11,6 +11,8 @@ export interface SubprocessOptions {
   readonly stdin: string;
   readonly env: Environment;
   readonly cwd?: string;
+  /** Called before the command begins. If it throws, the command never does. */
+  readonly onStart?: ((family: ProcessFamily) => void) | undefined;
   /** Called with the text as it arrives. */
   readonly onStdout?: (text: string) => void;
   readonly onStderr?: (text: string) => void;
@@ -53,11 +55,20 @@ export class Subprocess {
     this.result = this.#run(options);
   }
 
-  async #run({ command, stdin, env, cwd, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
+  async #run({ command, stdin, env, cwd, onStart, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
     const mark = newMark();
     const [program = '', ...args] = withMark(mark, typeof command === 'string' ? ['sh', '-c', command] : command);
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
-    if (child.pid !== undefined) watchdog.watch((this.#family = new ProcessFamily(child.pid, mark)));
+    if (child.pid !== undefined) {
+      const family = new ProcessFamily(child.pid, mark);
+      try {
+        onStart?.(family);
+      } catch (error) {
+        child.kill('SIGKILL');
+        throw error;
+      }
+      watchdog.watch((this.#family = family));
+    }
     const stdout = collect(child.stdout, maxStdoutBytes, onStdout);
     const stderr = (this.#stderr = collect(child.stderr, maxStderrBytes, onStderr));
     // A command that doesn't read stdin may close it early.

@@ -6,6 +6,8 @@ export interface UsageMeter {
   readonly task: WorkerTask;
   /** @throws QuorateError if an amount or a unit is not valid. */
   readonly spend: (amounts: Usage) => void;
+  /** Called after each job, because the totals of the next begin at 0. */
+  readonly carryOver: () => void;
 }
 
 export function usageMeterOf(task: WorkerTask): UsageMeter {
@@ -17,6 +19,9 @@ export function usageMeterOf(task: WorkerTask): UsageMeter {
   return {
     task: { ...task, usage: (given) => report({ ...totals, ...given }, spent) },
     spend: (amounts) => report(totals, sumOf(spent, amounts)),
+    carryOver() {
+      [totals, spent] = [{}, sumOf(spent, totals)];
+    },
   };
 }
 

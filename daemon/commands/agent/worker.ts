@@ -11,10 +11,11 @@ import {
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
-import { Attempts } from './attempts.ts';
-import { type ShellChoice, shellJobs, WorkerBrokenError } from './job.ts';
+import { attemptHandler, workInFolder } from './attempts.ts';
+import { JobRunner } from './job-runner.ts';
+import { type ShellChoice, shellPerformer, WorkerBrokenError } from './job.ts';
 import type { Judge } from './judge.ts';
-import { type PresetChoice, presetJobs } from './preset-run.ts';
+import { type PresetChoice, presetPerformer } from './preset-run.ts';
 import type { ResultRules } from './result.ts';
 
 export interface CommandWorkerOptions {
@@ -67,10 +68,11 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     onHeard: () => log(`agent ${agent.id}: the cluster answers again`),
   });
   if (exec !== undefined) {
-    const jobOf = 'command' in exec ? shellJobs(exec) : presetJobs(exec, client, log);
-    const attempts = new Attempts({ jobOf, rules, maySpawn, env, stop, hurry, log });
+    const performer = 'command' in exec ? shellPerformer(exec) : presetPerformer(exec, client, log);
+    const jobs = new JobRunner({ rules, maySpawn, stop, hurry, log });
+    const attempt = attemptHandler({ work: workInFolder(process.cwd(), performer, jobs), env, log });
     const handler: TaskHandler = (task, context) =>
-      attempts.run(task, context).catch((error: unknown) => {
+      attempt(task, context).catch((error: unknown) => {
         const next = "no task has lost an attempt; fix the tool's sign-in, credit or arguments, and start the worker again";
         if (error instanceof WorkerBrokenError) refused.abort(new CliError(exitCodes.error, `the worker stops: ${error.message}`, next));
         throw error;

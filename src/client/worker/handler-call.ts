@@ -154,9 +154,10 @@ class HandlerContext implements TaskContext {
 
 /** The task as its handler sees it. */
 function workerTask({ task, news }: Attempt): WorkerTask {
-  const { taskId: id, type, payload, queue = defaultQueue, correlation, traceparent, baggage, after } = task;
+  const { taskId: id, createdIndex, type, payload, queue = defaultQueue, correlation, traceparent, baggage, after } = task;
   return {
     id,
+    createdIndex,
     type,
     payload: JSON.parse(payload),
     queue,

@@ -4,6 +4,8 @@ import type { StepContext } from './step-context.ts';
 
 export interface WorkerTask {
   readonly id: string;
+  /** Tells it from an earlier task with the same id. Undefined before state version 6. */
+  readonly createdIndex?: number | undefined;
   readonly type: string;
   readonly payload: unknown;
   readonly queue: string;
