@@ -13,6 +13,7 @@ import { drillIntake } from './intake.ts';
 import { logbookMix } from './logbooks.ts';
 import { drillOutput } from './output.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
+import { drillReviews } from './reviews.ts';
 import { drillRows } from './rows.ts';
 import { drillRuns } from './runs.ts';
 import { drillTurns } from './turns.ts';
@@ -30,6 +31,7 @@ export function drill(random: Random, steps: number): void {
   drillOutput(new Bench(random));
   drillRows(random, 90);
   drillLogbooks(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxMovesPerTick: 2 + random.below(30) }), steps / 2);
+  drillReviews(new Bench(random));
 }
 
 /** The kinds of steps, each with its share. */

@@ -11,6 +11,7 @@ import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { batchRoutes } from './routes/batches.ts';
+import { changeRoutes } from './routes/changes.ts';
 import { stepRoutes } from './routes/steps.ts';
 import { byVoter, upgradeKeysByVoter, voterFetch } from './votes/by-voter.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
@@ -144,6 +145,7 @@ async function routesOf(
     ...groupRoutes(node),
     ...scheduleRoutes(node),
     ...batchRoutes(node),
+    ...changeRoutes(node),
     ...voteRoutes(node),
     ...decisionRoutes(node),
     ...secretRoutes(node),

@@ -112,7 +112,7 @@ export type CheckedAnswers = [
   // The client documents only what a status says about the cluster.
   Agree<Drift<Pick<Answer<typeof statusAnswer>, keyof ClusterStatus>, ClusterStatus>, '.members.labels' | '.members.spare'>,
   Agree<Drift<Answer<typeof batchAnswer>, BatchRecord>>,
-  Agree<Drift<Answer<typeof rowAnswer>, RowRecord>>,
+  Agree<Drift<Answer<typeof rowAnswer>, RowRecord>, '.change'>,
   Agree<Drift<Answer<typeof changedRowsAnswer>, ChangedRows>, '.cursor'>,
   Agree<Drift<Answer<typeof taskHistoryAnswer>, TaskPast>, `.ends${Drift<Answer<typeof taskAnswer>, TaskRecord>}`>,
   Agree<Drift<Answer<typeof keyAnswer>, KeyRecord>>,

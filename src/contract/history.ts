@@ -25,7 +25,7 @@ const label = z
   .regex(/^[^=]+=/, 'must be NAME=VALUE')
   .transform((given): readonly [string, string] => [given.slice(0, given.indexOf('=')), given.slice(given.indexOf('=') + 1)]);
 
-const switched = z.enum(['true', 'false', '1', '0', '']).transform((given) => given !== 'false' && given !== '0');
+export const switched = z.enum(['true', 'false', '1', '0', '']).transform((given) => given !== 'false' && given !== '0');
 
 /** The fields of a query that choose ends. Parsed, they are an `EndFilter`. */
 export const historyFilterFields = {

@@ -28,6 +28,8 @@ export function weightOfRecord(record: HistoryRecord, before?: HistoryRecord): n
     case 'output':
     case 'file':
       return fixed + record.length;
+    case 'review':
+      return fixed + (record.reason?.length ?? 0);
     case 'retried':
     case 'dropped':
       return fixed;

@@ -91,6 +91,8 @@ export const maxAfterInCommand = 20_000;
 export const maxRuleSteps = 5_000_000;
 /** A title, or what a person says with an approval or a pause. */
 export const maxNoteLength = 256;
+/** Characters of the reason of a review, which may be the prompt of a revision. */
+export const maxReviewLength = 16 * 1024;
 /** An amount of usage, or the limit of a budget. */
 export const maxAmount = 1e9;
 /** A unit of usage. */

@@ -2,6 +2,7 @@ import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
 import { putTaskBudget } from './commands/put-task-budget.ts';
+import { reviewChange } from './commands/review-change.ts';
 import { reviveRows } from './commands/revive-rows.ts';
 import { saveCheckpoint } from './commands/save-checkpoint.ts';
 import { saveStep } from './commands/save-step.ts';
@@ -161,6 +162,7 @@ const types = [
   reportUsage,
   keepOutput,
   attachFile,
+  reviewChange,
   moveSeat,
   nameHeirs,
   checkpointSeat,

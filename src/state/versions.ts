@@ -29,7 +29,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `BeginTerm`, `RevokeJoinTokens` and `RevokeAllTokens`. Fences lie closer together from index 2^36 on.
  * - 6: `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of tasks, and
  *   `keepMs`, `agingMs` and `history` of queues. `Batch`, `PutHistory` and `EraseTasks`.
- *   `KeepOutput`, `AttachFile` and `PauseSchedule`.
+ *   `KeepOutput`, `AttachFile`, `ReviewChange` and `PauseSchedule`.
  *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks.
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
  *   `budget` of tasks.

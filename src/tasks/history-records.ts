@@ -39,6 +39,21 @@ interface Piece {
   readonly bytes: Uint8Array;
 }
 
+/** The verdicts that a person can give. */
+export const judgements = ['approved', 'rejected', 'changes_requested'] as const;
+
+/** A person's verdict on the commit with which a task has ended. */
+interface Review {
+  readonly commit: string;
+  readonly verdict: (typeof judgements)[number];
+  readonly who: string | undefined;
+  readonly token: string | undefined;
+  /** The task that is to make the requested changes. */
+  readonly revision: string | undefined;
+  /** A summary lacks it. */
+  readonly reason: string | undefined;
+}
+
 export type RecordContent =
   /** The task as it ended, with its last attempt. The history keeps no `digest`. */
   | { readonly kind: 'end'; readonly task: StoredTask }
@@ -49,6 +64,7 @@ export type RecordContent =
   | ({ readonly kind: 'file'; readonly name: string; readonly sha256: string | undefined } & Piece)
   /** The task was revived after its end at this time. `group`: its `rowGroupOf`. */
   | { readonly kind: 'retried'; readonly endedTs: number; readonly group: string | undefined }
+  | ({ readonly kind: 'review' } & Review)
   /** The dead task was deleted. */
   | { readonly kind: 'dropped' };
 

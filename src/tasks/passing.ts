@@ -26,6 +26,8 @@ export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredT
   return { ...changed, signature: isSame ? signatureWith(task, extras) : signatureOf(task.with(changed)) };
 }
 
+export const passedToAgent = (task: StoredTask, agent: string): ReturnType<typeof passedOn> => passedOn(task, `${agentPrefix}${agent}`);
+
 /** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */
 export const unnamed = (task: StoredTask, version: number): Partial<ReturnType<typeof passedOn>> =>
   version < versionWith.passedTasksReopen || namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);

@@ -4,7 +4,7 @@ import type { Streak } from '../core/streaks.ts';
 import { logbookRecords, readLogbook } from '../state/snapshot/logbook-records.ts';
 import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
 import { noOwnFields, readExtras, readTask, writeExtras, writeTask } from '../state/snapshot/task-record.ts';
-import { type HistoryRecord, type RecordContent, type RecordOf, shortError } from '../tasks/history-records.ts';
+import { type HistoryRecord, judgements, type RecordContent, type RecordOf, shortError } from '../tasks/history-records.ts';
 import { StoredTask } from '../tasks/stored-task.ts';
 import type { TaskExtras } from '../tasks/task.ts';
 import { pack, unpack } from './pack.ts';
@@ -39,6 +39,10 @@ export function packRun(run: Streak<HistoryRecord>): PackedRun {
       return packed([record.fence, record.offset, record.length, record.name, record.sha256 ?? null], record.bytes);
     case 'retried':
       return packed([record.endedTs, record.group ?? null]);
+    case 'review': {
+      const { commit, verdict, who = null, token = null, revision = null, reason = null } = record;
+      return packed([commit, verdict, who, token, revision], pack([reason]));
+    }
     case 'dropped':
       return packed([]);
   }
@@ -129,6 +133,11 @@ function contentIn(kind: SingleKind, fields: RecordFields, large: Uint8Array | u
       return { kind, ...piece(), name: fields.text(), sha256: fields.maybe(asText) };
     case 'retried':
       return { kind, endedTs: fields.number(), group: fields.maybe(asText) };
+    case 'review': {
+      const [commit, verdict] = [fields.text(), fields.word(judgements)];
+      const [who, token, revision] = [fields.maybe(asText), fields.maybe(asText), fields.maybe(asText)];
+      return { kind, commit, verdict, who, token, revision, reason: large && unpackFields(large).maybe(asText) };
+    }
     case 'dropped':
       return { kind };
   }

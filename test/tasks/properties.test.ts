@@ -65,6 +65,7 @@ const ops: readonly Step['op'][] = [
   'TransactKeys',
   'PauseSchedule',
   'KeepOutput',
+  'ReviewChange',
   'AttachFile',
   'PutSecret',
   'SealSecret',
@@ -307,6 +308,20 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, schedule: 's' };
     case 'PauseSchedule':
       return { op: step.op, schedule: 's', paused: step.bit };
+    case 'ReviewChange':
+      return {
+        op: step.op,
+        task,
+        createdIndex: 1,
+        queue: 'default',
+        swarm: undefined,
+        commit: 'c'.repeat(40),
+        verdict: 'rejected',
+        who: 'lead',
+        reason: 'too wide',
+        author: 'a1',
+        revisions: [],
+      };
     case 'KeepOutput':
       return {
         op: step.op,

@@ -40,6 +40,15 @@ describe('wire: the history', () => {
     const piece = { ...stamp, fence: 2 ** 52, offset: 3, length: 5, bytes: new TextEncoder().encode('large') };
     log.kept.push({ ...piece, position: 7, kind: 'output' }, { ...piece, position: 8, kind: 'file', name: 'a.pdf', sha256: 'ab' });
     log.kept.push({ ...stamp, position: 9, kind: 'dropped' });
+    const review = {
+      commit: 'c',
+      verdict: 'changes_requested',
+      who: 'lead',
+      token: undefined,
+      revision: 't2',
+      reason: 'too large',
+    } as const;
+    log.kept.push({ ...stamp, position: 10, kind: 'review', ...review });
 
     const { summaries } = packHistory(log.kept);
 

@@ -6,9 +6,10 @@ import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { factLines, pairsText } from '../../cli/facts.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { listChanges } from './changes.ts';
 import { awaitBatch, endedIn, failedIn, summaryOf } from './progress.ts';
 
-/** `batch list`, `get`, `wait`, `pause`, `resume`. */
+/** `batch list`, `changes`, `get`, `wait`, `pause`, `resume`. */
 export function addBatchCommands(program: Command, context: Context): void {
   const batch = program.command('batch').description('follow the lists of `task submit --from`');
   withPages(batch.command('list').description('list batches, the newest first'))
@@ -29,6 +30,10 @@ export function addBatchCommands(program: Command, context: Context): void {
       ]);
       printer.more(cursor);
     });
+  withPages(batch.command('changes').description('list the changes that its rows have made, with size, check, cost and verdict'))
+    .argument('<id>')
+    .addHelpText('after', example('quorate batch changes night'))
+    .action((id: string, flags: PageFlags, command: Command) => listChanges(id, flags, openSession(command, context)));
   const add = (verb: string, description: string, action: (id: string, session: Session) => Promise<void>): Command =>
     batch
       .command(verb)

@@ -48,12 +48,22 @@ async function list(id: string, attempt: number | undefined, { http, printer, se
   noteGaps(printer, gaps);
 }
 
-async function write(id: string, name: string, attempt: number | undefined, { http, context, settings }: Session): Promise<void> {
+export async function readAttached(
+  id: string,
+  name: string,
+  choice: { readonly attempt: number | undefined } | { readonly attemptFence: number },
+  { http, settings }: Session,
+): Promise<Uint8Array> {
+  const path = `/v1/tasks/${encodeURIComponent(id)}/files/${encodeURIComponent(name)}`;
+  const query = { ...choice, consistency: settings.consistency };
+  return z.instanceof(Uint8Array).parse(await http.request('GET', path, { query, accept: 'bytes', timeoutMs: fileTimeoutMs }));
+}
+
+async function write(id: string, name: string, attempt: number | undefined, session: Session): Promise<void> {
+  const { context } = session;
   const refusal = refusalOfFile(name, 0);
   if (refusal !== undefined) throw usageError(refusal.detail, 'leave out the name to list the files');
-  const path = `/v1/tasks/${encodeURIComponent(id)}/files/${encodeURIComponent(name)}`;
-  const query = { attempt, consistency: settings.consistency };
-  const bytes = z.instanceof(Uint8Array).parse(await http.request('GET', path, { query, accept: 'bytes', timeoutMs: fileTimeoutMs }));
+  const bytes = await readAttached(id, name, { attempt }, session);
   if (!context.stdoutIsTerminal) context.outBytes(bytes);
   else if (isUtf8(bytes)) context.out(visible(new TextDecoder().decode(bytes), '\n\t'));
   else throw usageError(`${name} is not text, and stdout is a terminal`, `save it by adding: > ${name}`);

@@ -21,6 +21,7 @@ import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
 import { addFile } from './attached-files.ts';
 import { cancelMany, checkSelection, retryMany, type Selection, withSelection } from './change-many.ts';
+import { addChangeVerbs } from './change.ts';
 import { addResults, type SubmitFlags, submitPayloads, submitWholeTasks, withInputFlags } from './lists.ts';
 import { addOutput } from './output.ts';
 import { addStepVerbs } from './steps.ts';
@@ -36,6 +37,7 @@ export function addTaskCommands(program: Command, context: Context): void {
   addGraphCommands(task, context);
   addOutput(task, context, terminal);
   addFile(task, context);
+  addChangeVerbs(task, context);
   addStepVerbs(task, context);
   addResults(task, context);
   addChanges(task, context);

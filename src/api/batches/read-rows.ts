@@ -6,7 +6,9 @@ import { idOfRow, lastInGroup, rowGroup, rowOf } from '../../tasks/rows.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { durationMsOf, isFailure, type Task } from '../../tasks/task.ts';
 import { spentBy } from '../../tasks/usage.ts';
+import { changeOfRow } from '../changes/change-views.ts';
 import { gapsView } from '../history-views.ts';
+import type { ReadBounds } from '../past/task-records.ts';
 import { shownJson } from '../text.ts';
 import { amountsView, maxPageText, weightOfTask } from '../views.ts';
 
@@ -101,14 +103,15 @@ export const cursorAfter = (row: number, { submitted }: StoredBatch): string | u
 interface RowsQuery {
   readonly state?: string | undefined;
   readonly cursor: number;
+  readonly changes?: boolean;
   readonly limit: number;
 }
 
 export async function pageOfRows(
   node: NodeService,
   batch: StoredBatch,
-  { state, cursor: after, limit }: RowsQuery,
-  caller: Caller,
+  { state, cursor: after, limit, changes = false }: RowsQuery,
+  caller: ReadBounds,
 ): Promise<unknown> {
   const { rows, last, gaps } = await readRows(node, batch, { after, limit: state === undefined ? limit : Infinity }, caller);
   const items: object[] = [];
@@ -116,7 +119,8 @@ export async function pageOfRows(
   while (row < last && items.length < limit) {
     const task = rows.get(++row)?.task;
     if (state !== undefined && state !== (task?.state ?? 'missing')) continue;
-    items.push(task === undefined ? { row, id: batch.input && idOfRow(batch.id, row), state: 'missing' } : rowView(row, task));
+    if (task === undefined) items.push({ row, id: batch.input && idOfRow(batch.id, row), state: 'missing' });
+    else items.push(changes ? { ...rowView(row, task), change: await changeOfRow(node, task, caller) } : rowView(row, task));
   }
   return { items, cursor: cursorAfter(row, batch), gaps: gapsView(gaps) };
 }

@@ -7,7 +7,7 @@ import type { Task } from '../../tasks/task.ts';
 import { gapsView } from '../history-views.ts';
 import type { RouteContext } from '../route.ts';
 
-type Bounds = Pick<RouteContext, 'signal' | 'by' | 'turn'>;
+export type ReadBounds = Pick<RouteContext, 'signal' | 'by' | 'turn'>;
 
 interface AttemptChoice {
   readonly attempt?: number | undefined;
@@ -17,10 +17,10 @@ interface AttemptChoice {
 /** The reads of the history for one request. It finds nothing while the cluster's upgrade is unfinished. */
 export class TaskRecords {
   readonly #node: NodeService;
-  readonly #bounds: Bounds;
+  readonly #bounds: ReadBounds;
   readonly #gaps = new Map<number, Gap>();
 
-  constructor(node: NodeService, bounds: Bounds) {
+  constructor(node: NodeService, bounds: ReadBounds) {
     this.#node = node;
     this.#bounds = bounds;
   }

@@ -1,18 +1,13 @@
 import { attachedAnswer } from '../../contract/answers/task-output.ts';
 import { attachQuery, attemptQuery, fileBody, fileParams } from '../../contract/requests/task-output.ts';
-import { asBuffer, bytesType, concatBytes, emptyBytes } from '../../core/bytes.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
+import { bytesType, emptyBytes } from '../../core/bytes.ts';
 import { taskId } from '../../core/ids.ts';
-import { nodeHashes } from '../../crypto/node.ts';
 import type { NodeService } from '../../node/service.ts';
 import { fileBounds } from '../../state/bounds.ts';
-import type { HistoryRecord, RecordOf } from '../../tasks/history-records.ts';
-import type { Task } from '../../tasks/task.ts';
 import { findTask } from '../find-task.ts';
+import { readFile, digestOfFile } from '../past/read-file.ts';
 import { TaskRecords } from '../past/task-records.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-
-const sha256Of = (bytes: Uint8Array): string => asBuffer(nodeHashes.sha256(bytes)).toString('hex');
 
 export const taskFileRoutes = (node: NodeService): Route[] => [
   route({
@@ -26,7 +21,7 @@ export const taskFileRoutes = (node: NodeService): Route[] => [
     maxUploadBytes: fileBounds.bytes,
     answers: { 200: attachedAnswer },
     handle: async ({ params: { id, name }, query: { fence }, body = emptyBytes, submit }) => {
-      const file = { op: 'AttachFile', task: taskId(id), fence, name, size: body.length, sha256: sha256Of(body) } as const;
+      const file = { op: 'AttachFile', task: taskId(id), fence, name, size: body.length, sha256: digestOfFile(body) } as const;
       // One piece at a time, so that the commands of others get in between.
       for (let offset = 0; ; offset += fileBounds.pieceBytes) {
         const bytes = body.subarray(offset, offset + fileBounds.pieceBytes);
@@ -54,18 +49,3 @@ export const taskFileRoutes = (node: NodeService): Route[] => [
     },
   }),
 ];
-
-/** The newest upload that has its last piece. @throws QuorateError if there is none, or it lacks another piece. */
-async function readFile(records: TaskRecords, task: Task, name: string, fence: number | undefined): Promise<Uint8Array> {
-  const pieces: RecordOf<'file'>[] = [];
-  const where = (each: HistoryRecord): boolean => each.kind === 'file' && each.name === name && (fence ?? each.fence) === each.fence;
-  await records.of(task, { full: true, where }, (piece) => {
-    if (piece.kind !== 'file' || (pieces.length === 0 && piece.sha256 === undefined)) return 'next';
-    pieces.unshift(piece);
-    return piece.offset === 0 ? 'stop' : 'next';
-  });
-  const bytes = concatBytes(pieces.map((piece) => piece.bytes));
-  if (sha256Of(bytes) === pieces.at(-1)?.sha256) return bytes;
-  const detail = pieces.length === 0 ? `no file ${name} of task ${task.id} is kept` : `the history has only a part of file ${name}`;
-  throw new QuorateError(failure('not_found', detail, { gaps: records.gaps }));
-}

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { batchStates } from '../../tasks/batches.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { gapsAnswer } from '../history.ts';
+import { changeSummary } from '../reviews.ts';
 import { answerParts } from './parts.ts';
 import { refusalAnswer } from './tasks.ts';
 
@@ -44,6 +45,7 @@ export const rowAnswer = named(
     attempts: count.optional(),
     durationMs: ms.optional().describe('of its last attempt'),
     usage: usage.optional().describe('of all its attempts'),
+    change: changeSummary.optional().describe('with changes=true, if it has ended with one'),
   }),
 );
 export const rowsAnswer = pageOf(rowAnswer).extend({ gaps: gapsAnswer });

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { inputBounds } from '../../state/bounds.ts';
 import { failedStates, maxTasksPerCommand, taskStates } from '../../tasks/task.ts';
+import { switched } from '../history.ts';
 import { requestParts } from './parts.ts';
 import { taskBody, taskLabelsBody } from './tasks.ts';
 
@@ -13,7 +14,13 @@ export const batchParams = z.strictObject({ id: taskName });
 export const newBatchParams = z.strictObject({ id: taskName.max(inputBounds.idLength) });
 export const batchQuery = z.strictObject({ consistency });
 export const batchesQuery = z.strictObject({ consistency, limit, cursor });
-export const rowsQuery = z.strictObject({ consistency, state: z.enum([...taskStates, 'missing']).optional(), limit, cursor: rowCursor });
+export const rowsQuery = z.strictObject({
+  consistency,
+  state: z.enum([...taskStates, 'missing']).optional(),
+  limit,
+  cursor: rowCursor,
+  changes: switched.default(false).describe('adds the change of each row that has one'),
+});
 
 export const rowsBody = z.strictObject({
   task: taskBody.omit({ id: true, payload: true }).describe('the fields of all rows'),

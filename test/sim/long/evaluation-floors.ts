@@ -50,6 +50,7 @@ const floors: Readonly<Record<string, number>> = {
   'erased-output-is-gone': 1,
   'files-are-kept': 5,
   'output-is-kept': 10,
+  'revisions-match-reviews': 8,
   'paused-dates-pass': 1000,
   'dates-fire-once': 1000,
   'dead-letters-stay': 2000,

@@ -1,0 +1,12 @@
+import type * as z from 'zod';
+import { lenient } from '../../../src/contract/lenient.ts';
+import { changeAnswer } from '../../../src/contract/reviews.ts';
+
+export const shownChangeSchema = lenient(changeAnswer);
+export type ShownChange = z.infer<typeof shownChangeSchema>;
+
+export const sizeText = ({ files, added, removed }: Pick<ShownChange, 'files' | 'added' | 'removed'>): string =>
+  `${files} ${files === 1 ? 'file' : 'files'}, +${added} -${removed}`;
+
+export const checkText = (check: { readonly passed: boolean } | undefined): string =>
+  check === undefined ? 'none' : check.passed ? 'passed' : 'failed';

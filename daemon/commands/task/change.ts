@@ -1,0 +1,128 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { changeFiles } from '../../../src/contract/change.ts';
+import { taskArgument } from '../../../src/core/ids.ts';
+import { checkText, type ShownChange, shownChangeSchema, sizeText } from '../../cli/answers/changes.ts';
+import { taskPath } from '../../cli/answers/tasks.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { example } from '../../cli/example.ts';
+import { type Fact, factLines } from '../../cli/facts.ts';
+import { ApiError } from '../../cli/http.ts';
+import { byFlag, personOf } from '../../cli/person.ts';
+import type { Session } from '../../cli/session.ts';
+import { onTask } from '../../cli/short-ids.ts';
+import { readAttached } from './attached-files.ts';
+import { noteGaps } from './output.ts';
+
+interface CommitFlag {
+  readonly commit?: string;
+}
+
+interface ReviewFlags extends CommitFlag {
+  readonly approve?: boolean;
+  readonly reject?: boolean;
+  readonly ask?: string;
+  readonly reason?: string;
+  readonly by?: string;
+}
+
+function commitPrefix(text: string): string {
+  if (!/^[\da-f]{7,64}$/i.test(text)) throw new InvalidArgumentError("Expected a commit's hash, or at least its first 7 digits.");
+  return text.toLowerCase();
+}
+
+const commitFlag = ['--commit <hash>', 'fail unless the change is this commit', commitPrefix] as const;
+
+/** `task diff` and `task review`. */
+export function addChangeVerbs(task: Command, context: Context): void {
+  task
+    .command('diff')
+    .description('print the change of a task of `agent run --worktree` as a patch for `git apply`, also if the task is dead')
+    .argument('<id>')
+    .option(...commitFlag)
+    .addHelpText('after', example('quorate task diff night-7 > night-7.patch'))
+    .action(onTask(context, 'reads', printDiff));
+  task
+    .command('review')
+    .description("approve or reject a task's change, or ask for changes; without these flags, show it with its verdict")
+    .argument('<id>')
+    .addOption(new Option('--approve', 'record an approval; it signs and merges nothing').conflicts(['reject', 'ask']))
+    .addOption(new Option('--reject', 'record a rejection').conflicts('ask'))
+    .addOption(new Option('--ask <text>', 'submit a task that makes these changes in the same worktree').conflicts('reason'))
+    .option('--reason <text>', 'kept with the approval or rejection')
+    .option(...byFlag)
+    .option(...commitFlag)
+    .addHelpText('after', example(`quorate task review night-7 --ask 'Keep the old name as an alias.'`))
+    .action(onTask(context, 'changes', review));
+}
+
+/** @throws CliError if the task has no change, or another commit. */
+async function readChange(id: string, { http, printer, settings: { consistency } }: Session, commit = ''): Promise<ShownChange> {
+  const answer = await http.request('GET', `${taskPath(id)}/change`, { query: { consistency } }).catch((error: unknown) => {
+    if (!(error instanceof ApiError) || (error.code !== 'wrong_state' && error.code !== 'not_found')) throw error;
+    const next = error.code === 'wrong_state' ? 'wait for it with `quorate task wait' : 'see its attempts with `quorate history get';
+    throw new CliError(error.exitCode, error.message, `${next} ${taskArgument(id)}\``);
+  });
+  const change = shownChangeSchema.parse(answer);
+  noteGaps(printer, change.gaps);
+  if (change.commit.startsWith(commit)) return change;
+  throw new CliError(exitCodes.conflict, `the change of task ${id} is commit ${change.commit}, not ${commit}`);
+}
+
+async function printDiff(id: string, session: Session, flags: CommitFlag): Promise<void> {
+  const { printer, context } = session;
+  const change = await readChange(id, session, flags.commit);
+  const { task, fence, patchBytes, branch, base, commit, check } = change;
+  if (patchBytes === undefined)
+    throw new CliError(
+      exitCodes.notFound,
+      `the diff of task ${id} is over 8 MiB, so only ${branch === undefined ? "its worker's repository" : `the branch ${branch}`} has it`,
+      `run there: git diff --binary ${base} ${commit}`,
+    );
+  const bytes = await readAttached(task, changeFiles.patch, { attemptFence: fence }, session);
+  if (check?.passed === false) printer.note(`The change of task ${id} has failed its check.`);
+  if (bytes.length === 0) printer.note(`Task ${id} has changed no file.`);
+  if (printer.format === 'table' && !context.stdoutIsTerminal) return context.outBytes(bytes);
+  const patch = new TextDecoder().decode(bytes);
+  return printer.value({ ...change, patch }, () => coloured(patch, printer.colors));
+}
+
+function coloured(patch: string, { bold, dim, green, red }: Session['printer']['colors']): string {
+  const byFirst = new Map(Object.entries({ '+': green, '-': red, '@': dim }));
+  const colourOf = (line: string) => (line.startsWith('diff --git ') ? bold : byFirst.get(line.charAt(0)));
+  return patch.replaceAll(/[^\n]+/g, (line) => colourOf(line)?.(line) ?? line);
+}
+
+async function review(id: string, session: Session, { approve, reject, ask, reason = ask, by, commit }: ReviewFlags): Promise<void> {
+  const { http, context } = session;
+  const verdict = approve === true ? 'approved' : reject === true ? 'rejected' : ask === undefined ? undefined : 'changes_requested';
+  if (verdict === undefined && (reason ?? by) !== undefined) throw usageError('no verdict is given', 'add --approve, --reject or --ask');
+  if (ask?.trim() === '') throw usageError('--ask is empty', 'say what to change');
+  const change = await readChange(id, session, commit);
+  if (verdict === undefined) return show(change, session);
+  const body = { commit: change.commit, verdict, by: personOf(by, context.env), reason };
+  return show(shownChangeSchema.parse(await http.request('POST', `${taskPath(id)}/reviews`, { body, isRepeatable: true })), session);
+}
+
+function show(change: ShownChange, { printer }: Session): void {
+  const { check, reviews } = change;
+  const facts = factLines([
+    ['task', change.task],
+    ['verdict', change.verdict],
+    ['revision', change.revision],
+    ['vote', change.vote],
+    ['size', sizeText(change)],
+    ['check', `${checkText(check)}${check === undefined ? '' : ` in round ${check.rounds}: ${check.command}`}`],
+    ['repository', change.repository],
+    ['branch', change.branch],
+    ['base', change.base],
+    ['commit', change.commit],
+    ...reviews.map(
+      ({ at, verdict, by, token, reason }): Fact => [
+        'review',
+        [at, verdict, by && `by ${by}`, token && `token ${token}`, reason && JSON.stringify(reason)].filter(Boolean).join('  '),
+      ],
+    ),
+  ]);
+  printer.value(change, () => facts.join('\n'));
+}

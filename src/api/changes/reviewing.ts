@@ -1,0 +1,75 @@
+import * as z from 'zod';
+import type { Revision } from '../../contract/change.ts';
+import { taskBody } from '../../contract/requests/tasks.ts';
+import { rerunOf } from '../../contract/rerun.ts';
+import type { ReviewRequest } from '../../contract/reviews.ts';
+import { defined } from '../../core/assert.ts';
+import { drawnId } from '../../core/cell.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { taskId } from '../../core/ids.ts';
+import type { NodeService } from '../../node/service.ts';
+import type { Submission } from '../../state/work-fields.ts';
+import { ownNeedsOf } from '../../tasks/passing.ts';
+import { isTerminal } from '../../tasks/task.ts';
+import { parsePart, resultOf, type RouteContext } from '../route.ts';
+import { sha256, submissionFor } from '../submitting.ts';
+import { taskView } from '../views.ts';
+import type { FoundChange } from './find-change.ts';
+
+const conflict = (detail: string): QuorateError => new QuorateError(failure('wrong_state', detail));
+
+/** Records a review, unless it repeats the newest. @throws QuorateError if the change can't have this one. */
+export async function review(node: NodeService, found: FoundChange, asked: ReviewRequest, { submit, by }: RouteContext): Promise<void> {
+  const { task, facts, reviews, request } = found;
+  const { commit, verdict, by: who, reason } = asked;
+  const isRequest = verdict === 'changes_requested';
+  if (commit !== facts.commit) throw conflict(`the change of task ${task.id} is commit ${facts.commit}, not ${commit}; read it again`);
+  if (!isRequest && facts.vote !== undefined)
+    throw conflict(`a vote decides on this change; cast a ballot with: quorate vote cast ${facts.vote} CHOICE`);
+  const last = reviews.at(-1);
+  if (last?.verdict === verdict && last.reason === reason && last.who === who && last.token === by) return;
+  const earlier = request?.revision === undefined ? undefined : node.state().tasks.get(taskId(request.revision));
+  if (isRequest && earlier !== undefined && !isTerminal(earlier.state))
+    throw conflict(`task ${earlier.id} revises this change already, in the same worktree; wait for it, or cancel it`);
+  const revisions = isRequest ? [revisionOf(node, found, defined(reason, 'a request has a reason'))] : [];
+  const { id, createdIndex, queue, swarm, agent: author } = task;
+  const result = await submit({
+    op: 'ReviewChange',
+    task: id,
+    createdIndex,
+    queue,
+    swarm,
+    commit,
+    verdict,
+    who,
+    reason,
+    author,
+    revisions,
+  });
+  if (!result.ok && result.failure.code === 'id_conflict') throw conflict('another request for changes came first; read the change again');
+  resultOf(result);
+}
+
+const withPrompt = z.looseObject({ prompt: z.string() });
+
+/** A copy of the task that goes on from its commit. It has no predecessors, because their work is in that commit. */
+function revisionOf(node: NodeService, found: FoundChange, request: string): Submission {
+  const { task, facts } = found;
+  const view = taskView(node, task);
+  const original = view['payload'] ?? task.type;
+  const fields = withPrompt.safeParse(original).data ?? { prompt: typeof original === 'string' ? original : JSON.stringify(original) };
+  const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, request };
+  const own = { id: revisionId(node, found), payload: { ...fields, revision }, requires: ownNeedsOf(task) };
+  const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined };
+  return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);
+}
+
+/** Leaves room in an id for the ending. */
+const maxStemLength = 100;
+
+/** Such as `night-7.rev-3fa9c1`. Requests that come together get the same id, so that the log admits only one. */
+function revisionId({ cells }: NodeService, { task, facts, request }: FoundChange): string {
+  const stem = task.id.replace(/\.rev-[\da-f]{6}(-\d+)?$/, '').slice(0, maxStemLength);
+  const id = `${stem}.rev-${sha256(JSON.stringify([task.id, task.createdIndex, facts.commit, request?.position])).slice(0, 6)}`;
+  return cells === undefined ? id : drawnId(id, cells);
+}

@@ -1,0 +1,41 @@
+import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { taskParams } from '../../contract/requests/tasks.ts';
+import { changeAnswer, reviewBody } from '../../contract/reviews.ts';
+import type { NodeService } from '../../node/service.ts';
+import { changeView } from '../changes/change-views.ts';
+import { findChange } from '../changes/find-change.ts';
+import { review } from '../changes/reviewing.ts';
+import { route, type Route } from '../route.ts';
+
+export const changeRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/tasks/:id/change',
+    needs: 'read',
+    summary: 'The change with which a task of `agent run --worktree` has ended, with its verdict and reviews',
+    params: taskParams,
+    query: readQuery,
+    answers: { 200: changeAnswer },
+    handle: async (request) => {
+      await request.read(request.query.consistency);
+      return { body: changeView(node, await findChange(node, request.params.id, request)) };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/tasks/:id/reviews',
+    needs: 'approve',
+    summary: 'Approve or reject a change, or ask for changes; a repeat has no effect. It also needs the scope read, and to ask, submit',
+    params: taskParams,
+    query: noQuery,
+    body: reviewBody,
+    answers: { 200: changeAnswer },
+    handle: async (request) => {
+      const find = () => findChange(node, request.params.id, request);
+      request.check({}, 'read');
+      await request.read('linearizable');
+      await review(node, await find(), request.body, request);
+      return { body: changeView(node, await find()) };
+    },
+  }),
+];

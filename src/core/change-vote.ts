@@ -1,0 +1,25 @@
+import { isTaskId } from './ids.ts';
+
+// The vote on one commit. A certificate has only the digest of its payload, so the payload holds nothing that a
+// verifier couldn't know. The subject leads judges to the task.
+
+export const changeVoteKind = 'change';
+
+/** A change that fails its check gets no vote. `none`: its worker has no check. */
+export const checkResults = ['passed', 'none'] as const;
+
+export interface VotedChange {
+  readonly repository: string;
+  readonly commit: string;
+  readonly check: (typeof checkResults)[number];
+}
+
+export const changeVotePayload = ({ repository, commit, check }: VotedChange): string => JSON.stringify({ repository, commit, check });
+
+export const changeVoteSubject = (task: string, commit: string): string => `change:${task}@${commit}`;
+
+/** The parts of such a subject; undefined for any other. */
+export function changeInSubject(subject: string): { readonly task: string; readonly commit: string } | undefined {
+  const [, task = '', commit = ''] = /^change:(.+)@([\da-f]{40}|[\da-f]{64})$/.exec(subject) ?? [];
+  return isTaskId(task) ? { task, commit } : undefined;
+}
