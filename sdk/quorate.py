@@ -162,12 +162,15 @@ class WorkerUnavailableError(Exception):
     """Raised by a handler if no task could succeed at this worker for now, as at a usage limit.
 
     The task goes back without an attempt. The agent gets no task for `retry_after` seconds, which may be the text of
-    a Retry-After header. Without a number, it rests for a time that doubles with each rest.
+    a Retry-After header. Without a number, it rests for a time that doubles with each rest. All agents of its `account`
+    rest with it. For a fault of this machine, such as a full disk, set `scope="agent"`.
     """
 
-    def __init__(self, reason: str, retry_after: float | str | None = None) -> None:
+    def __init__(self, reason: str, retry_after: float | str | None = None, *, scope: str = "account") -> None:
+        if scope not in ("account", "agent"):
+            raise ValueError(f"the scope of a rest is account or agent, not {scope!r}")
         super().__init__(reason)
-        self.reason, self.retry_after = reason, retry_after
+        self.reason, self.retry_after, self.scope = reason, retry_after, scope
 
 
 class Paused(BaseException):
@@ -523,6 +526,10 @@ class Client:
             created, deadline = (datetime.fromisoformat(text[:-1]) for text in (task.created_at, task.deadline_at))
             copy["deadlineMs"] = round(1000 * (deadline - created).total_seconds())
         return self.request("POST", "/v1/tasks", {**copy, **_fields(**fields)})
+
+    def wake(self, agent: str) -> Record:
+        """Ends the rest of an agent, and that of its whole account."""
+        return self.request("POST", _path("agents", agent, "/wake"))
 
     def submit_batch(self, id: str, type: str, payloads: Iterable[Any], **fields: Any) -> Record:
         """Submits a task for each payload, and returns the batch. It waits while the queue is full.
@@ -1306,7 +1313,7 @@ class Worker:
 
     Each handler runs in a thread of its own, and another one renews its lease. A task may run again, for example after
     a crash, but only one attempt can complete it. `registration` takes the other fields of PUT /v1/agents/{id}, such as
-    queues, swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
+    account, queues, swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
     """
 
     def __init__(
@@ -1761,7 +1768,8 @@ def _report_of(error: BaseException) -> tuple[str, dict[str, Any]]:
         stack = _text("".join(traceback.format_exception(type(error), error, error.__traceback__)).rstrip(), 8192)
     if isinstance(error, WorkerUnavailableError):
         _log.warning("the worker rests: %s", text)
-        return "release", {"rest": _fields(reason=_text(text, 256) or "unavailable", for_ms=_rest_ms(error))}
+        reason, scope = _text(text, 256) or "unavailable", getattr(error, "scope", None)
+        return "release", {"rest": _fields(reason=reason, for_ms=_rest_ms(error), scope=scope)}
     return "fail", _fields(error=_text(text, 4096), stack=stack, retryable=not isinstance(error, Fatal))
 
 

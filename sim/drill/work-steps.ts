@@ -16,6 +16,7 @@ export function drawAgent(bench: Bench, agents: number): CommandOf<'RegisterAgen
     agent,
     resumes: bench.maybe(3, bench.state.registry.get(agent)?.generation),
     queues: bench.maybe(5, [bench.pick(queues)]),
+    account: bench.maybe(2, bench.pick(['team', 'team', 'solo'])),
     capabilities: ['job', ...skills.filter(() => bench.oneIn(2))],
     swarms: [crew, night].filter(() => bench.oneIn(2)),
     concurrency: 1 + bench.below(4),
@@ -38,13 +39,14 @@ export function endAgent(bench: Bench, agents: number): void {
   else bench.send(bench.oneIn(2) ? { op: 'DrainAgent', agent, withinMs: 500 } : { op: 'DeregisterAgent', agent, generation });
 }
 
-/** An agent deals with its colleagues, or with its group's seat. */
+/** An agent deals with its colleagues or with its group's seat, or is woken. */
 export function actAsAgent(bench: Bench): void {
   const found = bench.one(bench.state.registry.all());
   if (found === undefined) return;
   const { id: agent, generation, group = '' } = found;
   const seat = bench.state.seats.get(group);
-  if (seat === undefined) cooperate(bench, agent, generation);
+  if (bench.oneIn(12)) bench.send({ op: 'WakeAgent', agent });
+  else if (seat === undefined) cooperate(bench, agent, generation);
   else if (bench.oneIn(3)) bench.send({ op: 'MoveSeat', group, to: agent, fence: undefined });
   else if (bench.oneIn(2)) bench.send({ op: 'NameHeirs', group, heirs: [{ agent, generation }] });
   else bench.send({ op: 'CheckpointSeat', group, fence: seat.fence, ...checkpointOf(bench) });
@@ -94,7 +96,7 @@ export function work(bench: Bench, isFailing: boolean): void {
   if (bench.oneIn(4)) bench.send({ op: 'ReportUsage', ...held, usage: usage() });
   const end = { ...held, ...bench.maybe(2, { usage: usage() }) };
   const to = bench.pick(['db', `agent:hand-${bench.below(3)}`]);
-  const rest = { reason: 'limit', forMs: bench.maybe(2, bench.below(3000)) };
+  const rest = { reason: 'limit', forMs: bench.maybe(2, bench.below(3000)), scope: bench.maybe(3, 'agent' as const) };
   const draw = isFailing ? 0 : bench.below(10);
   if (draw < 2)
     bench.send({ op: 'FailTask', ...end, error: 'broken', stack: bench.maybe(2, 'at work'), retryable: isFailing || !bench.oneIn(4) });

@@ -88,6 +88,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'FireSchedule',
   'RegisterAgent',
   'DrainAgent',
+  'WakeAgent',
   'DeregisterAgent',
   'AgentsDown',
   'MoveSeat',

@@ -2,13 +2,13 @@ import { weightOfJson } from '../core/json-text.ts';
 import { stepsCapability, withoutSteps } from '../core/steps.ts';
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
-import { restAt } from '../registry/agent.ts';
 import type { HandedTask } from '../replica/work/claims.ts';
 import type { ClusterState } from '../state/state.ts';
 import { trialTsOf } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { reasonsOf } from '../tasks/gates/explain.ts';
 import { isOmitted } from '../tasks/handed-texts.ts';
+import { restAt } from '../tasks/resting.ts';
 import { rowOf } from '../tasks/rows.ts';
 import { type Amounts, durationMsOf, isHeld, isWaiting, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
 import { spentBy } from '../tasks/usage.ts';
@@ -109,7 +109,7 @@ export function agentView(
   { agent, status, lastSeenMs, heardBy, report, reportedMs, evidence }: AgentView,
 ): Record<string, unknown> {
   const { id, generation, capabilities, swarms, load, role, group, concurrency, weight, labels, ttlMs } = agent;
-  const rest = restAt(agent, node.logTs());
+  const rest = restAt(node.state(), agent, node.logTs());
   return {
     id,
     generation,
@@ -133,7 +133,8 @@ export function agentView(
     breaker: breakerView(node.state(), agent, node.logTs()),
     soft: agent.soft,
     queues: agent.queues,
-    rest: rest && { reason: rest.reason, until: dateOf(rest.untilTs) },
+    account: agent.account,
+    rest: rest && { reason: rest.reason, until: dateOf(rest.untilTs), account: rest.account },
     drainEndsAt: dateOf(agent.drainEndsTs),
     evidence: evidence && evidenceView(evidence),
   };

@@ -36,6 +36,7 @@ const agentFields = [
   'soft',
   'resumes',
   'queues',
+  'account',
 ];
 
 /** The command that submits a task. `made`: its id if it has none. */

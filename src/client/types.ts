@@ -149,8 +149,8 @@ export interface ReleaseOptions extends ReportOptions {
   readonly to?: string;
   /** False if the agent has not touched the task, although it has renewed its lease. */
   readonly begun?: boolean;
-  /** The agent can't work. The release costs nothing, and the agent gets no task for `forMs`, or for a growing time. */
-  readonly rest?: { readonly reason: string; readonly forMs?: number | undefined };
+  /** The agent can't work. The release costs nothing, and the agent rests as with `WorkerUnavailableError`. */
+  readonly rest?: { readonly reason: string; readonly forMs?: number | undefined; readonly scope?: 'account' | 'agent' | undefined };
 }
 
 export interface DrainOptions extends RegisteredOptions {
@@ -270,6 +270,8 @@ export interface AgentRegistration {
   readonly swarms?: readonly string[] | undefined;
   /** The agent gets only tasks of these queues; of all when absent. */
   readonly queues?: readonly string[] | undefined;
+  /** Agents of one account share a usage limit: if one meets it, all rest. */
+  readonly account?: string | undefined;
   /** Maximum number of tasks at a time; 1 when absent. */
   readonly concurrency?: number | undefined;
   /**
@@ -315,8 +317,9 @@ export interface AgentRecord {
   readonly labels: Readonly<Record<string, string>>;
   readonly ttlMs: number;
   readonly queues?: readonly string[];
+  readonly account?: string;
   /** Set while it gets no tasks, because it has said that it can't work. */
-  readonly rest?: { readonly reason: string; readonly until: string };
+  readonly rest?: { readonly reason: string; readonly until: string; readonly account?: string };
 }
 
 export interface AgentQuery {

@@ -28,15 +28,19 @@ export interface AgentProfile {
   readonly soft?: boolean | undefined;
   /** It gets only tasks of these queues. */
   readonly queues?: readonly string[] | undefined;
+  /** Agents of one account share a usage limit, so they rest together. */
+  readonly account?: string | undefined;
 }
 
-/** A time in which an agent gets no tasks, because it has said that it can't work. */
+/** A time in which an agent or an account gets no tasks, because an agent has said that it can't work. */
 export interface Rest {
   readonly reason: string;
   readonly untilTs: number;
+  /** Each agent rests for its own part of this time longer, so that they don't all start together. */
+  readonly spreadMs: number;
   /** The queue of the task that it gave back. */
   readonly queue: string;
-  /** Rests since the agent's last success, this one included. */
+  /** Rests since the last success, this one included. */
   readonly count: number;
 }
 
@@ -61,7 +65,7 @@ export interface Agent extends Omit<AgentProfile, 'agent'> {
   readonly by?: string | undefined;
   /** It outlasts a new registration, because a worker that crashes in a loop registers each time. */
   readonly breaker?: Breaker | undefined;
-  /** Its last rest. It stays after its end, until the agent's next success. */
+  /** Its own last rest. It stays after its end, until the agent's next success. */
   readonly rest?: Rest | undefined;
   /** While it drains: when it must return what it still holds. If it was lost while it drained: when that was. */
   readonly drainEndsTs?: number | undefined;
@@ -79,8 +83,9 @@ export function registrationLength({
   swarms,
   labels,
   queues = [],
-}: Pick<AgentProfile, 'capabilities' | 'swarms' | 'labels' | 'queues'>): number {
-  let length = 0;
+  account = '',
+}: Pick<AgentProfile, 'capabilities' | 'swarms' | 'labels' | 'queues' | 'account'>): number {
+  let { length } = account;
   for (const name of [...capabilities, ...swarms, ...queues]) length += name.length + nameOverhead;
   for (const [name, value] of Object.entries(labels)) length += name.length + value.length;
   return length;
@@ -88,6 +93,3 @@ export function registrationLength({
 
 /** Number of tasks that the agent may hold. */
 export const capacityOf = ({ concurrency, ahead = 0 }: Agent): number => concurrency + ahead;
-
-/** The agent's rest, while it lasts. */
-export const restAt = ({ rest }: Agent, ts: number): Rest | undefined => (rest !== undefined && ts < rest.untilTs ? rest : undefined);

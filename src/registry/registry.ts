@@ -1,4 +1,5 @@
 import { assert, defined } from '../core/assert.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
@@ -14,8 +15,12 @@ type AgentRecord = { -readonly [Field in keyof Agent]: Agent[Field] };
 const minKeptSorted = 256;
 /** Limit of the agents that are collected and sorted for a query of any of some capabilities. */
 const maxUnion = 10_000;
+/** Limit of the accounts whose rest is remembered. The oldest rest makes room. */
+const maxRestedAccounts = 10_000;
 
 const byId = (a: AgentId, b: AgentId): number => (a < b ? -1 : a > b ? 1 : 0);
+
+const mayRest = ({ rest, account }: Agent): boolean => (rest ?? account) !== undefined;
 
 const rankOf = ({ breaker, role }: Agent): number => 2 * Number(breaker?.trialTs !== undefined) + Number(role !== 'primary');
 const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a.registeredIndex - b.registeredIndex || byId(a.id, b.id);
@@ -26,6 +31,8 @@ const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a
  * `setState`, `setBreaker`, `setRest`, `changeLoad`, `remove` and `restore`. `apply` limits the number of agents.
  */
 export class Registry {
+  /** The last rest of each account, oldest first. It outlasts the account's agents. Only `apply` may change it. */
+  readonly accountRests = new BoundedMap<string, Rest>(maxRestedAccounts);
   readonly #agents = new Map<AgentId, AgentRecord>();
   readonly #ids = new SortedList<AgentId>(byId);
   readonly #index = new CapabilityIndex();
@@ -39,8 +46,8 @@ export class Registry {
   readonly #primaries = new Map<string, number>();
   /** The agents that are up, by group. */
   readonly #groups = new Map<string, SortedList<Agent>>();
-  /** The agents that are up and have a `rest`. */
-  readonly #rested = new SortedList<Agent>((a, b) => byId(a.id, b.id));
+  /** The agents that are up and have a `rest` or an `account`. */
+  readonly #restable = new SortedList<Agent>((a, b) => byId(a.id, b.id));
   /** How many agents that are up name each queue. */
   readonly #queues = new Map<string, number>();
   /** Number of agents that are up and have an open breaker. */
@@ -60,7 +67,13 @@ export class Registry {
 
   /** Approximate memory of all agents and their indexes, besides `text`. */
   get memory(): number {
-    return 600 * this.size + 800 * this.#groups.size + 230 * (this.#index.size + this.#upIndex.size) + 220 * this.#labels;
+    return (
+      600 * this.size +
+      800 * this.#groups.size +
+      230 * (this.#index.size + this.#upIndex.size) +
+      220 * this.#labels +
+      1200 * this.accountRests.size
+    );
   }
 
   get(id: AgentId): Agent | undefined {
@@ -143,9 +156,9 @@ export class Registry {
     return 2 * this.#broken > this.#up.size;
   }
 
-  /** The agents that are up, and rest or have had no success since they did. */
-  rested(): Iterable<Agent> {
-    return this.#rested;
+  /** The agents that are up, and may be resting. */
+  restable(): Iterable<Agent> {
+    return this.#restable;
   }
 
   /** Whether an agent that is up has this queue among its `queues`. */
@@ -199,6 +212,7 @@ export class Registry {
       ahead: rest.ahead,
       soft: rest.soft,
       queues: rest.queues,
+      account: rest.account,
       state: 'up',
       load: 0,
       registeredIndex: index,
@@ -290,7 +304,7 @@ export class Registry {
     this.#upIndex.add(agent);
     this.#countPrimary(agent, 1);
     this.#countBroken(agent, 1);
-    if (agent.rest !== undefined) this.#rested.add(agent);
+    if (mayRest(agent)) this.#restable.add(agent);
     for (const queue of agent.queues ?? []) addToCount(this.#queues, queue, 1);
     if (agent.group === undefined) return;
     const members = this.#groups.get(agent.group) ?? new SortedList(byClaimToSeat);
@@ -307,7 +321,7 @@ export class Registry {
     this.#up.delete(agent.id);
     this.#upIndex.remove(agent);
     this.#countPrimary(agent, -1);
-    if (agent.rest !== undefined) this.#rested.delete(agent);
+    if (mayRest(agent)) this.#restable.delete(agent);
     for (const queue of agent.queues ?? []) addToCount(this.#queues, queue, -1);
     this.#countBroken(agent, -1);
     const members = this.#groups.get(agent.group ?? '');

@@ -11,6 +11,7 @@ import { spawnTasks } from './commands/spawn-tasks.ts';
 import { steerBatch } from './commands/steer-batch.ts';
 import { submitRows } from './commands/submit-rows.ts';
 import { waitTask } from './commands/wait-task.ts';
+import { wakeAgent } from './commands/wake-agent.ts';
 import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import { batchCodec, type BatchOf } from './batch.ts';
@@ -169,6 +170,7 @@ const types = [
   putSchedule,
   deleteSchedule,
   pauseSchedule,
+  wakeAgent,
   fireSchedule,
   sendMessage,
   readMessages,

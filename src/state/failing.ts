@@ -1,6 +1,7 @@
 import { versionWith } from '../core/state-rules.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { sparesAttempts } from '../tasks/gates/outage.ts';
+import { stayingOnce } from '../tasks/passing.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { backoffMs, lastAttemptOf, withError } from '../tasks/task.ts';
 import { become, end, endCancelling, remembered } from '../tasks/transitions.ts';
@@ -27,6 +28,8 @@ export function failAttempt(machine: Machine, task: StoredTask, failure: FailedA
     machine.tasks.move(task, last);
     endCancelling(machine, task, 'failed');
   } else if (retryable && (isTrial || task.attempt < lastAttemptOf(task))) {
+    const stay = stayingOnce(task);
+    if (stay !== undefined) machine.tasks.move(task, stay);
     const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt - (task.extras?.attemptsBefore ?? 0), task.backoff);
     const kept = keptOf(
       task,

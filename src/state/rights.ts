@@ -91,6 +91,7 @@ export function refusalBeyond(
     const named = [...(about.tasks ?? []).map((task) => tasks.get(task)), batches.get(about.batch)].flatMap((each) => each ?? []);
     if ([...(about.swarms ?? []), ...named.map((task) => task.swarm)].some((name) => name !== swarm))
       return refused('others, or none', `swarm ${swarm}`);
+    if (about.account?.startsWith(`${swarm}/`) === false) return refused(`account ${about.account}`, `accounts that begin with ${swarm}/`);
     const recipient = about.recipient !== undefined && isName(about.recipient) ? registry.get(agentId(about.recipient)) : undefined;
     if (recipient?.swarms.includes(swarm) === false)
       return refused(`agent ${recipient.id}, which is in others, or in none`, `swarm ${swarm}`);

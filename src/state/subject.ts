@@ -13,6 +13,8 @@ export interface Subject {
   readonly fence?: number;
   /** The agent is registered again, which also takes it over from another token if it is down. */
   readonly isNew?: boolean;
+  /** The account that the agent joins, all of whose agents it can then rest. */
+  readonly account?: string | undefined;
   /** Undefined for a task of no swarm. */
   readonly swarms?: readonly (string | undefined)[];
   /** Keys, or the prefix of a list. */

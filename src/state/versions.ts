@@ -30,7 +30,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * - 6: `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of tasks, and
  *   `keepMs`, `agingMs` and `history` of queues. `Batch`, `PutHistory` and `EraseTasks`.
  *   `KeepOutput`, `AttachFile`, `ReviewChange` and `PauseSchedule`.
- *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks.
+ *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks. `WakeAgent`, and `account` of `RegisterAgent`.
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
  *   `budget` of tasks.
  */

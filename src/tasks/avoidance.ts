@@ -1,5 +1,6 @@
 import type { AgentId } from '../core/ids.ts';
-import { type Agent, restAt } from '../registry/agent.ts';
+import type { Agent } from '../registry/agent.ts';
+import { restAt } from './resting.ts';
 import { isBroken } from './seating.ts';
 import type { StoredTask } from './stored-task.ts';
 import { lastAttemptOf, namedAgentOf, type Task } from './task.ts';
@@ -42,8 +43,8 @@ export function waitsForOther(facts: RoundFacts, task: StoredTask, agent: Agent,
 
 const failuresOf = ({ breaker }: Agent): number => breaker?.failures ?? 0;
 
-function isAtWork({ demand, memory, ts }: RoundFacts, agent: Agent): boolean {
+function isAtWork({ work, demand, memory, ts }: RoundFacts, agent: Agent): boolean {
   const { id } = agent;
   const isBetweenTasks = ts < memory.ofAgent(id).activeTs + nextClaimMs;
-  return agent.load > 0 || isBetweenTasks || restAt(agent, ts - nextClaimMs) !== undefined || (demand.get(id)?.slots ?? 0) > 0;
+  return agent.load > 0 || isBetweenTasks || restAt(work, agent, ts - nextClaimMs) !== undefined || (demand.get(id)?.slots ?? 0) > 0;
 }

@@ -2,7 +2,7 @@ import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { trialTsOf } from './gates/agent.ts';
 import { hasOutage, outageFailures } from './gates/outage.ts';
-import { forgetRest } from './resting.ts';
+import { forgetRests } from './resting.ts';
 import { fillSeat, isBroken } from './seating.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
 import { indexOfFence, type Task } from './task.ts';
@@ -57,7 +57,8 @@ export function countSuccess(machine: TaskMachine, task: Task): void {
   if (hasOutage(queue)) emitQueue(machine, queue.name, 'recovered');
   queue.failures = undefined;
   closeBreaker(machine, agent);
-  forgetRest(machine, agent);
+  // A success during a rest began before it, and says nothing about the fault.
+  forgetRests(machine, agent, machine.ts);
 }
 
 /** Forgets the agent's failures. */

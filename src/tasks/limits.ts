@@ -177,3 +177,6 @@ export const maxPurgesPerEnd = 4;
 export const maxUnits = 4;
 /** Priorities are 0 to 9 and select the queue's lane. */
 export const maxPriority = 9;
+
+/** Usage limits for whose reset a task waits at no cost. The next fails its attempt: it may be what uses them up. */
+export const maxResets = 50;

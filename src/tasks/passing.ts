@@ -35,3 +35,12 @@ export const unnamed = (task: StoredTask, version: number): Partial<ReturnType<t
 /** The changes that pass a held task to its own agent, if its checkpoint asks for that. */
 export const staying = (task: StoredTask): ReturnType<typeof passedOn> | undefined =>
   task.extras?.logbook?.checkpoint?.stay === true ? passedOn(task, `${agentPrefix}${task.agent}`) : undefined;
+
+/** The changes for a task that its agent gives back to no one in particular. */
+export const givenBack = (task: StoredTask, version: number): ReturnType<typeof unnamed> => staying(task) ?? unnamed(task, version);
+
+/** `staying` after a failure. A second one at the same agent opens the task to all: that agent may be broken. */
+export const stayingOnce = (task: StoredTask): ReturnType<typeof staying> => {
+  const stay = staying(task);
+  return stay !== undefined && task.excluded.some((id) => id === task.agent) ? passedOn(task, undefined) : stay;
+};

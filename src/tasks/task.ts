@@ -100,6 +100,8 @@ export interface TaskExtras extends TaskOptions {
   readonly losses?: number | undefined;
   /** How often it failed during an outage of its queue, which cost no attempt. */
   readonly trials?: number | undefined;
+  /** How often it has waited for the reset of a usage limit, since that last cost it an attempt. */
+  readonly resets?: number | undefined;
   /** The stack and the causes of its `error`. */
   readonly stack?: string | undefined;
   /** Index of the last `RetryTask`, which its history may have dropped. */

@@ -7,6 +7,7 @@ import { handedLength, textsOf } from './handed-texts.ts';
 import { maxExcluded, maxTakerLookups } from './limits.ts';
 import type { PendingGroup } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
+import { hasRested } from './resting.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
 import { needsOf } from './signature.ts';
@@ -138,7 +139,7 @@ export class Workers {
   poolsFor(group: PendingGroup, task: Task, strategy: StrategyName): readonly Pool[] {
     const { type, requires, swarm, queue } = group;
     const stays = isSuspect(task) ? this.#takesSuspect : undefined;
-    const awaited = awaitedFor(this.#facts.work, task);
+    const awaited = awaitedFor(this.#facts.work, task, this.#facts.ts);
     if (awaited !== undefined) {
       const [worker, pool] = [this.#of(awaited), new Pool(strategies[strategy], stays)];
       if (worker?.types.some((each) => (each ?? type) === type) === true && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
@@ -213,7 +214,7 @@ export class Workers {
     const asked = demand.get(agent.id);
     // A busy one has had no reason to ask a new leader.
     const isAsking =
-      (asked !== undefined || agent.soft === true || agent.load > 0 || agent.rest !== undefined) &&
+      (asked !== undefined || agent.soft === true || agent.load > 0 || hasRested(work, agent)) &&
       asked?.types?.has(group.type) !== false &&
       !isBackup(work, agent);
     return isAsking && isAble(work, group, agent);

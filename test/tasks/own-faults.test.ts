@@ -149,7 +149,7 @@ describe('tasks: a rest', () => {
     leader.register('w');
 
     expect(items).to.deep.equal([
-      { gate: 'rest', queue: 'default', agent: 'w', detail: 'agent w rests until 2023-11-15T03:13:20Z (5 h more): "usage limit"' },
+      { gate: 'rest', queue: 'default', agent: 'w', detail: 'agent w rests until 2023-11-15T03:15:57Z (5 h more): "usage limit"' },
     ]);
     expect([resumed.length, leader.choose().length]).to.deep.equal([0, 1]);
   });

@@ -64,6 +64,7 @@ const ops: readonly Step['op'][] = [
   'DeleteKey',
   'TransactKeys',
   'PauseSchedule',
+  'WakeAgent',
   'KeepOutput',
   'ReviewChange',
   'AttachFile',
@@ -306,6 +307,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       };
     case 'DeleteSchedule':
       return { op: step.op, schedule: 's' };
+    case 'WakeAgent':
+      return { op: step.op, agent };
     case 'PauseSchedule':
       return { op: step.op, schedule: 's', paused: step.bit };
     case 'ReviewChange':

@@ -104,6 +104,7 @@ const commands: readonly Command[] = [
   { op: 'CheckpointSeat', group: 'g', fence: 9, seq: 1, digest: 'd', ref: 'r' },
   { op: 'PutSchedule', name: 's', cron: '* * * * *', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [submitted], nextTs: 60_000 },
   { op: 'DeleteSchedule', schedule: 's' },
+  { op: 'WakeAgent', agent },
   { op: 'PauseSchedule', schedule: 's', paused: true },
   {
     op: 'ReviewChange',

@@ -4,8 +4,9 @@ import { journal } from '../data/journal.ts';
 import { linkTo, place } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { held, nameOf, windowSize } from '../data/readings.ts';
-import { get } from '../data/request.ts';
+import { change, get } from '../data/request.ts';
 import { nowMs } from '../data/stream.ts';
+import { Action, Actions } from '../parts/actions.tsx';
 import { AgentLink, Card, Facts, Heading, Loaded, NoAgents, Pager, Pill, Table } from '../parts/basics.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
 import { TaskTable } from '../parts/task-table.tsx';
@@ -61,7 +62,8 @@ export function Agents() {
 }
 
 export function AgentPage({ id }: { readonly id: string }) {
-  const read = useRead(id, () => get<Agent>(`/v1/agents/${encodeURIComponent(id)}`), occasions);
+  const path = `/v1/agents/${encodeURIComponent(id)}`;
+  const read = useRead(id, () => get<Agent>(path), occasions);
   const lead = read.data && (
     <>
       <Pill state={statusOf(read.data)} /> {doubtsAbout(read.data)}
@@ -70,6 +72,11 @@ export function AgentPage({ id }: { readonly id: string }) {
   return (
     <>
       <Heading title={id} lead={lead} back="Agents" />
+      {read.data?.rest !== undefined && (
+        <Actions>
+          <Action label="End the rest" run={() => change('POST', `${path}/wake`)} done={`${id} no longer rests.`} />
+        </Actions>
+      )}
       <div class="sides">
         <div>
           <Lanes names={[id]} />
@@ -84,6 +91,7 @@ export function AgentPage({ id }: { readonly id: string }) {
                   Capabilities: agent.capabilities.join(', '),
                   Swarms: agent.swarms.join(', '),
                   Queues: agent.queues?.join(', '),
+                  Account: agent.account,
                   Group: agent.group && `${agent.group} (${agent.role ?? 'member'})`,
                   Node: nameOf(agent.node),
                   'Last heard': heardOf(agent),
@@ -142,7 +150,8 @@ function doubtsAbout({ evidence, breaker, rest }: Agent): string {
   const found = measure === 'log' ? 'marked it down' : `noticed ${silence}`;
   return [
     evidence && `${noticedBy === null ? 'A node' : nameOf(noticedBy)} ${found}; the bound is ${duration(boundMs)} (${measure}).`,
-    rest && `It rests until ${date(Date.parse(rest.until))}: ${rest.reason}`,
+    rest &&
+      `It rests ${rest.account === undefined ? '' : `with account ${rest.account} `}until ${date(Date.parse(rest.until))}: ${rest.reason}`,
     breaker && breaker.state !== 'closed' && `Its breaker is ${breaker.state} after ${counted(breaker.failures, 'failure')}.`,
   ]
     .filter(Boolean)

@@ -22,6 +22,7 @@ export const agentSchema = pickFields(
   'group',
   'breaker',
   'queues',
+  'account',
   'rest',
   'drainEndsAt',
   'learned',

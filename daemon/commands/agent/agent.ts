@@ -30,10 +30,11 @@ export interface AgentFilter extends PageFlags {
   readonly status?: string;
 }
 
-/** `agent register`, `list`, `get`, `query`, `heartbeat`, `drain`, `deregister`, `watch`, `run`, and messages. */
+/** `agent register`, `list`, `get`, `query`, `heartbeat`, `drain`, `deregister`, `wake`, `watch`, `run`, messages. */
 export function addAgentCommands(program: Command, context: Context): void {
   const agent = program.command('agent').description('register, find and run agents');
   addRegistration(agent, context);
+  addWake(agent, context);
   addQueries(agent, context);
   addMessageCommand(agent, context, 'agent', "quorate agent message reviewer-1 'main is green again' --task fix-7");
   addMailboxCommand(agent, context);
@@ -96,6 +97,19 @@ function addRegistration(agent: Command, context: Context): void {
     });
 }
 
+function addWake(agent: Command, context: Context): void {
+  agent
+    .command('wake')
+    .description('end the rest of an agent, and that of its whole account')
+    .argument('<id>')
+    .addHelpText('after', example('quorate agent wake worker-1'))
+    .action(async (id: string, _flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('POST', `${pathOf(id)}/wake`);
+      printer.value(answer, () => `agent ${id} and any others of its account no longer rest`);
+    });
+}
+
 function addQueries(agent: Command, context: Context): void {
   agent
     .command('get')
@@ -134,11 +148,22 @@ export async function listAgents(session: Session, filter: AgentFilter): Promise
 }
 
 function showAgents({ printer }: Session, whole: unknown, items: readonly unknown[]): void {
+  const hasAccounts = items.some((item) => agentSchema.parse(item).account !== undefined);
   const hasRests = items.some((item) => agentSchema.parse(item).rest !== undefined);
   printer.rows(
     whole,
     items,
-    ['AGENT', 'STATUS', 'NODE', 'LOAD', 'CAPABILITIES', 'SWARMS', 'SEEN', ...(hasRests ? ['RESTS'] : [])],
+    [
+      'AGENT',
+      'STATUS',
+      'NODE',
+      'LOAD',
+      'CAPABILITIES',
+      'SWARMS',
+      'SEEN',
+      ...(hasAccounts ? ['ACCOUNT'] : []),
+      ...(hasRests ? ['RESTS'] : []),
+    ],
     (item) => {
       const one = agentSchema.parse(item);
       const where = typeof one.heardBy === 'string' ? ` at ${one.heardBy}` : '';
@@ -152,6 +177,7 @@ function showAgents({ printer }: Session, whole: unknown, items: readonly unknow
         one.capabilities.join(','),
         one.swarms.join(',') || '-',
         seen,
+        ...(hasAccounts ? [one.account ?? '-'] : []),
         ...rest,
       ];
     },

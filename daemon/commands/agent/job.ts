@@ -56,7 +56,9 @@ export type TakeTurn = (turn: Turn) => Promise<unknown>;
 export type Performer = (attempt: Attempt) => Promise<TakeTurn> | TakeTurn;
 
 /** No task can succeed at this worker until a person acts. The task goes back, and the worker stops. */
-export class WorkerBrokenError extends WorkerUnavailableError {}
+export class WorkerBrokenError extends WorkerUnavailableError {
+  override readonly scope = 'agent';
+}
 
 /** A command has ended with another exit code than 0. */
 export class ExitError extends Error {
@@ -88,7 +90,7 @@ export const shellPerformer =
   ({ task, context, run }) => {
     const errorOf = (ended: Exit): Error => {
       const error = new ExitError(ended, task.id);
-      return unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message) : error;
+      return unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message, { scope: 'account' }) : error;
     };
     const job: Job = {
       command,
@@ -104,8 +106,15 @@ export const shellPerformer =
     return () => run(job);
   };
 
-/** Gives a task back. It costs only the usage that was reported, and not its queue's reserve. */
-export function unavailable(task: WorkerTask, reason: string, retryAfterMs?: number): WorkerUnavailableError {
+/**
+ * Gives a task back. It costs only the usage that was reported, and not its queue's reserve. Unless `rest` has another
+ * scope, only this agent rests.
+ */
+export function unavailable(
+  task: WorkerTask,
+  reason: string,
+  rest: Partial<Pick<WorkerUnavailableError, 'retryAfterMs' | 'scope'>> = {},
+): WorkerUnavailableError {
   task.usage({});
-  return new WorkerUnavailableError(reason, { retryAfterMs });
+  return new WorkerUnavailableError(reason, { scope: 'agent', ...rest });
 }

@@ -151,7 +151,9 @@ export class PresetRun implements Job {
     const [reason, { fault, retryAfterMs }] = [`${name}: ${trouble.message}`, trouble];
     if (fault === 'task') throw new Error(reason);
     if (fault === 'setup') throw new WorkerBrokenError(reason);
-    throw isFree ? unavailable(this.#attempt.task, reason, retryAfterMs) : new WorkerUnavailableError(reason, { retryAfterMs });
+    throw isFree
+      ? unavailable(this.#attempt.task, reason, { retryAfterMs, scope: 'account' })
+      : new WorkerUnavailableError(reason, { retryAfterMs });
   }
 
   #limitPhase(): void {

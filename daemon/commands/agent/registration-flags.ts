@@ -9,6 +9,7 @@ export interface RegisterFlags {
   readonly ttl?: number;
   readonly role?: 'primary' | 'backup';
   readonly group?: string;
+  readonly account?: string;
 }
 
 /** Adds the flags that `agent register` and `agent run` share. */
@@ -17,6 +18,7 @@ export const withRegistration = (command: Command): Command =>
     command
       .option('--capabilities <names>', 'comma-separated capabilities, which tasks may require', list)
       .option('--swarms <names>', 'comma-separated swarms to join', list)
+      .option('--account <name>', "any name for the provider's account: if one of its agents meets the usage limit, all rest")
       .option('--weight <n>', 'share of the work under the strategy weighted (default 1)', wholeNumber(1, 1_000_000))
       .option('--ttl <duration>', 'mark the agent down after this long without a heartbeat (default 10s)', durationFrom('1s', '5m'))
       .option('--group <name>', 'group to join; one member at a time holds its seat')

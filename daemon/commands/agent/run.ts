@@ -105,7 +105,7 @@ export function addRun(agent: Command, context: Context): void {
     )
     .option(
       '--unavailable-exit <codes>',
-      'exit codes, such as 75, that give the task back without an attempt and let the agent rest',
+      'exit codes, such as 75, that give the task back without an attempt and let the agent and its account rest',
       wholeNumbers(1, 255),
     )
     .option(
@@ -148,8 +148,8 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
     ...env
   } = context.env;
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
-  const { swarms, weight, ttl: ttlMs, role, group, concurrency = preset === undefined ? 4 : 1 } = flags;
-  const agent = { id, capabilities, queues, concurrency, swarms, weight, ttlMs, role, group };
+  const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
+  const agent = { id, capabilities, queues, concurrency, swarms, weight, ttlMs, role, group, account };
   const rules = { format: flags.stdout, kind: flags.result };
   await forPeople(runCommands({ settings, agent, exec, rules, maySpawn, types, graceMs, judge, env, log }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();

@@ -28,20 +28,21 @@ export const listed = (names: readonly string[]): string => (names.length === 0 
 /** The status for people: an agent that rests is not available to them. */
 export const statusOf = ({ status, rest }: AgentAnswer): string => (status === 'available' && rest !== undefined ? 'resting' : status);
 
-export const restText = ({ until, reason }: NonNullable<AgentAnswer['rest']>): string =>
-  `until ${until.replace(/\.\d+/, '')}: ${visible(reason)}`;
+export const restText = ({ until, reason, account }: NonNullable<AgentAnswer['rest']>): string =>
+  `until ${until.replace(/\.\d+/, '')}${account === undefined ? '' : `, like all of account ${visible(account)}`}: ${visible(reason)}`;
 
 /** Explains the status of an agent with its evidence and its tasks. */
 export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], group?: GroupAnswer): Explanation {
-  const { id, status, node, capabilities, breaker, role, rest, queues } = agent;
-  const isHindered = rest !== undefined || breaker?.state === 'open' || (role !== undefined && group !== undefined && group.holder !== id);
+  const { id, status, node, capabilities, breaker, role, queues } = agent;
+  const isHindered =
+    agent.rest !== undefined || breaker?.state === 'open' || (role !== undefined && group !== undefined && group.holder !== id);
   return {
     verdict: `agent ${id} is ${statusOf(agent)}`,
     reasons: [
       ...(status === 'suspect' || status === 'down' ? [accusation(agent)] : []),
       lastHeard(agent),
       ...(status === 'available' && isHindered ? [] : [meaning(agent)]),
-      ...(rest === undefined ? [] : [`it gets no task ${restText(rest)}`, 'a restart of its worker ends the rest at once']),
+      ...restOf(agent),
       ...(queues === undefined ? [] : [`it gets only tasks of the queues ${queues.join(', ')}`]),
       ...breakerOf(agent),
       ...(group === undefined ? [] : [seatOf(agent, group)]),
@@ -51,6 +52,17 @@ export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], gr
       ...learnedOf(agent),
     ],
   };
+}
+
+function restOf({ id, rest, account }: AgentAnswer): string[] {
+  if (rest === undefined) return account === undefined ? [] : [`it shares the usage limit of account ${visible(account)}`];
+  const wake = `\`quorate agent wake ${id}\``;
+  return [
+    `it gets no task ${restText(rest)}`,
+    rest.account === undefined
+      ? `${wake} or a restart of its worker ends the rest at once`
+      : `each agent of the account starts at a time of its own; ${wake} ends the rest of all at once`,
+  ];
 }
 
 function breakerOf({ breaker }: AgentAnswer): string[] {

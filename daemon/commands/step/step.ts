@@ -47,7 +47,7 @@ function addSaving(step: Command, context: Context): void {
     .command('save')
     .description("replace the task's checkpoint")
     .argument('<value>', 'text or JSON, @file, or - for stdin')
-    .option('--stay', 'the task prefers this agent after a wait')
+    .option('--stay', 'the task prefers this agent for its next run')
     .addHelpText('after', example(`quorate step save '{"page": 7}'`))
     .action(async (text: string, { stay = false }: { readonly stay?: boolean }) =>
       printAnswer({ is: 'save', value: await wordsOf(text, context), stay }, context),

@@ -69,7 +69,8 @@ class Hand {
   register(): void {
     const [office, agent] = [this.#office, this.#agent];
     const swarms = [crew, ...this.#post.capabilities.filter((name) => name === night)];
-    const fields = { agent, swarms, weight: 1 + office.below(3), labels: {}, ttlMs, node: '' };
+    const account = office.isUpgraded && this.#post.group === 'peers' ? 'team' : undefined;
+    const fields = { agent, swarms, account, weight: 1 + office.below(3), labels: {}, ttlMs, node: '' };
     office.send({ op: 'RegisterAgent', ...this.#post, ...fields }, (result) => {
       if (result?.ok !== true || result.value.kind !== 'agent') return office.within(400, () => this.register());
       this.#generation = result.value.generation;

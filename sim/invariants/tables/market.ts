@@ -6,6 +6,7 @@ import { isAble, isAgentClosed, isBackup, isForOther } from '../../../src/tasks/
 import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
 import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
+import { hasRested, restAt } from '../../../src/tasks/resting.ts';
 import type { StoredTask } from '../../../src/tasks/stored-task.ts';
 import type { Task } from '../../../src/tasks/task.ts';
 import type { DemandEntry } from '../../../src/tasks/workers.ts';
@@ -84,7 +85,8 @@ export class Market {
   #avoids(task: StoredTask, agent: Agent): boolean {
     const { ts } = this.#state;
     const others = task.excluded.includes(agent.id) ? this.#takersFor(task).filter(({ id }) => !task.excluded.includes(id)) : [];
-    const isAtWork = ({ id, load, rest }: Agent): boolean => load > 0 || ts < (rest?.untilTs ?? 0) || (this.claims.get(id)?.slots ?? 0) > 0;
+    const isAtWork = (other: Agent): boolean =>
+      other.load > 0 || restAt(this.#state, other, ts) !== undefined || (this.claims.get(other.id)?.slots ?? 0) > 0;
     return others.length > 0 && (ts < task.exclusionEndsTs || (isDistrusted(task, agent) && others.every(isAtWork)));
   }
 
@@ -94,8 +96,9 @@ export class Market {
     return this.agents.filter((other) => {
       const claim = this.claims.get(other.id);
       const asks =
-        claim === undefined ? other.soft === true || other.load > 0 || other.rest !== undefined : claim.types?.has(task.type) !== false;
-      const mayTake = other.state === 'up' && !isBackup(state, other) && isAble(state, task, other) && !isForOther(state, task, other);
+        claim === undefined ? other.soft === true || other.load > 0 || hasRested(state, other) : claim.types?.has(task.type) !== false;
+      const mayTake =
+        other.state === 'up' && !isBackup(state, other) && isAble(state, task, other) && !isForOther(state, task, other, state.ts);
       return asks && mayTake;
     });
   }

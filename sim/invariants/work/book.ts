@@ -10,6 +10,7 @@ import { defaultSettings, type QueueSettings } from '../../../src/tasks/queues.t
 import type { Rule } from '../../../src/tasks/rule.ts';
 import { indexOfFence, isFailure, isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
 import { Diaries, type Diary, isWrite, millionths } from '../steps/diaries.ts';
+import { BookedRests } from './rests.ts';
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 
@@ -85,6 +86,7 @@ export class Book {
   readonly live = new Set<BookedTask>();
   readonly diaries = new Diaries();
   readonly agents = new Map<AgentId, BookedAgent>();
+  readonly rests = new BookedRests();
   readonly seats = new Map<string, EventOf<'seat'> & { readonly generation: number | undefined }>();
   readonly heirs = new Map<string, readonly Heir[]>();
   readonly #queues = new Map<string, BookedQueue>();
@@ -150,6 +152,9 @@ export class Book {
     // Before version 3, no event tells of it.
     else if (command.op === 'PurgeTask' && version < 3) this.tasks.delete(command.task);
     else if (command.op === 'RetryTask') this.#onRetried(this.#task(command.task), kept);
+    else if (command.op === 'WakeAgent') this.rests.onWoken(defined(this.agents.get(command.agent), 'it has registered').registration);
+    else if (command.op === 'RegisterAgent' && (command.resumes ?? -1) !== this.agents.get(command.agent)?.generation)
+      this.rests.onRestart(command.agent);
     else if (command.op === 'NameHeirs') this.heirs.set(command.group, command.heirs);
     else if (command.op === 'PutRoutes') this.rules = command.rules;
     else if (command.op === 'PutSchedule') {
@@ -272,6 +277,7 @@ export class Book {
     if (event.reason === 'waiting') task.returns = { unbegun: 0, begun: 0 };
     const agent = last.agent === undefined ? undefined : this.agents.get(last.agent);
     if (this.version < 3 || agent === undefined) return;
+    if (isRest(command) && last.state !== 'cancelling') this.rests.onRest(agent.registration, command.rest, event.ts);
     if ((attempt.hasBegun || isAnswer(command)) && !attempt.hasLastReport)
       this.#spend(task.queue, event.ts, (unit, reserve) => reserve - (attempt.used.get(unit) ?? 0));
     const queue = this.queue(task.queue);

@@ -1,4 +1,4 @@
-import type { AgentId } from '../../../src/core/ids.ts';
+import { restAt } from '../../../src/tasks/resting.ts';
 import { isFailure, isHeld } from '../../../src/tasks/task.ts';
 import { type BookedTask, isRest } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
@@ -20,28 +20,25 @@ export const onlyOwnFaultsCount: WorkInvariant = {
   },
 };
 
-/** An agent gets nothing for as long as it has asked to rest, unless a new process registers it ("Rests"). */
-export function restsHold(): WorkInvariant {
-  const untilTs = new Map<AgentId, number>();
-  return {
-    name: 'rests-hold',
-    onCommand({ agents }, command) {
-      if (command.op !== 'RegisterAgent') return undefined;
-      if (command.resumes === undefined || command.resumes !== agents.get(command.agent)?.generation) untilTs.delete(command.agent);
-      return undefined;
-    },
-    onEvent(_book, event, command) {
-      if (!isRest(command) || event.kind !== 'task' || event.ran === undefined || event.state !== 'pending') return undefined;
-      const { agent } = event.ran;
-      untilTs.set(agent, Math.max(untilTs.get(agent) ?? 0, event.ts + (command.rest.forMs ?? 5000)));
-      return undefined;
-    },
-    onStart(_book, { ts }, { registration: { agent } }) {
-      const leftMs = (untilTs.get(agent) ?? 0) - ts;
-      return unless(leftMs <= 0, () => `it rests for ${leftMs} ms more`);
-    },
-  };
-}
+/** An agent gets nothing for as long as it or its account has asked to rest. A restart ends only its own ("Rests"). */
+export const restsHold: WorkInvariant = {
+  name: 'rests-hold',
+  onStart({ rests }, { ts }, { registration }) {
+    const leftMs = rests.of(registration).earliestTs - ts;
+    return unless(leftMs <= 0, () => `it rests for ${leftMs} ms more`);
+  },
+};
+
+/** No agent rests for the fault of another machine or account, beyond the spread, or once it is woken ("Rests"). */
+export const restsEnd: WorkInvariant = {
+  name: 'rests-end',
+  onState: ({ agents, rests }, state) =>
+    firstFlaw(agents, ([id, { registration }]) => {
+      const [agent, { latestTs, spreadMs }] = [state.registry.get(id), rests.of(registration)];
+      const rest = agent && restAt(state, agent, Math.max(state.ts, latestTs + spreadMs));
+      return rest && `${id} rests for ${rest.untilTs - state.ts} ms more, which no one has asked for`;
+    }),
+};
 
 /** An attempt has all of its `attemptTimeoutMs`, and no `Tick` leaves it running for longer ("Attempts that hang"). */
 export function timeoutsHold(): WorkInvariant {

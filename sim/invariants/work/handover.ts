@@ -3,7 +3,7 @@ import { stepsCapability } from '../../../src/core/steps.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { defaultSettings } from '../../../src/tasks/queues.ts';
 import { isHeld } from '../../../src/tasks/task.ts';
-import type { Book, BookedAgent, BookedTask } from './book.ts';
+import { type Book, type BookedAgent, type BookedTask, isRest } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of work that changes hands, each from the section of docs/guide/work.md that it names.
@@ -14,7 +14,7 @@ const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires,
   (swarm === undefined || registration.swarms.includes(swarm));
 
 /** After these, a checkpoint with `stay` passes its task to the same agent. */
-const staysAfter: ReadonlySet<unknown> = new Set(['waiting', 'agent_down', 'agent_gone', 'agent_replaced']);
+const staysAfter: ReadonlySet<unknown> = new Set(['waiting', 'failed', 'agent_down', 'agent_gone', 'agent_replaced']);
 
 /**
  * A task starts only at an agent of its swarm and queue with all that it requires, also what a release has added.
@@ -22,6 +22,8 @@ const staysAfter: ReadonlySet<unknown> = new Set(['waiting', 'agent_down', 'agen
  */
 export function onlyAbleAgents(): WorkInvariant {
   const passedTo = new Map<TaskId, string>();
+  /** Each task with each agent that it has left. After a failure there, it needn't stay. */
+  const visits = new Set<string>();
   /** The agents whose token is for one swarm. They can't take a task that is of none. */
   const confined = new Set<AgentId>();
   return {
@@ -31,12 +33,19 @@ export function onlyAbleAgents(): WorkInvariant {
       if (command.op === 'RetryTask') passedTo.delete(command.task);
       return undefined;
     },
-    onEvent({ diaries }, event) {
-      if (event.kind === 'task' && staysAfter.has(event.reason) && diaries.of(event.task)?.checkpoint?.stay === true)
-        passedTo.set(event.task, `agent:${event.ran?.agent}`);
+    onEvent({ diaries, tasks }, event, command) {
+      if (event.kind !== 'task' || event.ran === undefined) return undefined;
+      const visit = `${event.task} ${event.ran.agent}`;
+      const isGivenUp = isRest(command) || tasks.get(event.task)?.attempt.hasBegun === true;
+      const isReleased = command.op === 'ReleaseTask' && command.to === undefined && command.begun !== false && isGivenUp;
+      if (diaries.of(event.task)?.checkpoint?.stay === true) {
+        if (event.reason === 'failed' && visits.has(visit)) passedTo.delete(event.task);
+        else if (staysAfter.has(event.reason) || isReleased) passedTo.set(event.task, `agent:${event.ran.agent}`);
+      }
+      if (event.state !== 'succeeded') visits.add(visit);
       return undefined;
     },
-    onStart({ agents, seats }, { task: { id, terms, diary } }, agent) {
+    onStart({ agents, seats, rests }, { task: { id, terms, diary }, ts }, agent) {
       const to = passedTo.get(id);
       const isName = to?.startsWith('agent:') === true;
       const needs = to === undefined || isName ? terms : { ...terms, requires: [...terms.requires, to] };
@@ -44,6 +53,7 @@ export function onlyAbleAgents(): WorkInvariant {
       if (isName) passedTo.delete(id);
       const named = [...agents.values()].find(({ registration }) => to === `agent:${registration.agent}`);
       if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
+      if (ts < rests.of(named.registration).latestTs) return undefined;
       const { agent: name, role, group = '', capabilities } = named.registration;
       if (diary.hasWritten && !capabilities.includes(stepsCapability)) return undefined;
       if (terms.swarm === undefined && confined.has(name)) return undefined;

@@ -106,6 +106,7 @@ const ways = new Map<string, Way>([
   ['GET /v1/agents/:id', joinedBy(joinAgents)],
   ['DELETE /v1/agents/:id', leaving],
   ['POST /v1/agents/:id/drain', leaving],
+  ['POST /v1/agents/:id/wake', toAllCells()],
   ['POST /v1/agents/:id/heartbeat', ofAgent],
   ['POST /v1/agents/:id/claims', ofAgent],
   ['GET /v1/agents/:id/tasks', ofAgent],

@@ -143,6 +143,19 @@ export const agentRoutes = (node: NodeService): Route[] => [
   }),
   route({
     method: 'POST',
+    path: '/v1/agents/:id/wake',
+    needs: 'work',
+    summary: 'End the rest of the agent, and that of its whole account',
+    params: idParams,
+    query: noQuery,
+    answers: { 200: agentChangeAnswer },
+    handle: async ({ params: { id }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'WakeAgent', agent: agentId(id) }, idempotencyKey));
+      return { headers: indexHeader(index), body: { id, index } };
+    },
+  }),
+  route({
+    method: 'POST',
     path: '/v1/agents/:id/heartbeat',
     needs: 'work',
     // The agent would lose its tasks meanwhile.

@@ -55,6 +55,9 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
     drain: (id: string, options: DrainOptions = {}): Promise<Left> => leave(via, 'DrainAgent', id, options),
     /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
     deregister: (id: string, options: RegisteredOptions = {}): Promise<Left> => leave(via, 'DeregisterAgent', id, options),
+    /** Ends the rest of the agent, and that of its whole account. */
+    wake: (id: string, options: WriteOptions = {}): Promise<{ index: number }> =>
+      via.send('POST', `/v1/agents/${inPath(id)}/wake`, undefined, options),
     get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => via.get(`/v1/agents/${inPath(id)}`, options),
     /** All agents that match, fetched page by page. */
     list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
@@ -85,6 +88,7 @@ async function register(via: Requester, agent: AgentRegistration, options: Write
       soft: agent.soft || undefined,
       resumes: agent.resumes,
       queues: agent.queues,
+      account: agent.account,
     },
     options,
   );

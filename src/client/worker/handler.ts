@@ -1,3 +1,4 @@
+import { type RestScope, restScopes } from '../../tasks/resting.ts';
 import type { TaskState } from '../../tasks/task.ts';
 import type { AttachedFile, Usage } from '../types.ts';
 import type { StepContext } from './step-context.ts';
@@ -72,13 +73,24 @@ export class FatalTaskError extends Error {
 /**
  * Thrown by a handler if no task could succeed at this worker for now, as at a usage limit. The task goes back without
  * an attempt, and the agent rests: it gets no task for `retryAfterMs`, or else for a time that doubles with each rest.
+ * All agents of its `account` rest with it. For a fault of this machine, such as a full disk, set `scope: 'agent'`.
  */
 export class WorkerUnavailableError extends Error {
   override readonly name = 'WorkerUnavailableError';
   readonly retryAfterMs: number | undefined;
+  readonly scope: RestScope;
 
-  constructor(reason: string, { retryAfterMs, ...options }: ErrorOptions & { readonly retryAfterMs?: number | undefined } = {}) {
+  constructor(
+    reason: string,
+    {
+      retryAfterMs,
+      scope = 'account',
+      ...options
+    }: ErrorOptions & { readonly retryAfterMs?: number | undefined; readonly scope?: RestScope | undefined } = {},
+  ) {
     super(reason, options);
+    if (!restScopes.includes(scope)) throw new TypeError(`the scope of a rest is ${restScopes.join(' or ')}, not ${scope}`);
     this.retryAfterMs = retryAfterMs;
+    this.scope = scope;
   }
 }

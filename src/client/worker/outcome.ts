@@ -32,7 +32,11 @@ export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings
   // Even `instanceof` throws for some values, such as a revoked proxy.
   try {
     if (thrown instanceof WorkerUnavailableError)
-      return { is: 'unavailable', error, rest: { reason: shortenedText(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs) } };
+      return {
+        is: 'unavailable',
+        error,
+        rest: { reason: shortenedText(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs), scope: thrown.scope },
+      };
     const stack = stackWithCauses(thrown, surroundings);
     return { is: 'failure', error, isRetryable: !(thrown instanceof FatalTaskError), stack: stack === error ? undefined : stack };
   } catch {

@@ -47,7 +47,11 @@ export const agentAnswer = named(
       .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
     soft: z.boolean().optional(),
     queues: z.array(text).optional(),
-    rest: z.object({ reason: text, until: z.iso.datetime() }).optional().describe("it has said that it can't work, and gets no tasks"),
+    account: text.optional(),
+    rest: z
+      .object({ reason: text, until: z.iso.datetime(), account: text.optional().describe('set if the whole account rests') })
+      .optional()
+      .describe("it can't work for now, and gets no tasks"),
     drainEndsAt: z.iso.datetime().optional(),
     learned: z
       .array(z.object({ type: text, factor: z.number(), attempts: z.number() }))

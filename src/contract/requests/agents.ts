@@ -21,6 +21,7 @@ export const agentBody = z
     group: pathTag.optional(),
     soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
     queues: z.array(name).min(1).max(maxTags).optional().describe('it gets only tasks of these queues'),
+    account: tag.optional().describe('agents of one account share a usage limit, and rest together'),
     resumes: index.optional().describe('the last generation of this process: it then yields to a later process, and keeps its drain'),
   })
   .refine((agent) => agent.soft === true || agent.ttlMs <= ttlMs.max, { error: softTtlRule, path: ['ttlMs'] });

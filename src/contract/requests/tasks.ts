@@ -24,6 +24,7 @@ import {
 } from '../../state/bounds.ts';
 import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
 import { maxUnits } from '../../tasks/limits.ts';
+import { restScopes } from '../../tasks/resting.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { maxOutputOffset } from '../../wire/output.ts';
 import { historyFilterFields } from '../history.ts';
@@ -145,9 +146,15 @@ export const releaseBody = z.strictObject({
   to: tag.optional().describe('a capability that the next agent must have, or agent:NAME for one agent'),
   begun: z.boolean().default(true).describe('false if the agent has not touched the task: then it costs no reserve of a budget'),
   rest: z
-    .strictObject({ reason: z.string().min(1).max(maxNoteLength), forMs: z.int().min(0).max(maxRestMs).optional() })
+    .strictObject({
+      reason: z.string().min(1).max(maxNoteLength),
+      forMs: z.int().min(0).max(maxRestMs).optional(),
+      scope: z.enum(restScopes).optional().describe('`agent` for a fault that the others of its account do not have'),
+    })
     .optional()
-    .describe("the agent can't work: the release costs nothing, and the agent gets no task for `forMs`, or else for a growing time"),
+    .describe(
+      "the agent can't work: the release costs nothing, and it and its account get no task for `forMs`, or else for a growing time",
+    ),
 });
 
 export const taskHeartbeatBody = z

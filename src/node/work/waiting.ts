@@ -1,5 +1,4 @@
 import { taskArgument } from '../../core/ids.ts';
-import { restAt } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { budgetGate, isExhausted } from '../../tasks/gates/budget.ts';
 import { type ClosedGate, reasonsOf, restText } from '../../tasks/gates/explain.ts';
@@ -8,6 +7,7 @@ import { hasOutage, outageGate } from '../../tasks/gates/outage.ts';
 import { pausedGate } from '../../tasks/gates/paused.ts';
 import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
 import type { Queue } from '../../tasks/queues.ts';
+import { restAt } from '../../tasks/resting.ts';
 import { isFailure, type Task } from '../../tasks/task.ts';
 
 /** A closed gate that a person has to open, or the rest of an agent. */
@@ -38,9 +38,9 @@ export function waitingIn(state: ClusterState, ts: number): { readonly items: re
       if (items.length >= maxItems) break;
       items.push(...waitingAtTask(state, task, ts));
     }
-  for (const agent of state.registry.rested()) {
+  for (const agent of state.registry.restable()) {
     if (items.length >= maxItems) break;
-    const rest = restAt(agent, ts);
+    const rest = restAt(state, agent, ts);
     if (rest !== undefined)
       items.push({ gate: 'rest', queue: rest.queue, agent: agent.id, detail: `agent ${agent.id} rests ${restText(rest, ts)}` });
   }

@@ -52,10 +52,12 @@ export const registerAgent = command({
     /** The generation of a process that registers again. It yields to a later process, and keeps drain and rest. */
     resumes: since(4, whole(0)),
     queues: since(6, arrayOf(1, maxTags, name())),
+    account: since(6, text(1, maxNameLength)),
   },
   growth: 'work',
-  subject: ({ agent, swarms, capabilities }) => ({
+  subject: ({ agent, swarms, capabilities, account }) => ({
     agent,
+    account,
     isNew: true,
     swarms: swarmsOf({ swarms }),
     isPerson: capabilities.includes('person'),
@@ -64,12 +66,12 @@ export const registerAgent = command({
   sender: 'member',
   streamScope: 'work',
   steps: ({ agent }, state) => stepsOfLoss(agent, state),
-  check: ({ capabilities, swarms, group }) =>
-    flawOfTags([...capabilities, ...swarms, group]) ??
+  check: ({ capabilities, swarms, group, account }) =>
+    flawOfTags([...capabilities, ...swarms, group, account]) ??
     ([...swarms, group ?? ''].every(isReachableKey) ? undefined : 'no URL can name this swarm or group'),
   unseats: ({ agent }) => [agent],
   // Without `node`, because a repeat may go through another node.
-  essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group }) => [
+  essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group, account }) => [
     agent,
     capabilities,
     swarms,
@@ -79,6 +81,7 @@ export const registerAgent = command({
     ttl,
     role ?? null,
     group ?? null,
+    ...(account === undefined ? [] : [account]),
   ],
   apply(machine, registration) {
     const { registry, limits, index, by, version } = machine;

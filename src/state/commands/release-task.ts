@@ -1,17 +1,18 @@
 import { isName } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { type Agent, restAt } from '../../registry/agent.ts';
+import type { Agent } from '../../registry/agent.ts';
 import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
-import { handOverMs, maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
-import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
-import { beginRest, type RestRequest } from '../../tasks/resting.ts';
+import { handOverMs, maxReleases, maxResets, maxReturns, releaseCharge } from '../../tasks/limits.ts';
+import { agentNamedBy, givenBack, passedOn } from '../../tasks/passing.ts';
+import { awaitsReset, beginRest, restAt, type RestRequest, restScopes } from '../../tasks/resting.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { hasBegun, isHeld } from '../../tasks/task.ts';
 import { endCancelling, giveBack, remembered } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxNameLength, maxNoteLength, maxRestMs } from '../bounds.ts';
 import { command } from '../command.ts';
-import { type Field, flag, optional, since, text, where, whole } from '../field.ts';
+import { failAttempt } from '../failing.ts';
+import { type Field, flag, oneOf, optional, since, text, where, whole } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
 import { flawOfTags } from '../input-rules.ts';
 import { json, shape } from '../json-field.ts';
@@ -20,7 +21,7 @@ import { usageField } from '../work-fields.ts';
 
 const restField: Field<RestRequest> = json(
   8 * maxNoteLength,
-  shape({ reason: text(1, maxNoteLength), forMs: optional(whole(0, maxRestMs)) }),
+  shape({ reason: text(1, maxNoteLength), forMs: optional(whole(0, maxRestMs)), scope: optional(oneOf(restScopes)) }),
 );
 
 /**
@@ -74,13 +75,13 @@ export const releaseTask = command({
     }
     // An agent that drains or rests gets no other task, so this can't repeat.
     const isDraining = machine.version >= versionWith.freeReturns && giver?.state === 'draining';
-    const isResting = giver !== undefined && restAt(giver, machine.ts) !== undefined;
+    const isResting = giver !== undefined && restAt(machine, giver, machine.ts) !== undefined;
     const isOverBudget = taskBudgetGate.isClosed(machine, task, machine.ts);
     const isFree = isDraining || isResting || isOverBudget || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     const isGivenUp = task.state === 'running' && !isUntouched;
-    const needs = release.to === undefined ? (isGivenUp ? unnamed(task, machine.version) : {}) : passedOn(task, release.to);
+    const needs = release.to === undefined ? (isGivenUp ? givenBack(task, machine.version) : {}) : passedOn(task, release.to);
     // It asks for work again at once, and would get the same task until that has no attempt left.
     const avoided =
       machine.version >= versionWith.softGiverAvoided && giver?.soft === true && isGivenUp && release.to === undefined
@@ -92,12 +93,20 @@ export const releaseTask = command({
 });
 
 /**
- * Costs the task nothing, however often it happens. From the agent's second rest in a row, the task loses its place in
- * the queue: if it causes the fault after all, it must not hold up the others.
+ * Costs the task nothing, up to `maxResets`. From the second rest in a row, the task loses its place in the queue:
+ * if it causes the fault after all, it must not hold up the others.
  */
 function releaseToRest(machine: Machine, task: StoredTask, giver: Agent, request: RestRequest, to: string | undefined): void {
   const { count } = beginRest(machine, giver, task.queue, request);
-  const needs = to === undefined ? unnamed(task, machine.version) : passedOn(task, to);
+  if (awaitsReset(request)) {
+    const resets = (task.extras?.resets ?? 0) + 1;
+    machine.tasks.move(task, { extras: { ...task.extras, resets: resets > maxResets ? 0 : resets } });
+    if (resets > maxResets) {
+      failAttempt(machine, task, { error: `the task has waited for ${maxResets} usage limits: ${request.reason}`, retryable: true });
+      return;
+    }
+  }
+  const needs = to === undefined ? givenBack(task, machine.version) : passedOn(task, to);
   const notBeforeTs = count > 1 ? machine.ts : task.notBeforeTs;
   giveBack(machine, task, { isSpared: true, charge: 0, notBeforeTs, ...needs }, 'released', request.reason);
 }

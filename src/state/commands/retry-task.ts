@@ -54,6 +54,7 @@ export const retryTask = command({
       parent: task.extras.parent?.payer === undefined ? task.extras.parent : { ...task.extras.parent, payer: tasks.payerOf(task)?.id },
       losses: undefined,
       trials: undefined,
+      resets: undefined,
       stack: undefined,
       asked: task.extras.approval && { index, ts },
     };

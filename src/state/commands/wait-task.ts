@@ -1,7 +1,7 @@
 import { stepLimits } from '../../core/steps.ts';
 import { countSuccess } from '../../tasks/breakers.ts';
 import { amended, type Logbook, type OpenWait, stepNamed } from '../../tasks/logbook.ts';
-import { staying, unnamed } from '../../tasks/passing.ts';
+import { givenBack } from '../../tasks/passing.ts';
 import { logbookOf } from '../../tasks/task.ts';
 import { become, endCancelling, wakeIfDue } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
@@ -54,7 +54,7 @@ export const waitTask = command({
     writeLogbook(machine, task, afterProgress(task, next));
     // Otherwise an agent whose tasks all wait for days could not close its breaker.
     countSuccess(machine, task);
-    const needs = staying(task) ?? unnamed(task, machine.version);
+    const needs = givenBack(task, machine.version);
     become(machine, task, 'blocked', { ...needs, agent: undefined, attempt: task.attempt - 1, releases: 0 }, 'waiting', wait.name);
     wakeIfDue(machine, task);
     return taskAccepted(task);

@@ -1,5 +1,5 @@
 import { agentId } from '../../core/ids.ts';
-import type { Agent, Breaker } from '../../registry/agent.ts';
+import type { Agent, Breaker, Rest } from '../../registry/agent.ts';
 import { asLabels, asNumber, asText, type RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 export function writeAgent(agent: Agent): SnapshotRecord {
@@ -25,7 +25,8 @@ export function writeAgent(agent: Agent): SnapshotRecord {
       agent.drainEndsTs ?? null,
       agent.soft ?? null,
       agent.queues ?? null,
-      agent.rest === undefined ? null : [agent.rest.reason, agent.rest.untilTs, agent.rest.queue, agent.rest.count],
+      agent.rest === undefined ? null : writeRest(agent.rest),
+      agent.account ?? null,
     ]),
   ];
 }
@@ -52,7 +53,8 @@ export function readAgent(fields: RecordFields): Agent {
     drainEndsTs: fields.maybe(asNumber),
     soft: fields.maybe((each) => each.boolean()),
     queues: fields.maybe((each) => each.texts()),
-    rest: fields.within((rest) => ({ reason: rest.text(), untilTs: rest.number(), queue: rest.text(), count: rest.number() })),
+    rest: fields.within(readRest),
+    account: fields.maybe(asText),
     load: 0,
   };
 }
@@ -69,4 +71,14 @@ const readBreaker = (fields: RecordFields): Breaker => ({
   lastTask: fields.text(),
   lastIndex: fields.number(),
   trialTs: fields.maybe(asNumber),
+});
+
+export const writeRest = ({ reason, untilTs, queue, count, spreadMs }: Rest): SnapshotRecord => [reason, untilTs, queue, count, spreadMs];
+
+export const readRest = (fields: RecordFields): Rest => ({
+  reason: fields.text(),
+  untilTs: fields.number(),
+  queue: fields.text(),
+  count: fields.number(),
+  spreadMs: fields.maybe(asNumber) ?? 0,
 });

@@ -1,6 +1,6 @@
 import { type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import type { Agent } from '../../registry/agent.ts';
+import type { Agent, Rest } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/former.ts';
 import type { Batches, StoredBatch } from '../../tasks/batches.ts';
@@ -25,7 +25,7 @@ import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
 import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
 import { placementKinds, placementRecords, readPlacement } from './placement-records.ts';
-import { readAgent, writeAgent } from './agent-record.ts';
+import { readAgent, readRest, writeAgent, writeRest } from './agent-record.ts';
 import { readOrphan, readSibling, readTask, writeRuns, writeTask } from './task-record.ts';
 import { asLabels, asNumber, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
 import type { HistoryTable } from '../../tasks/history-table.ts';
@@ -58,6 +58,7 @@ export const recordKinds = [
   'copy',
   ...historyKinds,
   'agent',
+  'account',
   'purged',
   'orphan',
   'batch',
@@ -116,6 +117,7 @@ interface View {
   readonly copies: Iterable<SnapshotRecord>;
   readonly history: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
+  readonly accountRests: Iterable<readonly [account: string, Rest]>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
   readonly batches: Iterable<StoredBatch>;
@@ -155,6 +157,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: P
   history: historyTableRecords(tables.history),
   epochs: [...epochs.all()],
   lost: epochs.lost,
+  accountRests: [...tables.registry.accountRests],
   batches: [...tables.batches.all()],
   decisions: [...decisions.all()],
   forgotten: [...decisions.forgotten()],
@@ -227,6 +230,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   yield* view.copies;
   if (at.version >= versionWith.history) yield* view.history;
   for (const agent of view.agents) yield writeAgent(agent);
+  for (const [account, rest] of view.accountRests) yield ['account', account, ...writeRest(rest)];
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
   for (const batch of view.batches) yield writeBatch(batch);
@@ -405,6 +409,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       break;
     case 'agent':
       registry.restore(readAgent(fields));
+      break;
+    case 'account':
+      registry.accountRests.set(fields.text(), readRest(fields));
       break;
     case 'purged':
       tasks.restorePurged(taskId(fields.text()), { digest: fields.text(), state: fields.taskState(), ts: fields.number() });

@@ -202,6 +202,7 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
       files ?? null,
       extras.rowOffset ?? null,
       writeFamily(extras),
+      extras.resets ?? null,
     ]),
   ];
 }
@@ -231,6 +232,7 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   ),
   rowOffset: fields.maybe(asNumber),
   ...fields.within(readFamily),
+  resets: fields.maybe(asNumber),
 });
 
 /** Null for a task without steps, parent or charges. */

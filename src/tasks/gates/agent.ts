@@ -1,7 +1,8 @@
 import { type AgentId, agentId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { type Agent, capacityOf, restAt } from '../../registry/agent.ts';
+import { type Agent, capacityOf } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
+import { isUnavailable, restAt } from '../resting.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
 import type { GateTables } from './gate.ts';
 
@@ -25,7 +26,7 @@ export const holdsManyNames = ({ version, tasks }: Tables, { id }: Agent): boole
 export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolean): number {
   // Before version 3, only the leader keeps tasks from a backup.
   if (agent.state !== 'up' || (tables.version >= versionWith.seats && isBackup(tables, agent)) || holdsManyNames(tables, agent)) return 0;
-  if (restAt(agent, ts) !== undefined) return 0;
+  if (restAt(tables, agent, ts) !== undefined) return 0;
   const trialTs = trialTsOf(tables, agent);
   if (trialTs !== undefined) return Math.min(Number(ts >= trialTs), agent.concurrency - agent.load);
   return (isPlain && agent.soft !== true ? capacityOf(agent) : agent.concurrency) - agent.load;
@@ -44,11 +45,15 @@ export const servesQueue = ({ queues }: Agent, queue: string): boolean => queues
 export const isAble = (tables: GateTables, { requires, swarm, queue }: Pick<Task, 'requires' | 'swarm' | 'queue'>, agent: Agent): boolean =>
   servesQueue(agent, queue) && mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
 
-/** The agent to which the task was passed. It waits only for one that can take it: others may never do so. */
-export function awaitedFor(tables: GateTables, task: Task): AgentId | undefined {
+/**
+ * The agent to which the task was passed. It waits only for one that can take it: others may never do so. After a
+ * usage limit it waits from the reset on, so no agent of the same account takes it by waking a little earlier.
+ */
+export function awaitedFor(tables: GateTables, task: Task, ts: number): AgentId | undefined {
   const named = namedAgentOf(task);
   if (named === undefined) return undefined;
   const heir = tables.registry.get(agentId(named));
+  if (heir !== undefined && isUnavailable(tables, heir, ts)) return undefined;
   if (tables.version >= versionWith.backupsNotAwaited && heir !== undefined && isBackup(tables, heir)) return undefined;
   return tables.version < versionWith.passedTasksReopen || (heir?.state === 'up' && isAble(tables, task, heir))
     ? agentId(named)
@@ -56,12 +61,13 @@ export function awaitedFor(tables: GateTables, task: Task): AgentId | undefined 
 }
 
 /** Whether the task waits for another agent. */
-export const isForOther = (tables: GateTables, task: Task, { id }: Agent): boolean => (awaitedFor(tables, task) ?? id) !== id;
+export const isForOther = (tables: GateTables, task: Task, { id }: Agent, ts: number): boolean =>
+  (awaitedFor(tables, task, ts) ?? id) !== id;
 
 /** Whether the agent can't take the task now. */
 export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
   roomAt(tables, agent, ts, isPlain) < 1 ||
-  isForOther(tables, task, agent) ||
+  isForOther(tables, task, agent, ts) ||
   !servesQueue(agent, task.queue) ||
   // The leader may have chosen the agent for another submission of this id, which was then rejected.
   (tables.version >= versionWith.swarmOfToken && !mayWorkIn(tables, task.swarm, agent)) ||

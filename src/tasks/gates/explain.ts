@@ -1,10 +1,11 @@
 import { dateAt } from '../../core/dates.ts';
 import { taskArgument } from '../../core/ids.ts';
 import { withoutSteps } from '../../core/steps.ts';
-import { type Agent, type Rest, restAt } from '../../registry/agent.ts';
+import type { Agent } from '../../registry/agent.ts';
 import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
+import { type AgentRest, restAt } from '../resting.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
 import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, mayWorkIn, servesQueue, trialTsOf } from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
@@ -59,10 +60,10 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
 function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): string {
   const trialTs = trialTsOf(tables, agent) ?? 0;
   if (!mayWorkIn(tables, task.swarm, agent)) return 'with a token for one swarm, and the task has none';
-  if (isForOther(tables, task, agent)) return `other than ${namedAgentOf(task)}, to which it was passed`;
+  if (isForOther(tables, task, agent, ts)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';
   if (!servesQueue(agent, task.queue)) return `for other queues than ${task.queue}`;
-  const rest = restAt(agent, ts);
+  const rest = restAt(tables, agent, ts);
   if (rest !== undefined) return `resting ${restText(rest, ts)}`;
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
   if (distrusts(task, agent)) return 'at which it has failed, and which it avoids while another is at work';
@@ -70,9 +71,9 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): 
   return isSuspect(task) && holdsSuspect(tables, agent) ? 'with another task that was lost twice' : 'full';
 }
 
-/** Returns for example `until 2027-01-02T03:00:00Z (5 h more): "usage limit"`. */
-export const restText = ({ untilTs, reason }: Rest, ts: number): string =>
-  `until ${dateAt(untilTs).toISOString().replace(/\.\d+/, '')} (${spanText(untilTs - ts)} more)${quoted(': ', reason)}`;
+/** Returns for example `with account team until 2027-01-02T03:00:00Z (5 h more): "usage limit"`. */
+export const restText = ({ untilTs, reason, account }: AgentRest, ts: number): string =>
+  `${account === undefined ? '' : `with account ${account} `}until ${dateAt(untilTs).toISOString().replace(/\.\d+/, '')} (${spanText(untilTs - ts)} more)${quoted(': ', reason)}`;
 
 function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
   const [away] = registry.query({ all: requires, any: [], none: [], swarm }, undefined);

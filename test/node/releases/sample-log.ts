@@ -128,6 +128,12 @@ function addSteps(log: Writer): void {
   );
 }
 
+/** Leaves an account that rests. */
+function addRest(log: Writer): void {
+  const generation = log.add(join('limited', { account: 'team' }), work('rested'), { op: 'WakeAgent', agent: agentId('limited') });
+  log.add({ op: 'ReleaseTask', ...assign(log, 'limited', generation, ['rested'])('rested'), rest: { reason: 'limit', forMs: dayMs } });
+}
+
 /** Leaves a task in each state. */
 function addTasks(log: Writer): void {
   const generation = log.add(join('worker'), join('lost'), join('draining'), join('deregistered'));
@@ -334,6 +340,7 @@ export function sampleLog(): readonly Entry[] {
     addTokens,
     addTasks,
     addSteps,
+    addRest,
     addQueues,
     addTeamwork,
     addMembers,

@@ -160,6 +160,7 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   'attempts-end-rightly': [(s) => s.run(t1).fail(t1, false).run(t2), (s) => s.forge(tick, s.event(t2, 'dead'))],
   'suspects-run-apart': [(s) => loseTwice(loseTwice(s, t1), t2).do({ op: 'TakeTask', task: t1, agent: a1, generation: 1 }), start],
   'only-own-faults-count': [(s) => s.run(t1).run(t2).do(rest(s, t1)), (s) => s.forge(rest(s, t2), s.event(t2, 'pending'))],
+  'rests-end': [(s) => s.run(t2).do(rest(s, t2)), (s) => s.forge({ op: 'WakeAgent', agent: a1 })],
   'rests-hold': [(s) => s.run(t2).do(rest(s, t2)), start],
   'timeouts-hold': [
     (s) =>

@@ -161,6 +161,7 @@ const floors: Readonly<Record<string, number>> = {
   'still-usable': 10,
   'strategies-are-followed': 10,
   'only-own-faults-count': 1000,
+  'rests-end': 100,
   'rests-hold': 1000,
   'timeouts-hold': 1000,
   'steps-are-fenced': 500,
