@@ -464,6 +464,7 @@ export interface ClusterStatus {
   /** Absent if the cluster has one cell. */
   readonly cell?: { readonly number: number; readonly of: number };
   readonly version: string;
+  readonly stateVersion?: number;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
   readonly term: number;
   readonly leader: { readonly nodeId: string; readonly http: string } | null;

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { messageOf } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { withAttachments } from './attachments.ts';
@@ -61,14 +62,22 @@ async function runAttempt(
     QUORATE_FENCE: `${context.fence}`,
   };
   const checkpoint = new Checkpoint(task, context, once(paused, 'abort'));
-  const run = { ...usageMeterOf(task), context, note, paused, checkpoint, stepValues: new Map<string, unknown>() };
+  const run = {
+    ...usageMeterOf(task),
+    context,
+    note,
+    paused,
+    ended: anySignal(signal, paused),
+    checkpoint,
+    stepValues: new Map<string, unknown>(),
+  };
   try {
     const value = await withAttachments(run, (folder) => work({ ...run, env: { ...env, ...about, QUORATE_FILES_DIR: folder } }));
-    for (const each of [signal, paused]) each.throwIfAborted();
+    run.ended.throwIfAborted();
     say('done');
     return value;
   } catch (error) {
-    say(signal.aborted || paused.aborted ? messageOf(signal.reason ?? paused.reason) : outcomeOf(error));
+    say(run.ended.aborted ? messageOf(signal.reason ?? paused.reason) : outcomeOf(error));
     // The frames are this program's, and say nothing about the command.
     if (error instanceof Error) delete error.stack;
     throw error;

@@ -26,6 +26,8 @@ export interface JobRunnerOptions {
 export interface Run extends Omit<Attempt, 'folder' | 'run'>, UsageMeter {
   /** Aborts at a wait or a failed step. The task is still held, and the reason is a text. */
   readonly paused: AbortSignal;
+  /** Aborts with `paused`, and with the context's signal. */
+  readonly ended: AbortSignal;
   /** The variables of the worker and of the task. */
   readonly env: Environment;
   readonly stepValues: Map<string, unknown>;
@@ -95,8 +97,8 @@ export class JobRunner {
     );
   }
 
-  #start(job: Job, env: Environment, { context, paused }: Run, { folder, onStart }: Place): Subprocess {
-    for (const each of [context.signal, paused]) each.throwIfAborted();
+  #start(job: Job, env: Environment, { context, ended }: Run, { folder, onStart }: Place): Subprocess {
+    ended.throwIfAborted();
     return new Subprocess({
       command: job.command,
       stdin: job.stdin,

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
@@ -22,13 +22,19 @@ function procFile(pid: string, name: string): string {
   }
 }
 
+/** The fields of proc_pid_stat(5) from the state to the start time. Undefined if the process has ended. */
+function liveFieldsOf(pid: string): readonly string[] | undefined {
+  const stat = procFile(pid, 'stat');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 20);
+  return stat === '' || fields[0] === 'Z' || fields[0] === 'X' ? undefined : fields;
+}
+
 const listByProc = (): ListedProcess[] =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((pid) => {
-      const stat = procFile(pid, 'stat');
-      const [state, parent, group, session] = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 4);
-      if (session === undefined || state === 'Z' || state === 'X') return [];
+      const [, parent, group, session] = liveFieldsOf(pid) ?? [];
+      if (session === undefined) return [];
       const bytes = /^Max resident set +(\d+)/m.exec(procFile(pid, 'limits'))?.[1];
       const residentLimitKiB = bytes === undefined ? undefined : Number(bytes) / 1024;
       return { pid: Number(pid), parent: Number(parent), group: Number(group), session: Number(session), residentLimitKiB };
@@ -57,3 +63,11 @@ export const listProcesses = (): Promise<readonly ListedProcess[] | undefined> =
       return procFile('self', 'stat').startsWith(`${process.pid} `) ? listByProc() : undefined;
     })
     .catch(() => undefined));
+
+/** A text that tells a process from all others that had its pid. Undefined if it has ended. */
+export function startOf(pid: number): string | undefined {
+  if (process.platform !== 'linux')
+    return spawnSync('ps', ['-o', 'lstart=', '-p', `${pid}`], { encoding: 'latin1', env: { TZ: 'UTC' } }).stdout.trim() || undefined;
+  const fields = liveFieldsOf(`${pid}`);
+  return fields && `${procFile('sys', 'kernel/random/boot_id').trim()} ${fields[19]}`;
+}

@@ -1,5 +1,7 @@
+import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { basename } from 'node:path';
 import { isName, namePattern } from '../../../src/core/ids.ts';
 import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { amount } from '../../cli/amounts.ts';
@@ -9,6 +11,8 @@ import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
 import type { Environment } from '../../cli/settings.ts';
+import { prepareChanges } from './change/changes.ts';
+import { changeChoiceOf, type ChangeFlags, withChangeFlags } from './change/flags.ts';
 import { Judge } from './judge.ts';
 import { checkInstalled, type PresetChoice, presetUnits } from './preset-run.ts';
 import { type PresetName, presetNames } from './presets.ts';
@@ -16,7 +20,7 @@ import { type RegisterFlags, withRegistration } from './registration-flags.ts';
 import { type Format, formats, resultKinds, type ResultRules } from './result.ts';
 import { runCommands } from './worker.ts';
 
-interface RunFlags extends RegisterFlags {
+interface RunFlags extends RegisterFlags, ChangeFlags {
   readonly id?: string;
   readonly exec?: string;
   readonly preset?: PresetName;
@@ -77,7 +81,7 @@ export function addRun(agent: Command, context: Context): void {
     .description("run a worker: claim tasks and run a command or a coding agent for each, or cast a node's ballots")
     .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
     .argument('[args...]', 'after --: more arguments for the tool of --preset')
-    .option('--id <id>', 'id of the agent (required; with --preset the default is TOOL-HOST-PID)');
+    .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree)');
   withRegistration(run)
     .option(
       '--exec <command>',
@@ -121,14 +125,32 @@ export function addRun(agent: Command, context: Context): void {
         .choices(resultKinds)
         .default('all'),
     )
-    .option('--concurrency <n>', 'tasks at once (default 4; 1 with --preset, whose runs share this folder)', wholeNumber(1, 256))
+    .option(
+      '--concurrency <n>',
+      'tasks at once (default 4; 1 with --preset, whose runs share this folder without --worktree)',
+      wholeNumber(1, 256),
+    );
+  withChangeFlags(run)
     .option(...operatorFlag)
     .action((args: readonly string[], flags: RunFlags, command: Command) => runAgent(args, flags, command, context));
 }
 
+/** With `--worktree` it outlasts a restart, so that a task comes back to its files. */
+function defaultIdOf({ preset, worktree, account = '' }: RunFlags): string | undefined {
+  const stem = `${preset ?? 'exec'}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}`;
+  if (worktree !== true) return preset && `${stem}-${process.pid}`;
+  const folder = process.cwd();
+  // Two clones often have the same name, and one clone may serve two accounts.
+  const digest = createHash('sha256').update(`${account}:${folder}`).digest('hex').slice(0, 6);
+  return `${stem}-${basename(folder)
+    .replaceAll(/[^\w-]+/g, '-')
+    .slice(0, 40)}-${digest}`;
+}
+
 async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
   const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs, allowSpawn: maySpawn = false } = flags;
-  const { id = preset && `${preset}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}-${process.pid}` } = flags;
+  const choice = changeChoiceOf(flags);
+  const { id = defaultIdOf(flags) } = flags;
   if (id === undefined) throw usageError('the agent has no id', 'set --id');
   // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
   const { settings, printer } = openSession(command, context);
@@ -138,6 +160,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
     throw usageError('--judge casts the ballots of one node', 'name one endpoint');
   if (opinion !== undefined && capabilities.length === 0)
     throw usageError('--judge has no kind of votes', 'set --capabilities opinion:KIND');
+  if (choice !== undefined && exec === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
   const log = (text: string): void => printer.note(text);
   // Hides the tokens from the commands that the worker runs.
   const {
@@ -149,8 +172,13 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   } = context.env;
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
-  const agent = { id, capabilities, queues, concurrency, swarms, weight, ttlMs, role, group, account };
-  const rules = { format: flags.stdout, kind: flags.result };
-  await forPeople(runCommands({ settings, agent, exec, rules, maySpawn, types, graceMs, judge, env, log }, context));
+  const changes = choice && (await prepareChanges(choice, env, log));
+  // `--race` names tools as capabilities.
+  const all = changes === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
+  const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };
+  // The output of a change is only its summary, which is no reason to fail it.
+  const rules: ResultRules =
+    changes === undefined ? { format: flags.stdout, kind: flags.result } : { format: flags.stdout ?? 'text', kind: 'tail' };
+  await forPeople(runCommands({ settings, agent, exec, changes, rules, maySpawn, types, graceMs, judge, env, log }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -1,17 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { anySignal } from '../../../src/core/any-signal.ts';
-import {
-  type AgentRegistration,
-  createClient,
-  createWorker,
-  QuorateError,
-  type TaskHandler,
-  type Worker,
-} from '../../../src/client/index.ts';
+import { type AgentRegistration, createClient, createWorker, QuorateError, type TaskHandler } from '../../../src/client/index.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
 import { attemptHandler, workInFolder } from './attempts.ts';
+import { type ChangeSetting, checkStateVersion, workInWorktree } from './change/changes.ts';
 import { JobRunner } from './job-runner.ts';
 import { type ShellChoice, shellPerformer, WorkerBrokenError } from './job.ts';
 import type { Judge } from './judge.ts';
@@ -23,6 +17,8 @@ export interface CommandWorkerOptions {
   readonly agent: AgentRegistration;
   /** Shell command or coding agent for each task. Without it, the worker claims no tasks. */
   readonly exec: ShellChoice | PresetChoice | undefined;
+  /** Set with `--worktree`. */
+  readonly changes: ChangeSetting | undefined;
   readonly rules: ResultRules;
   readonly maySpawn: boolean;
   /** It claims only tasks of these types. Undefined: of all. */
@@ -52,7 +48,7 @@ const leaveMs = 3_000;
  * @throws CliError if no task can succeed here until a person acts.
  */
 export async function runCommands(options: CommandWorkerOptions, { interrupt: stop, stopSlowly }: Context): Promise<void> {
-  const { settings, agent, exec, rules, maySpawn, types = ['*'], graceMs, judge, env, log } = options;
+  const { settings, agent, exec, changes, rules, maySpawn, types = ['*'], graceMs, judge, env, log } = options;
   const hurry = stopSlowly(graceMs);
   const { endpoints, token, tls, givenTimeoutMs } = settings;
   const client = createClient({ endpoints, token, tls, timeoutMs: givenTimeoutMs });
@@ -70,7 +66,9 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   if (exec !== undefined) {
     const performer = 'command' in exec ? shellPerformer(exec) : presetPerformer(exec, client, log);
     const jobs = new JobRunner({ rules, maySpawn, stop, hurry, log });
-    const attempt = attemptHandler({ work: workInFolder(process.cwd(), performer, jobs), env, log });
+    const work =
+      changes === undefined ? workInFolder(process.cwd(), performer, jobs) : workInWorktree({ ...changes, performer, jobs, stop });
+    const attempt = attemptHandler({ work, env, log });
     const handler: TaskHandler = (task, context) =>
       attempt(task, context).catch((error: unknown) => {
         const next = "no task has lost an attempt; fix the tool's sign-in, credit or arguments, and start the worker again";
@@ -82,8 +80,12 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   worker.onSeat(({ isHolder, fence }) =>
     log(`agent ${agent.id} ${isHolder ? 'holds' : "doesn't hold"} the seat of group ${agent.group}${isHolder ? `, fence ${fence}` : ''}`),
   );
+  const start = async (): Promise<void> => {
+    if (changes !== undefined) await checkStateVersion(client, stop);
+    await worker.start(stop);
+  };
   try {
-    if (!(await hasStarted(worker, stop, log))) return;
+    if (!(await hasStarted(start, stop, log))) return;
     log(`agent ${agent.id} registered, generation ${worker.generation}`);
     const end = anySignal(stop, refused.signal);
     if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
@@ -102,10 +104,10 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
  *
  * @throws QuorateError if the cluster rejects the agent.
  */
-async function hasStarted(worker: Worker, stop: AbortSignal, log: (text: string) => void): Promise<boolean> {
+async function hasStarted(start: () => Promise<void>, stop: AbortSignal, log: (text: string) => void): Promise<boolean> {
   while (!stop.aborted) {
     try {
-      await worker.start(stop);
+      await start();
       return true;
     } catch (error) {
       if (stop.aborted) return false;

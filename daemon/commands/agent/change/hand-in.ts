@@ -1,0 +1,24 @@
+import { type Change, changeFiles } from '../../../../src/contract/change.ts';
+import { QuorateError } from '../../../../src/core/errors.ts';
+import { isTemporary } from '../../../../src/core/retry.ts';
+import type { Run } from '../job-runner.ts';
+import { patchOf } from './diff.ts';
+import type { CommandEnd } from './flag-command.ts';
+import type { Git } from './git.ts';
+
+/** Attaches the files of a change. If its queue keeps none, the task still ends, because git has the work. */
+export async function handIn({ context, note }: Run, git: Git, change: Change, check: CommandEnd | undefined): Promise<void> {
+  const patch = await patchOf(git, change.base, change.commit);
+  const inGit = `only git has it, in ${change.branch ?? change.commit}`;
+  if (patch === undefined) note(`the diff is over 8 MiB, so ${inGit}`);
+  const log = [check?.output.trimEnd(), check?.failure].filter(Boolean).join('\n');
+  try {
+    if (patch !== undefined) await context.attach(changeFiles.patch, patch);
+    if (log !== '') await context.attach(changeFiles.check, `${log}\n`);
+    // Last, because readers take it as the sign that the others are there.
+    await context.attach(changeFiles.facts, JSON.stringify(change));
+  } catch (error) {
+    if (!(error instanceof QuorateError) || isTemporary(error) || context.signal.aborted) throw error;
+    note(`the diff is not attached, so ${inGit}: ${error.message}`);
+  }
+}

@@ -1,0 +1,51 @@
+import { type Git, GitError } from './git.ts';
+
+/** The remote doesn't answer, or doesn't let this machine in. No task is at fault. */
+export class RemoteDownError extends Error {}
+
+/** Another repository. Nothing is pushed to it by force, and a fetch from it changes no ref. */
+export class Remote {
+  readonly #git: Git;
+  readonly #name: string;
+
+  constructor(git: Git, name: string) {
+    this.#git = git;
+    this.#name = name;
+  }
+
+  /** The objects of its refs that match, by the refs' names. */
+  async refs(patterns: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    const listed = await this.#call(['ls-remote', '--refs'], patterns);
+    return new Map([...listed.matchAll(/^(\w+)\t(.+)$/gm)].map(([, id = '', ref = '']) => [ref, id]));
+  }
+
+  /** The object of a branch or tag, whose name may begin with the remote's. */
+  named(name: string, refs: ReadonlyMap<string, string>): string | undefined {
+    const branch = name.startsWith(`${this.#name}/`) ? name.slice(this.#name.length + 1) : name;
+    return refs.get(name) ?? refs.get(`refs/tags/${name}`) ?? refs.get(`refs/heads/${branch}`);
+  }
+
+  async fetch(ids: Iterable<string>): Promise<void> {
+    const wanted = [...new Set(ids)].join('\n');
+    if (wanted !== '')
+      await this.#call(
+        ['fetch', '--quiet', '--no-tags', '--no-prune', '--no-write-fetch-head', '--no-recurse-submodules', '--stdin'],
+        [],
+        wanted,
+      );
+  }
+
+  /** @throws GitError if the remote refuses this commit or ref. */
+  async push(commit: string, ref: string, ...flags: '--dry-run'[]): Promise<void> {
+    await this.#call(['push', '--quiet', '--no-follow-tags', '--no-signed', '--recurse-submodules=no', ...flags], [`${commit}:${ref}`]);
+  }
+
+  async #call(command: readonly string[], names: readonly string[], stdin?: string): Promise<string> {
+    try {
+      return await this.#git.run([...command, '--end-of-options', this.#name, ...names], stdin);
+    } catch (error) {
+      if (!(error instanceof GitError) || /^ *! \[(remote )?rejected]/m.test(error.message)) throw error;
+      throw new RemoteDownError(error.message, { cause: error });
+    }
+  }
+}
