@@ -17,6 +17,9 @@ const fileOf = (tool: PresetName, name: string): URL => new URL(`../../../test/f
 export const capturesOf = (tool: PresetName, name: string): [Capture, ...Capture[]] =>
   JSON.parse(readFileSync(fileOf(tool, name), 'utf8')) as [Capture, ...Capture[]];
 
+/** The output up to the end of the first line that has this text. */
+export const upTo = (output: string, text: string): string => output.slice(0, output.indexOf('\n', output.indexOf(text)) + 1);
+
 /** Puts a script in front of the tool that copies its output for each task. */
 export function startCapturing(tool: PresetName, { root, env }: Home): void {
   const stem = `${root}/$QUORATE_TASK_ID`;

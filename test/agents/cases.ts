@@ -78,7 +78,6 @@ const all: Readonly<Record<string, Case>> = {
   'wrong-flag': { script: say, args: ['--no-such-flag'], is: 'stops', says: /refuses to start with --no-such-flag/ },
   'wrong-model': { only: ['opencode'], script: say, args: ['--model', 'x/y'], is: 'stops', says: /Model not found/ },
   'wrong-folder': { only: ['codex'], script: say, args: ['--cd', 'absent'], is: 'stops', says: /No such file/ },
-  'wrong-session': { only: ['claude'], script: say, args: ['--resume', 'absent'], is: 'stops', says: /absent/ },
   untrusted: { only: ['gemini'], script: say, args: [], is: 'stops', says: /--skip-trust/ },
   'denied-read': { only: ['opencode'], script: reading, is: 'failed', says: /permission denied: external_directory/ },
   'denied-tests': { only: ['claude'], script: testing, args: editing, is: 'answered', says: /permission denied: Bash .*npm test/ },
@@ -99,6 +98,15 @@ const all: Readonly<Record<string, Case>> = {
   },
   continue: { only: ['claude', 'opencode'], script: say, args: ['--continue'], runs: 2, is: 'answered', says: /All done/, tokens: 1100 },
   resume: { only: ['codex'], script: say, args: ['resume', '--last'], runs: 3, is: 'answered', says: /All done/, tokens: 1100 },
+  latest: {
+    only: ['gemini'],
+    script: say,
+    args: ['--skip-trust', '--resume', 'latest'],
+    runs: 2,
+    is: 'answered',
+    says: /All done/,
+    tokens: 1100,
+  },
   subagent: { only: ['claude'], script: delegating(done), is: 'answered', says: /All done/, tokens: 152_200 },
   'uncounted-subagent': { only: ['codex', 'opencode'], script: delegating(done), is: 'answered', says: /no budget counts that/ },
   'subagent-budget': {
@@ -117,8 +125,17 @@ const all: Readonly<Record<string, Case>> = {
   },
 };
 
-export const casesOf = (tool: PresetName): [name: string, Case][] =>
-  Object.entries(all).filter(([, { only }]) => only?.includes(tool) ?? true);
+const absentSessions: Readonly<Record<PresetName, Pick<Case, 'args' | 'says'>>> = {
+  claude: { args: ['--resume', 'absent'], says: /absent/ },
+  codex: { args: ['resume', '00000000-0000-7000-8000-000000000000'], says: /no rollout found/ },
+  gemini: { args: ['--skip-trust', '--resume', 'absent'], says: /Error resuming session/ },
+  opencode: { args: ['--session', 'ses_absent'], says: /Session not found/ },
+};
+
+export const casesOf = (tool: PresetName): [name: string, Case][] => [
+  ...Object.entries(all).filter(([, { only }]) => only?.includes(tool) ?? true),
+  ['wrong-session', { script: say, is: 'stops', ...absentSessions[tool] }],
+];
 
 export function expectOutcome(outcome: Outcome, { is, says, tokens }: Case): void {
   expect(outcome, outcome.text).to.include({ is, ...(tokens !== undefined && { tokens }) });

@@ -23,7 +23,8 @@ interface Setup {
 const setups = (url: string, signIn: SignIn): Record<PresetName, Setup> => ({
   claude: {
     key: signIn === 'subscription' ? 'CLAUDE_CODE_OAUTH_TOKEN' : 'ANTHROPIC_API_KEY',
-    env: { ANTHROPIC_BASE_URL: url, CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1', ENABLE_TOOL_SEARCH: 'false' },
+    // The default model, and with it the price, depends on the sign-in.
+    env: { ANTHROPIC_BASE_URL: url, ANTHROPIC_MODEL: 'opus', CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1', ENABLE_TOOL_SEARCH: 'false' },
   },
   codex: {
     key: 'MOCK_KEY',

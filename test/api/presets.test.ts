@@ -3,19 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { type PresetName, presetNames, promptOf } from '../../daemon/commands/agent/presets.ts';
-import { capturesOf } from '../agents/captures.ts';
+import { capturesOf, upTo } from '../agents/captures.ts';
 import { run, runWith } from '../daemon/run.ts';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
 const success = (name: PresetName): string => capturesOf(name, 'ok')[0].stdout;
-/** The output up to the end of the first line that has this text. */
-const upTo = (output: string, text: string): string => output.slice(0, output.indexOf('\n', output.indexOf(text)) + 1);
 
 const argsOf: Readonly<Record<PresetName, string>> = {
   claude: '-p --output-format stream-json --verbose --input-format stream-json --include-partial-messages --model small',
   codex: 'exec --json --skip-git-repo-check --model small -',
-  gemini: '--output-format json --model small',
+  gemini: '--output-format stream-json --model small',
   opencode: 'run --format json --print-logs --log-level ERROR --model small',
 };
 
@@ -160,6 +158,30 @@ describe('agent run --preset', () => {
     await submit('polite', '', { rest: "; trap 'exit 0' TERM; cat polite.steps; sleep 1000 & wait" });
 
     expect((await ended('polite'))['error']).to.contain('has used 0.0045 usd');
+  });
+
+  it('resumes the session of a tool that has crashed, and counts both runs', async () => {
+    startWorker('--preset', 'opencode');
+    writeFileSync(join(folder, 'crashed.all'), success('opencode'));
+
+    await submit('crashed', '', {
+      rest: '; [ $QUORATE_ATTEMPT = 2 ] && exec cat crashed.all; sed /step_finish/q crashed.all; exit 1',
+      maxAttempts: 2,
+      backoff: { baseMs: 1, factor: 1, maxMs: 1 },
+    });
+
+    expect(await ended('crashed'), log).to.deep.include({ result: 'All done.', spent: { tokens: 3300, usd: 0.0135 } });
+    expect(kept('crashed.args')).to.contain('--session=ses_');
+  });
+
+  it("waits at the task's budget in mid-run, but keeps an answer that exceeds it", async () => {
+    startWorker('--preset', 'claude');
+
+    await submit('midway', upTo(success('claude'), 'message_delta'), { rest: '; sleep 1000', budget: { tokens: 10 } });
+    await submit('dear', success('claude'), { budget: { usd: 0.001 } });
+
+    expect(await ended('dear'), log).to.include({ result: 'All done.' });
+    expect(log).to.contain('task midway  attempt 1  waits, because its budget is used up');
   });
 
   it('gives the tool no file with which it could replace its usage', async () => {

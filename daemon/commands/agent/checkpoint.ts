@@ -36,9 +36,14 @@ export class Checkpoint {
    * @throws the reason of the attempt's signal, if the task is lost.
    */
   async save(parts: Parts): Promise<void> {
-    this.#parts = { ...this.#parts, ...parts };
+    this.amend(parts);
     // A pause waits both for the save and for this caller, so the caller must not wait for the pause.
     if (this.#task.createdIndex !== undefined) await Promise.race([this.#write(true), this.#paused]);
+  }
+
+  /** Replaces these parts in memory. The next save takes them along. */
+  amend(parts: Parts): void {
+    this.#parts = { ...this.#parts, ...parts };
   }
 
   get ofCommand(): unknown {

@@ -26,8 +26,6 @@ export interface JobRunnerOptions {
 export interface Run extends Omit<Attempt, 'folder' | 'run'>, UsageMeter {
   /** Aborts at a wait or a failed step. The task is still held, and the reason is a text. */
   readonly paused: AbortSignal;
-  /** Aborts with `paused`, and with the context's signal. */
-  readonly ended: AbortSignal;
   /** The variables of the worker and of the task. */
   readonly env: Environment;
   readonly stepValues: Map<string, unknown>;

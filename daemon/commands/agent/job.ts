@@ -32,6 +32,8 @@ export interface Attempt {
   readonly context: TaskContext;
   /** Adds a remark to the worker's log and the task's output. */
   readonly note: (text: string) => void;
+  /** Aborts with the context's signal, and at a wait or a failed step. */
+  readonly ended: AbortSignal;
   readonly checkpoint: Checkpoint;
   /** The folder in which its jobs run. */
   readonly folder: string;

@@ -1,27 +1,25 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { FatalTaskError, type QuorateClient, WorkerUnavailableError } from '../../../src/client/index.ts';
-import { systemTimers } from '../../../src/core/system-time.ts';
-import { maxAmount } from '../../../src/state/bounds.ts';
-import { messageOf, usageError } from '../../cli/errors.ts';
+import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../../src/client/index.ts';
+import type { Timers } from '../../../src/core/clock.ts';
+import { usageError } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
-import { type Attempt, ExitError, type Job, type Performer, unavailable, WorkerBrokenError } from './job.ts';
-import { type PresetName, presets, promptOf } from './presets.ts';
+import { type Attempt, ExitError, type Job, unavailable, WorkerBrokenError } from './job.ts';
+import { type PresetName, presets } from './presets.ts';
+import { rounded, RunCost, type RunCostParts, type Spent } from './run-cost.ts';
 import type { Printed, SubprocessResult } from './subprocess.ts';
 import { JsonValues, Lines } from './tools/lines.ts';
 import type { Phase, Report } from './tools/preset.ts';
+import { SessionFile } from './tools/session-file.ts';
 import type { Trouble } from './tools/trouble.ts';
-
-export const presetUnits = ['usd', 'tokens'] as const;
-type Amounts = Readonly<Record<string, number>>;
 
 export interface PresetChoice {
   readonly name: PresetName;
   /** The user's own arguments for the tool. */
   readonly args: readonly string[];
-  /** The most that one attempt may use, by unit. */
-  readonly budget: Amounts;
+  /** The most that one attempt may use, with all runs that it continues. */
+  readonly budget: Usage;
 }
 
 /** Time that a tool has to exit after its answer or its error. */
@@ -30,8 +28,6 @@ const exitMs = 10_000;
 const [firstWaitMs, laterWaitMs] = [20_000, 90_000];
 /** Length of the end of stderr in which an error is looked for. */
 const maxLogLength = 65_536;
-/** Units that an attempt may report. */
-const maxUnits = 4;
 
 /** @throws CliError if the tool is not installed. Otherwise every task would fail. */
 export function checkInstalled(name: PresetName, env: Environment): void {
@@ -47,35 +43,25 @@ export function checkInstalled(name: PresetName, env: Environment): void {
     throw usageError(`there is no program ${name} on the PATH`, 'install it and sign in, or run another one with --exec');
 }
 
-/** The reserve of each unit in the budget of a queue. @throws QuorateError */
-async function reservesOf(client: QuorateClient, queue: string): Promise<Amounts> {
-  const { budget = {} } = await client.queues.get(queue, { consistency: 'local', timeoutMs: 2000 });
-  return Object.fromEntries(
-    Object.entries(budget).flatMap(([unit, part]) =>
-      typeof part === 'object' && typeof part?.reserve === 'number' ? [[unit, part.reserve]] : [],
-    ),
-  );
+/** Undefined while something is left of `--budget`. It is fatal, because another attempt would use as much again. */
+export function budgetError({ name, budget }: PresetChoice, { amounts }: Spent): FatalTaskError | undefined {
+  const [unit, used = 0] = Object.entries(amounts).find(([each, amount]) => rounded(amount) >= (budget[each] ?? Infinity)) ?? [];
+  if (unit === undefined) return undefined;
+  const limit = `the limit of one attempt is ${budget[unit]}, with the runs that it continues`;
+  return new FatalTaskError(`${name} has used ${rounded(used)} ${unit}; ${limit}. Split the task, or raise --budget`);
 }
 
-export function presetPerformer(choice: PresetChoice, client: QuorateClient, log: (text: string) => void): Performer {
-  const sessions = new Map<string, Amounts>();
-  let hasWarned = false;
-  return async (attempt) => {
-    const { queue } = attempt.task;
-    const reserves = await reservesOf(client, queue).catch((error: unknown) => {
-      if (!hasWarned) log(`queue ${queue} can't be read, so only what ${choice.name} reports counts for budgets: ${messageOf(error)}`);
-      hasWarned = true;
-      return {};
-    });
-    return () => attempt.run(new PresetRun(choice, attempt, { reserves, sessions, timers: systemTimers }));
-  };
-}
-
-interface PresetRunParts {
-  readonly reserves: Amounts;
-  /** The totals of the sessions that this worker resumes, as of their last runs. */
-  readonly sessions: Map<string, Amounts>;
-  readonly timers: Pick<typeof systemTimers, 'after'>;
+export interface PresetRunParts extends Pick<RunCostParts, 'spent' | 'sessions'> {
+  readonly message: string;
+  /** The session to resume. */
+  readonly session: string | undefined;
+  /** The amounts to charge for units that the tool doesn't report. */
+  readonly reserves: Usage;
+  /** The variables of the worker. */
+  readonly env: Environment;
+  readonly timers: Pick<Timers, 'after'>;
+  /** Called when its session or its cost may have changed. */
+  readonly onProgress: () => void;
 }
 
 /**
@@ -88,32 +74,59 @@ export class PresetRun implements Job {
   /** A file could replace the figures of the tool, or leave no room for its units. */
   readonly env = { QUORATE_USAGE_FILE: undefined };
   readonly leftovers = 'end';
+  readonly cost: RunCost;
   readonly #choice: PresetChoice;
-  readonly #attempt: Pick<Attempt, 'task' | 'context' | 'note'>;
+  readonly #attempt: Attempt;
   readonly #parts: PresetRunParts;
   readonly #report: Report = { notes: new Set() };
   readonly #read: (value: unknown) => string | undefined;
+  readonly #file: SessionFile | undefined;
   readonly #stopping = new AbortController();
   readonly #values = new JsonValues();
   readonly #logLines = new Lines();
   #log = '';
-  /** True once the model has said or done something. */
-  #hasBegun = false;
+  #hasSpoken = false;
   /** The time limit of the present phase. */
   #limit: { readonly of: Phase['is']; readonly cancel: () => void } | undefined;
   /** The phase in which the tool was stopped. An error that it prints after that comes from the signal. */
   #stoppedIn: Phase | undefined;
+  /** Set once it has ended without an answer. */
+  #trouble: Trouble | undefined;
 
-  constructor(choice: PresetChoice, attempt: Pick<Attempt, 'task' | 'context' | 'note'>, parts: PresetRunParts) {
-    const { args, stdin = String, reader } = presets[choice.name];
-    this.command = [choice.name, ...args(choice.args, choice.budget['usd'])];
-    this.stdin = stdin(promptOf(attempt.task));
+  constructor(choice: PresetChoice, attempt: Attempt, parts: PresetRunParts) {
+    const { args, stdin = String, reader, sessionFormat } = presets[choice.name];
+    const { message, session, spent, sessions, env } = parts;
+    const maxUsd = choice.budget['usd'] && rounded(choice.budget['usd'] - (spent.amounts['usd'] ?? 0));
+    this.command = [choice.name, ...args({ own: choice.args, maxUsd, session })];
+    this.stdin = stdin(message);
     [this.#choice, this.#attempt, this.#parts] = [choice, attempt, parts];
     this.#read = reader(this.#report);
+    this.#file = sessionFormat && new SessionFile(sessionFormat, { env, folder: attempt.folder }, () => this.#reportProgress());
+    this.cost = new RunCost({ report: this.#report, file: this.#file, spent, sessions });
   }
 
   get stop(): AbortSignal {
     return this.#stopping.signal;
+  }
+
+  /** The id that the tool has printed. */
+  get session(): string | undefined {
+    return this.#report.session;
+  }
+
+  /** True once the model has said or done something. */
+  get hasBegun(): boolean {
+    return this.#hasSpoken || (this.#report.tokens ?? 0) > 0;
+  }
+
+  get hasAnswered(): boolean {
+    return this.#report.phase?.is === 'answered';
+  }
+
+  /** True if it has failed before the model began, and its session may be the cause: it is gone, or too long. */
+  get hasRefused(): boolean {
+    const fault = this.#trouble?.fault;
+    return !this.hasBegun && (fault === 'task' || (fault === 'setup' && this.session === undefined));
   }
 
   onStdout(text: string): void {
@@ -121,13 +134,10 @@ export class PresetRun implements Job {
       const said = this.#read(value);
       this.#limitPhase();
       if (said === undefined || said === '') continue;
-      this.#hasBegun = true;
+      this.#hasSpoken = true;
       this.#attempt.context.output(`${said}\n`);
     }
-    const used = this.#used();
-    if (Object.keys(used).length > 0) this.#attempt.task.usage(used);
-    // An answer that is paid for already is kept.
-    if (this.#report.phase?.is !== 'answered' && this.#excess() !== undefined) this.#stopTool();
+    this.#reportProgress();
   }
 
   onStderr(text: string): void {
@@ -138,29 +148,44 @@ export class PresetRun implements Job {
 
   outputOf(ended: SubprocessResult): Printed {
     this.onStdout('\n');
-    this.#limit?.cancel();
     const { name } = this.#choice;
     for (const text of this.#report.notes) this.#attempt.note(`${name}: ${text}`);
-    const [trouble, excess] = [this.#troubleOf(ended), this.#excess()];
-    const isFree = trouble?.fault === 'passing' && !this.#hasBegun;
-    if (!isFree) this.#chargeUnreported();
-    this.#rememberSession();
+    const trouble = (this.#trouble = this.#troubleOf(ended));
+    const isFree = trouble?.fault === 'passing' && !this.hasBegun;
+    this.cost.settle(isFree ? {} : this.#parts.reserves);
+    this.#reportProgress();
+    this.close();
     if (trouble === undefined) return { bytes: Buffer.from(this.#report.answer ?? ''), droppedBytes: 0 };
-    // Another attempt would use as much again.
-    if (excess !== undefined) throw new FatalTaskError(`${name} has used ${excess}. Split the task, or raise --budget`);
-    const [reason, { fault, retryAfterMs }] = [`${name}: ${trouble.message}`, trouble];
+    const overBudget = budgetError(this.#choice, this.cost.spent);
+    if (overBudget !== undefined) throw overBudget;
+    const [reason, { fault, retryAfterMs, scope = 'agent' }] = [`${name}: ${trouble.message}`, trouble];
     if (fault === 'task') throw new Error(reason);
     if (fault === 'setup') throw new WorkerBrokenError(reason);
     throw isFree
-      ? unavailable(this.#attempt.task, reason, { retryAfterMs, scope: 'account' })
-      : new WorkerUnavailableError(reason, { retryAfterMs });
+      ? unavailable(this.#attempt.task, reason, { retryAfterMs, scope })
+      : new WorkerUnavailableError(reason, { retryAfterMs, scope });
+  }
+
+  /** Ends its timer and its watch on the session's file. */
+  close(): void {
+    this.#limit?.cancel();
+    this.#file?.close();
+  }
+
+  #reportProgress(): void {
+    this.cost.readFile();
+    const { used, reserved, spent } = this.cost;
+    if (Object.keys(used).length > 0) this.#attempt.task.usage({ ...used, ...reserved });
+    this.#parts.onProgress();
+    // An answer that is paid for already is kept.
+    if (!this.hasAnswered && budgetError(this.#choice, spent) !== undefined) this.#stopTool();
   }
 
   #limitPhase(): void {
     const is = this.#report.phase?.is ?? 'working';
     if (is === this.#limit?.of) return;
     this.#limit?.cancel();
-    const retrying = this.#hasBegun ? laterWaitMs : firstWaitMs;
+    const retrying = this.hasBegun ? laterWaitMs : firstWaitMs;
     const ms = { working: undefined, unfinished: undefined, retrying, answered: exitMs, failed: exitMs }[is];
     this.#limit = ms === undefined ? undefined : { of: is, cancel: this.#parts.timers.after(ms, () => this.#stopTool()) };
   }
@@ -176,9 +201,10 @@ export class PresetRun implements Job {
     const phase = last?.is === 'answered' ? last : (this.#stoppedIn ?? last);
     const log = stripVTControlCharacters(this.#log).trim();
     if (phase?.is === 'answered' && (ended.exit === 0 || this.stop.aborted)) return undefined;
-    const logged = ended.exit === 0 ? undefined : presets[this.#choice.name].troubleIn?.(log);
-    if (logged !== undefined) return logged;
-    if (phase !== undefined && 'trouble' in phase) return phase.trouble;
+    const printed = phase !== undefined && 'trouble' in phase ? phase.trouble : undefined;
+    const logged = ended.exit === 0 ? undefined : presets[this.#choice.name].troubleIn?.(log, ended.exit, printed);
+    const reported = logged ?? printed;
+    if (reported !== undefined) return reported;
     if (ended.exit !== 0) {
       const { message } = new ExitError(ended, this.#attempt.task.id);
       return phase === undefined ? this.#troubleAtStart(ended, log, message) : { message, fault: 'task' };
@@ -197,38 +223,5 @@ export class PresetRun implements Job {
     // The tool's whole help may follow.
     const why = log.replace(/^(Usage:|opencode run).*/ms, '').trim() || 'it prints its help';
     return { message: `it refuses to start${args.length === 0 ? '' : ` with ${args.join(' ')}`}: ${why}`, fault: 'setup' };
-  }
-
-  #rememberSession(): void {
-    const { name, args } = this.#choice;
-    const { session, tokens = 0, usd = 0 } = this.#report;
-    if (session !== undefined && tokens > 0 && args.some((each) => presets[name].resuming?.test(each) === true))
-      this.#parts.sessions.set(session, { tokens, usd });
-  }
-
-  #used(): Amounts {
-    const earlier = this.#parts.sessions.get(this.#report.session ?? '') ?? {};
-    const known = presetUnits.flatMap((unit) => {
-      const [total, before = 0] = [this.#report[unit], earlier[unit]];
-      return total === undefined ? [] : [[unit, Math.min(total < before ? total : total - before, maxAmount)] as const];
-    });
-    return Object.fromEntries(known);
-  }
-
-  #excess(): string | undefined {
-    const { budget } = this.#choice;
-    const [unit, used] = Object.entries(this.#used()).find(([name, amount]) => amount >= (budget[name] ?? Infinity)) ?? [];
-    return unit === undefined ? undefined : `${Number(used?.toFixed(6))} ${unit}; the limit of one attempt is ${budget[unit]}`;
-  }
-
-  /**
-   * The cluster charges nothing for a unit that a last report leaves out. So a tool that counts only tokens would never
-   * use up a budget in usd. Without any report, the cluster charges the reserves itself.
-   */
-  #chargeUnreported(): void {
-    const used = this.#used();
-    const { length } = Object.keys(used);
-    const missing = Object.entries(this.#parts.reserves).filter(([unit]) => used[unit.toLowerCase()] === undefined);
-    if (length > 0) this.#attempt.task.usage(Object.fromEntries(missing.slice(0, maxUnits - length)));
   }
 }

@@ -25,10 +25,14 @@ export function promptOf({ type, payload, after }: Pick<WorkerTask, 'type' | 'pa
     ...(Object.keys(rest).length === 0 ? [] : [plainTextOf(rest)]),
     ...resultsOf(after),
   ].join('\n\n');
-  // The tools take a leading / or ! for a command of their own. Gemini CLI passes its stdin to its sandbox as an
-  // argument, where a leading - makes it a flag.
-  return /^\s*[-/!]/.test(whole) ? `Task: ${whole}` : whole;
+  return asMessage(whole);
 }
+
+/**
+ * The tools take a leading / or ! for a command of their own. Gemini CLI passes its stdin to its sandbox as an
+ * argument, where a leading - makes it a flag.
+ */
+export const asMessage = (text: string): string => (/^\s*[-/!]/.test(text) ? `Task: ${text}` : text);
 
 /** A paragraph for each predecessor: its result, or why that is missing. */
 function resultsOf(after: WorkerTask['after']): string[] {

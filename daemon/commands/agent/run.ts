@@ -14,10 +14,11 @@ import type { Environment } from '../../cli/settings.ts';
 import { prepareChanges } from './change/changes.ts';
 import { changeChoiceOf, type ChangeFlags, withChangeFlags } from './change/flags.ts';
 import { Judge } from './judge.ts';
-import { checkInstalled, type PresetChoice, presetUnits } from './preset-run.ts';
+import { checkInstalled, type PresetChoice } from './preset-run.ts';
 import { type PresetName, presetNames } from './presets.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
 import { type Format, formats, resultKinds, type ResultRules } from './result.ts';
+import { presetUnits } from './run-cost.ts';
 import { runCommands } from './worker.ts';
 
 interface RunFlags extends RegisterFlags, ChangeFlags {

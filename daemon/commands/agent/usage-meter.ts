@@ -25,7 +25,7 @@ export function usageMeterOf(task: WorkerTask): UsageMeter {
   };
 }
 
-function sumOf(first: Usage, second: Usage): Usage {
+export function sumOf(first: Usage, second: Usage): Usage {
   const sums = new Map(Object.entries(first));
   for (const [unit, amount] of Object.entries(second)) sums.set(unit, amount + (sums.get(unit) ?? 0));
   return Object.fromEntries(sums);

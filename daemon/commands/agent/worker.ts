@@ -6,10 +6,11 @@ import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
 import { attemptHandler, workInFolder } from './attempts.ts';
 import { type ChangeSetting, checkStateVersion, workInWorktree } from './change/changes.ts';
+import { presetPerformer } from './conversation.ts';
 import { JobRunner } from './job-runner.ts';
 import { type ShellChoice, shellPerformer, WorkerBrokenError } from './job.ts';
 import type { Judge } from './judge.ts';
-import { type PresetChoice, presetPerformer } from './preset-run.ts';
+import type { PresetChoice } from './preset-run.ts';
 import type { ResultRules } from './result.ts';
 
 export interface CommandWorkerOptions {
@@ -64,7 +65,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     onHeard: () => log(`agent ${agent.id}: the cluster answers again`),
   });
   if (exec !== undefined) {
-    const performer = 'command' in exec ? shellPerformer(exec) : presetPerformer(exec, client, log);
+    const performer = 'command' in exec ? shellPerformer(exec) : presetPerformer(exec, { client, env, log });
     const jobs = new JobRunner({ rules, maySpawn, stop, hurry, log });
     const work =
       changes === undefined ? workInFolder(process.cwd(), performer, jobs) : workInWorktree({ ...changes, performer, jobs, stop });

@@ -76,9 +76,11 @@ export class ChangeRun {
       const verdict = (this.#verdict = await this.#check());
       if (verdict.failure === undefined) return await this.#finish(summary, verdict);
       this.#run.note(`the check has failed: ${verdict.failure}`);
+      const isLast = round % roundsOfTry === 0;
+      // A retry by hand also grants another `--budget`.
+      if (isLast) this.#run.checkpoint.amend({ spent: undefined });
       await this.#keeper.becomeWorking(checkRequest(verdict));
-      if (round % roundsOfTry === 0)
-        throw new FatalTaskError(`the check still fails after ${roundsOfTry - 1} rounds of mending: ${reasonOf(verdict)}`);
+      if (isLast) throw new FatalTaskError(`the check still fails after ${roundsOfTry - 1} rounds of mending: ${reasonOf(verdict)}`);
     }
   }
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { amount, fields, maybe, models, type Preset, type Report, sum, sumOf, text } from './preset.ts';
-import { type Fault, type Trouble, troubleOf } from './trouble.ts';
+import { type Fault, type Trouble, troubleOf, unknownResetMs } from './trouble.ts';
 
 const usage = fields({
   input_tokens: amount,
@@ -25,7 +25,7 @@ const eventSchema = fields({
   error: text,
   error_status: amount,
   api_error_status: amount,
-  rate_limit_info: fields({ status: text, resetsAt: amount }),
+  rate_limit_info: fields({ status: text, resetsAt: amount, isUsingOverage: maybe(z.boolean()) }),
   is_error: maybe(z.boolean()),
   errors: maybe(z.array(z.string())),
   result: text,
@@ -37,6 +37,7 @@ const eventSchema = fields({
   model_usage_since_last_result: modelUsage,
 });
 type ClaudeEvent = NonNullable<z.infer<typeof eventSchema>>;
+type Counts = z.infer<typeof usage>;
 type ModelUsage = NonNullable<z.infer<typeof modelUsage>>[string];
 
 /** The marks that Claude Code puts on a message which stands for an error of its provider. */
@@ -54,26 +55,46 @@ const leastVersion = '2.1.248';
 
 const tokensOf = (all: readonly ModelUsage[]): number | undefined => sum(all.map(({ costUSD: _usd, ...counts }) => sumOf(counts)));
 
+/** The number of input tokens that cost as much. Anthropic's models differ in price, but hardly in these ratios. */
+function weightOf(counts: Counts = {}): number {
+  const { input_tokens: input = 0, output_tokens: output = 0, total_tokens: unspecified = 0 } = counts;
+  const { cache_read_input_tokens: cacheRead = 0, cache_creation_input_tokens: cacheWritten = 0 } = counts;
+  return input + unspecified + 5 * output + 0.1 * cacheRead + 1.25 * cacheWritten;
+}
+
+/** The usd of one input token, at the model that has cost most. */
+function priceOf(all: readonly ModelUsage[]): number | undefined {
+  const [main = {}] = all.toSorted((a, b) => (b.costUSD ?? 0) - (a.costUSD ?? 0));
+  const weight = weightOf({
+    input_tokens: main.inputTokens,
+    output_tokens: main.outputTokens,
+    cache_read_input_tokens: main.cacheReadInputTokens,
+    cache_creation_input_tokens: main.cacheCreationInputTokens,
+  });
+  return weight === 0 || main.costUSD === undefined ? undefined : main.costUSD / weight;
+}
+
 class ClaudeReader {
   readonly #report: Report;
   /** Each block of a message is an event of its own, and repeats the message's usage. Those of subagents interleave. */
-  readonly #tokensOfMessage = new Map<string | undefined, number>();
+  readonly #countsOfMessage = new Map<string | undefined, Counts>();
   /** The newest message of the main agent and of each subagent, by the call that started it. */
   readonly #newest = new Map<string | undefined, z.infer<typeof message>>();
   /** A run has several results if work in the background ends after the first. */
   readonly #billed: ModelUsage[] = [];
   #mark: string | undefined;
-  #resetsAtMs: number | undefined;
+  /** Set while the provider rejects requests for a usage limit. */
+  #limit: Trouble | undefined;
 
   constructor(report: Report) {
     this.#report = report;
   }
 
   read(event: ClaudeEvent): string | undefined {
-    const { type, rate_limit_info: limit } = event;
+    const { type } = event;
     if (type === 'system') this.#onSystem(event);
     if (type === 'stream_event') this.#onStream(event);
-    if (type === 'rate_limit_event') this.#resetsAtMs = limit?.status === 'rejected' ? limit.resetsAt && 1000 * limit.resetsAt : undefined;
+    if (type === 'rate_limit_event') this.#onLimit(event);
     if (type === 'result') this.#onResult(event);
     if (type !== 'assistant') return undefined;
     this.#mark = event.error;
@@ -82,18 +103,27 @@ class ClaudeReader {
     return event.message?.content?.flatMap((block) => block.text ?? (block.name === undefined ? [] : `> ${block.name}`)).join('\n');
   }
 
-  #onSystem({ subtype, claude_code_version: version, error, error_status: status, tool_use_id: call, usage: used }: ClaudeEvent): void {
+  #onLimit({ rate_limit_info: { status, resetsAt, isUsingOverage } = {} }: ClaudeEvent): void {
+    this.#limit = undefined;
+    if (status !== 'rejected' || isUsingOverage === true) return;
+    const retryAfterMs = resetsAt === undefined ? unknownResetMs : 1000 * resetsAt - Date.now();
+    this.#limit = { message: 'it has met its usage limit', fault: 'passing', scope: 'account', retryAfterMs };
+    if ((this.#report.phase?.is ?? 'working') === 'working') this.#report.phase = { is: 'unfinished', trouble: this.#limit };
+  }
+
+  #onSystem(event: ClaudeEvent): void {
+    const { subtype, claude_code_version: version, error, error_status: status, tool_use_id: call, usage: used } = event;
     const report = this.#report;
-    if (subtype === 'init') report.phase = { is: 'working' };
+    if (subtype === 'init') [report.phase, report.session] = [{ is: 'working' }, event.session_id];
     if (version !== undefined && version.localeCompare(leastVersion, 'en', { numeric: true }) < 0)
       report.notes.add(`version ${version} reads any file that a prompt names as @path; update it to ${leastVersion} or later`);
     // Its retries end by themselves after minutes. They are worth that time once the model has begun.
     if (subtype === 'api_retry' && this.#newest.size === 0) {
       const why = status === undefined ? "its provider doesn't answer" : `its provider answers ${status} (${error})`;
-      report.phase = { is: 'retrying', trouble: { message: why, fault: faults[error ?? ''] ?? 'passing' } };
+      report.phase = { is: 'retrying', trouble: this.#limit ?? { ...troubleOf(why, status), fault: faults[error ?? ''] ?? 'passing' } };
     }
     // A subagent that answers in one step prints no message.
-    if (subtype === 'task_notification' && !this.#newest.has(call)) this.#count(call, used?.total_tokens);
+    if (subtype === 'task_notification' && !this.#newest.has(call)) this.#count(call, { total_tokens: used?.total_tokens });
   }
 
   /** Only the end of a message's stream has the count of its output. */
@@ -102,20 +132,22 @@ class ClaudeReader {
     const { id, usage: atStart } = this.#newest.get(agent) ?? {};
     // The result follows the last message, and counts it. Until then no budget may stop the run, or its answer is lost.
     const isLast = agent === undefined && event?.delta?.stop_reason === 'end_turn';
-    if (event?.type === 'message_delta' && !isLast) this.#count(id, sumOf({ ...atStart, output_tokens: event.usage?.output_tokens }));
+    if (event?.type === 'message_delta' && !isLast) this.#count(id, { ...atStart, output_tokens: event.usage?.output_tokens });
   }
 
   #onMessage(agent: string | undefined, newest: z.infer<typeof message>): void {
     this.#report.phase = { is: 'working' };
     this.#newest.set(agent, newest);
-    this.#count(newest?.id, sumOf(newest?.usage));
+    this.#count(newest?.id, newest?.usage);
   }
 
-  #count(id: string | undefined, tokens = 0): void {
-    const more = tokens - (this.#tokensOfMessage.get(id) ?? 0);
+  #count(id: string | undefined, counts: Counts): void {
+    const [report, before] = [this.#report, this.#countsOfMessage.get(id)];
+    const more = (sumOf(counts) ?? 0) - (sumOf(before) ?? 0);
     if (more <= 0) return;
-    this.#tokensOfMessage.set(id, tokens);
-    this.#report.tokens = sum([this.#report.tokens, more]);
+    this.#countsOfMessage.set(id, counts);
+    report.tokens = sum([report.tokens, more]);
+    report.unpriced = (report.unpriced ?? 0) + Math.max(0, weightOf(counts) - weightOf(before));
   }
 
   #onResult(end: ClaudeEvent): void {
@@ -123,33 +155,44 @@ class ClaudeReader {
     const hasFailed = end.is_error === true || end.subtype?.startsWith('error') === true;
     report.phase = hasFailed ? { is: 'failed', trouble: this.#troubleOf(end) } : { is: 'answered' };
     report.answer = end.result;
+    // It also names a session that it can't find.
+    if (!hasFailed) report.session ??= end.session_id;
     for (const { tool_name: tool, tool_input: input } of end.permission_denials ?? [])
       report.notes.add(
         `permission denied: ${tool} ${JSON.stringify(input ?? {}).replace(/(?<=^.{200}).+/su, '…')}; see its --allowedTools`,
       );
-    if (end.model_usage_since_last_result === undefined) {
-      // `usage` leaves out what subagents have used.
-      report.tokens = tokensOf(Object.values(end.modelUsage ?? {})) ?? sumOf(end.usage) ?? report.tokens;
-      [report.usd, report.session] = [end.total_cost_usd, end.session_id];
-    } else {
-      this.#billed.push(...Object.values(end.model_usage_since_last_result));
+    this.#bill(end);
+  }
+
+  #bill({ model_usage_since_last_result: added, modelUsage: ofSession = {}, usage: ofRun, total_cost_usd: usd }: ClaudeEvent): void {
+    const report = this.#report;
+    report.unpriced = 0;
+    if (added !== undefined) {
+      this.#billed.push(...Object.values(added));
       [report.tokens, report.usd] = [tokensOf(this.#billed) ?? 0, sum(this.#billed.map(({ costUSD }) => costUSD)) ?? 0];
+      report.price ??= priceOf(this.#billed);
+      return;
     }
+    // Only the totals include what subagents have used.
+    const tokens = tokensOf(Object.values(ofSession));
+    [report.tokens, report.totals] = [sumOf(ofRun) ?? report.tokens, { tokens, usd }];
+    // Then they cover no earlier run.
+    if (tokens !== undefined && tokens === report.tokens) report.usd = usd;
   }
 
   #troubleOf({ errors, result, subtype, num_turns: turns, api_error_status: status }: ClaudeEvent): Trouble {
     const said = troubleOf(errors?.join('; ') || result || subtype, status);
     // Before `init` it has not looked at the prompt.
     if (this.#report.phase === undefined && turns === 0) return { ...said, fault: 'setup' };
+    if (this.#limit !== undefined && (this.#mark ?? 'rate_limit') === 'rate_limit') return { ...this.#limit, message: said.message };
     // Without a mark or a status, the text may be the model's.
     const fault = faults[this.#mark ?? ''] ?? ((this.#mark ?? status) === undefined ? 'task' : said.fault);
-    const resetsAtMs = this.#mark === 'rate_limit' ? this.#resetsAtMs : undefined;
-    return { ...said, fault, retryAfterMs: resetsAtMs === undefined ? said.retryAfterMs : resetsAtMs - Date.now() };
+    return { ...said, fault, scope: this.#mark === 'rate_limit' ? 'account' : said.scope };
   }
 }
 
 export const claude: Preset = {
-  args: (own, maxUsd) => [
+  args: ({ own, maxUsd, session }) => [
     '-p',
     '--output-format',
     'stream-json',
@@ -158,6 +201,7 @@ export const claude: Preset = {
     'stream-json',
     '--include-partial-messages',
     ...(maxUsd === undefined ? [] : ['--max-budget-usd', String(maxUsd)]),
+    ...(session === undefined ? [] : [`--resume=${session}`]),
     ...own,
   ],
   // Without `client_composed`, each `@path` in the prompt attaches that file, whatever the permissions say.

@@ -8,6 +8,7 @@ const errorSchema = fields({
 });
 const eventSchema = fields({
   type: text,
+  sessionID: text,
   part: fields({
     text,
     tool: text,
@@ -41,17 +42,20 @@ function opencodeTrouble({ name, data }: z.infer<typeof errorSchema> = {}): Trou
 
 export const opencode: Preset = {
   // Only its log shows that it waits for its provider, which it does for as long as `Retry-After` says.
-  args: (own) => [
+  args: ({ own, session }) => [
     'run',
     '--format',
     'json',
     '--print-logs',
     ...(own.some((each) => each.startsWith('--log-level')) ? [] : ['--log-level', 'ERROR']),
+    ...(session === undefined ? [] : [`--session=${session}`]),
     ...own,
   ],
+  resuming: /^(-c|-s|--continue|--session)(=|$)/,
   refusal: /^opencode run \[message|^Error: +(Config|Session not found|File not found|Failed to change directory)/m,
   reader: (report) => (value) => {
-    const { type, part, error } = eventSchema.parse(value) ?? {};
+    const { type, sessionID, part, error } = eventSchema.parse(value) ?? {};
+    report.session ??= sessionID;
     if (type === 'step_start') [report.phase, report.answer] = [{ is: 'working' }, undefined];
     if (type === 'text') return (report.answer = part?.text);
     if (type === 'error') report.phase = { is: 'failed', trouble: opencodeTrouble(error) };

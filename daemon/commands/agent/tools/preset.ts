@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { SessionFormat } from './session-file.ts';
 import type { Trouble } from './trouble.ts';
 
 export type Phase =
@@ -12,31 +13,48 @@ export interface Report {
   phase?: Phase;
   /** Its last message. */
   answer?: string | undefined;
+  /** The cost of this run. */
   usd?: number | undefined;
   /** Read and written, cached ones included. */
   tokens?: number | undefined;
-  /** Set if these amounts are the totals of a session, which may have begun before this run. */
+  /** The id by which it resumes this conversation. */
   session?: string | undefined;
+  /** The amounts of the whole session, which may have begun before this run. */
+  totals?: Pick<Report, 'usd' | 'tokens'>;
+  /** Usage that `usd` doesn't cover yet, as the number of input tokens that would cost as much. */
+  unpriced?: number;
+  /** The usd of one input token. */
+  price?: number | undefined;
   /** Remarks for the worker's log and the task's output. */
   readonly notes: Set<string>;
+}
+
+interface Invocation {
+  /** The user's arguments. */
+  readonly own: readonly string[];
+  readonly maxUsd: number | undefined;
+  /** The session to resume. */
+  readonly session: string | undefined;
 }
 
 /** A coding agent's headless mode. Each reads its prompt from stdin, so no text of a task is on a command line. */
 export interface Preset {
   /** The arguments after the tool's name, around those of the user. */
-  readonly args: (own: readonly string[], maxUsd: number | undefined) => readonly string[];
+  readonly args: (invocation: Invocation) => readonly string[];
   /** Its stdin, if that is not the plain prompt. */
   readonly stdin?: (prompt: string) => string;
   /** Matches an argument with which it continues a session. */
-  readonly resuming?: RegExp;
+  readonly resuming: RegExp;
   /** Matches its stderr if it refuses its arguments or settings. */
   readonly refusal: RegExp;
+  /** Set if its session's file has the usage sooner than its output. */
+  readonly sessionFormat?: SessionFormat;
   /** Returns a function that adds one JSON value of stdout to the report, and returns the text in it for people. */
   readonly reader: (report: Report) => (value: unknown) => string | undefined;
   /** Adds a line of stderr to the report. */
   readonly onLogLine?: (report: Report, line: string) => void;
-  /** The error in the stderr of a failed run, if that says more than stdout. */
-  readonly troubleIn?: (stderr: string) => Trouble | undefined;
+  /** The error in the stderr or exit code of a failed run, if that says more than the one `printed` on stdout. */
+  readonly troubleIn?: (stderr: string, exit: number | string, printed: Trouble | undefined) => Trouble | undefined;
 }
 
 export const uncountedSubagents = "it has used a subagent, whose usage it doesn't report, so no budget counts that";

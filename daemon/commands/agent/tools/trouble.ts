@@ -5,6 +5,8 @@ export type Fault = 'task' | 'passing' | 'setup';
 export interface Trouble {
   readonly message: string;
   readonly fault: Fault;
+  /** `account`: a limit that all users of the sign-in share. By default a passing fault is only this agent's. */
+  readonly scope?: 'account' | undefined;
   readonly retryAfterMs?: number | undefined;
 }
 
@@ -13,17 +15,27 @@ const ownFault = /(request|prompt|input) (is )?too (large|long)|context (window|
 const noCredit = /credit balance|insufficient.(quota|credits|balance|funds)|out of credits|enable billing|^Quota exceeded\. Check/i;
 const noSignIn = /API key (is missing|not valid|expired)|^Missing environment variable|not logged in|(sign|log) in again/i;
 const noModel = /\bmodels?\b.{0,80}\b(not found|does not exist|is not supported when)|^Requested entity was not found/i;
-const usageLimit = /(hit|reached) your .{0,30}limit/i;
-const busy = /(rate|usage).limit|quota|too many requests|overloaded|at capacity|high demand|internal server|service unavailable/i;
+const usageLimit = /(hit|reached) your .{0,30}limit|usage limit (has been )?reached|exhausted your daily quota/i;
+const anyLimit = /(rate|usage).limit|quota|too many requests/i;
+const busy = /overloaded|at capacity|high demand|internal server|service unavailable/i;
 const unreachable =
   /fetch failed|cannot connect|connection (failed|error|reset)|stream disconnected|timed out|\bE(CONN|NOTFOUND|AI_AGAIN)/i;
+
+/** The wait at a usage limit whose end is unknown. */
+export const unknownResetMs = 15 * 60_000;
 
 /**
  * Judges an error by its HTTP status and its words. It must be the tool's own error, never a text of the model or of
  * a command. An unknown one is the task's, so that no task can stop every worker in turn.
  */
 export function troubleOf(message = 'it reports an error', status?: number, nowMs = Date.now()): Trouble {
-  return { message, fault: faultOf(message, status), retryAfterMs: delayIn(message) ?? timeUntilDateIn(message, nowMs) };
+  const isUsedUp = usageLimit.test(message);
+  return {
+    message,
+    fault: faultOf(message, status),
+    scope: isUsedUp || status === 429 || anyLimit.test(message) ? 'account' : undefined,
+    retryAfterMs: delayIn(message) ?? timeUntilDateIn(message, nowMs) ?? (isUsedUp ? unknownResetMs : undefined),
+  };
 }
 
 function faultOf(message: string, status: number | undefined): Fault {
@@ -32,7 +44,8 @@ function faultOf(message: string, status: number | undefined): Fault {
   if (says(usageLimit)) return 'passing';
   if (says(noCredit, noSignIn, noModel)) return 'setup';
   // Words in quotes may come from the request.
-  if (status === undefined) return [busy, unreachable].some((each) => each.test(message.replaceAll(/"[^"]*"/g, ''))) ? 'passing' : 'task';
+  if (status === undefined)
+    return [anyLimit, busy, unreachable].some((each) => each.test(message.replaceAll(/"[^"]*"/g, ''))) ? 'passing' : 'task';
   if (status >= 401 && status <= 404) return 'setup';
   return status === 408 || status === 429 || status >= 500 ? 'passing' : 'task';
 }

@@ -1,0 +1,109 @@
+import { execSync, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect } from 'chai';
+import { presetNames } from '../../daemon/commands/agent/presets.ts';
+import { type LocalNode, localNode } from '../api/local-node.ts';
+import { run } from '../daemon/run.ts';
+import { json, post, until } from '../end-to-end/dev-cluster.ts';
+import { done, permitting } from './cases.ts';
+import { type Home, homeFor } from './home.ts';
+import { type Model, shell, startModel, type Step } from './model.ts';
+import { WorkerProcess } from './worker-process.ts';
+
+const first: Step = { ...shell('printf %s-%s first result'), tokens: [3000, 70] };
+const endless = shell('touch started; tail -f /dev/null');
+const last = [shell('touch finished'), done];
+
+for (const tool of presetNames)
+  describe(`resuming ${tool}`, () => {
+    let node: LocalNode;
+    let model: Model;
+    let home: Home;
+    let worker: WorkerProcess;
+    /** The model's next answers. Without one, it keeps the tool waiting. */
+    let answers: Step[];
+    beforeEach(async () => {
+      [node, model] = await Promise.all([localNode(), startModel(() => answers.shift() ?? new Promise(() => {}))]);
+      home = homeFor(tool, model.url);
+      await post(`${node.base}/v1/tasks`, { id: 't', type: 'code', payload: 'Mend the parser.' });
+    });
+    afterEach(async () => {
+      await worker.stop();
+      model.close();
+      await node.stop();
+    });
+
+    function startWorker(given: readonly Step[], ...flags: string[]): void {
+      answers = [...given];
+      worker = new WorkerProcess(node.base, ['--id', 'a', '--preset', tool, '--grace', '0s', ...flags, '--', ...permitting[tool]], home);
+    }
+    const task = async (query = '') => (await json(`${node.base}/v1/tasks/t${query}`)) ?? {};
+    const prompts = (): string => model.heard.at(-1)?.prompts.join('\n') ?? '';
+    const results = (): string => model.heard.at(-1)?.results.join('\n') ?? '';
+
+    async function interrupt(signal: NodeJS.Signals): Promise<void> {
+      // OpenCode tells the cost of a step only after its commands.
+      startWorker(tool === 'opencode' ? [first] : [first, endless]);
+      await until('the second step', () => (tool === 'opencode' ? model.heard[1] : existsSync(join(home.cwd, 'started')) || undefined));
+      await until('its usage', async () => JSON.stringify(await task()).includes(`"tokens":${model.billed(tool).tokens}`) || undefined);
+      // Claude Code writes its session with a delay.
+      await until(
+        'the stored session',
+        () => spawnSync('grep', ['-rq', 'first-result', join(home.root, 'home')]).status === 0 || undefined,
+      );
+      await worker.stop(signal);
+      await until('the end of all processes', () => worker.othersIn(home.cwd).length === 0 || undefined);
+    }
+
+    async function expectSuccess(): Promise<void> {
+      while (!['succeeded', 'dead'].includes(String((await task())['state']))) await pause(200);
+      expect(await task(), worker.log).to.deep.include({ state: 'succeeded', spent: model.billed(tool) });
+      expect(prompts().match(/Mend the parser\./g)).to.have.length(1);
+    }
+
+    for (const signal of ['SIGKILL', 'SIGTERM'] as const)
+      it(`goes on after ${signal}, with the user's arguments`, async () => {
+        await interrupt(signal);
+
+        startWorker(last);
+
+        await expectSuccess();
+        expect(results()).to.contain('first-result');
+        expect(existsSync(join(home.cwd, 'finished'))).to.equal(true);
+      });
+
+    it('begins a new session if the old one is gone', async () => {
+      await interrupt('SIGKILL');
+      home = { ...homeFor(tool, model.url), cwd: home.cwd };
+
+      startWorker(last);
+
+      await expectSuccess();
+      expect(prompts()).to.contain('An earlier session began this task');
+      expect((await task('/output'))['text']).to.contain("can't be resumed");
+    });
+
+    it('hears of a failed check in its session', async () => {
+      execSync('git init -q && git -c user.name=Test -c user.email=test@example.org commit -qm Begin --allow-empty', home);
+
+      startWorker([first, done, ...last], '--worktree', '--check', 'ls finished');
+
+      await expectSuccess();
+      expect(prompts()).to.contain('No such file');
+      expect(results()).to.contain('first-result');
+    });
+
+    it('goes on after a usage limit', async () => {
+      home = homeFor(tool, model.url, 'subscription');
+      startWorker([first, { refuse: 'limit' }, ...last]);
+      while ((await json(`${node.base}/v1/agents/a`))?.['rest'] === undefined) await pause(200);
+
+      await run('--endpoints', node.base, 'agent', 'wake', 'a');
+
+      await expectSuccess();
+      expect(await task()).to.include({ attempt: 1 });
+      expect(results()).to.contain('first-result');
+    });
+  });
