@@ -79,6 +79,7 @@ _TEMPORARY = {
 _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
     *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
+    "race",
 )
 _STEPS_CAPABILITY = "quorate.steps"
 _NAME = "^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$"

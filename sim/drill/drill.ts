@@ -12,6 +12,7 @@ import { Bench } from './bench.ts';
 import { drillIntake } from './intake.ts';
 import { logbookMix } from './logbooks.ts';
 import { drillOutput } from './output.ts';
+import { drillRaces } from './races.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
 import { drillReviews } from './reviews.ts';
 import { drillRows } from './rows.ts';
@@ -31,6 +32,7 @@ export function drill(random: Random, steps: number): void {
   drillOutput(new Bench(random));
   drillRows(random, 90);
   drillLogbooks(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxMovesPerTick: 2 + random.below(30) }), steps / 2);
+  drillRaces(random, 120);
   drillReviews(new Bench(random));
 }
 

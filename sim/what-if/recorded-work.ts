@@ -108,7 +108,7 @@ export class RecordedWork {
   readonly lives = new Map<number, Life>();
   /** Agents and queues from before the stretch, whose settings are guessed. */
   readonly guessed: readonly Logged[];
-  /** A task with steps, if there is one. The model can't play it, because its attempts begin from scratch. */
+  /** A task with steps or runners, if any. The model can't play it, because its attempts begin from scratch. */
   readonly taskWithSteps: TaskId | undefined;
   readonly fromTs: number;
   readonly toTs: number;
@@ -137,7 +137,10 @@ export class RecordedWork {
 
   private constructor(log: readonly Logged[], guessed: readonly Logged[]) {
     this.guessed = guessed;
-    this.taskWithSteps = log.flatMap(({ command }) => commandsIn(command)).find(isWrite)?.task;
+    const commands = log.flatMap(({ command }) => commandsIn(command));
+    this.taskWithSteps = (
+      commands.find(isWrite) ?? commands.flatMap(submissionsIn).find(({ options }) => options?.race !== undefined)
+    )?.task;
     for (const logged of [...this.guessed, ...log]) this.#apply(logged);
     [this.fromTs, this.toTs] = [log[0]?.ts ?? 0, this.#state.ts];
     // Agents that left after the last work would have stayed if there had been more.

@@ -8,7 +8,7 @@ import type { Task } from '../tasks/task.ts';
 import { gapsView } from './history-views.ts';
 import { dateOf } from './views.ts';
 
-interface FoundTask {
+export interface FoundTask {
   readonly task: Task;
   readonly isArchived: boolean;
   /** A later end may lie in one of these. */
@@ -49,4 +49,9 @@ function whyAbsent(node: NodeService, id: string, last: HistoryRecord | undefine
   if (purged === undefined) return '';
   const setting = purged.state === 'dead' ? 'dead' : 'keepMs';
   return ` any more: it ended as ${purged.state}, and was removed at ${dateOf(purged.ts)}; see its queue's setting ${setting}`;
+}
+
+/** For `catch`: turns the absence of a task into undefined. */
+export function unlessUnknown(error: unknown): undefined {
+  if (!(error instanceof QuorateError) || error.code !== 'unknown_task') throw error;
 }

@@ -104,6 +104,8 @@ export interface TaskSubmission {
   readonly key?: string | undefined;
   /** The task also waits for all older ones with its key. */
   readonly inOrder?: boolean | undefined;
+  /** Capabilities. An agent of each gets a copy of the task, and the first success is its result. */
+  readonly race?: readonly string[] | undefined;
   /** Both stay with the task, and reach its events and its handler. */
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
@@ -238,6 +240,9 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   }[];
   /** The task that has spawned it. */
   readonly parent?: string | undefined;
+  /** The tasks that run its `race`, and the one whose result it has. */
+  readonly runners?: readonly string[] | undefined;
+  readonly winner?: string | undefined;
   /** Attempts before the one that saved its newest step. They don't count towards `maxAttempts`. */
   readonly attemptsBefore?: number | undefined;
   readonly budget?: Usage | undefined;

@@ -16,6 +16,7 @@ const sameFields = [
   'afterFailure',
   'approval',
   'budget',
+  'race',
   'key',
   'inOrder',
   'correlation',

@@ -8,9 +8,11 @@ import { isDecidedBy } from '../tasks/graph.ts';
 import type { Queue } from '../tasks/queues.ts';
 import { type Routed, targetFor } from '../tasks/rule.ts';
 import { areSiblings, type Run } from '../tasks/runs.ts';
+import { signatureWith } from '../tasks/signature.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { defaultQueue, historyItem, type ParentLink, type Task } from '../tasks/task.ts';
 import { enqueue } from '../tasks/transitions.ts';
+import { raceBounds } from './bounds.ts';
 import { accepted, type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
 import { RowNumbers } from './row-rules.ts';
 import { TaskMaker } from './task-maker.ts';
@@ -47,8 +49,11 @@ export function admit(machine: Machine, submissions: readonly Numbered[], parent
   return 'ok' in runs ? runs : add(machine, runs);
 }
 
-/** Adds removed tasks again under their ids: all of them, or none. As for any retry, a full queue is no obstacle. */
-export function readmit(machine: Machine, submissions: readonly Numbered[]): CommandOutcome | readonly StoredTask[] {
+/**
+ * Adds tasks for work that was admitted before, all of them or none: removed tasks under their ids, or the runners of a
+ * race. As for any retry, a full queue is no obstacle.
+ */
+export function readmit(machine: Machine, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly StoredTask[] {
   const { tasks } = machine;
   const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
   const added = new Map<TaskId, StoredTask>();
@@ -57,7 +62,7 @@ export function readmit(machine: Machine, submissions: readonly Numbered[]): Com
     if (find(submission.task) !== undefined) return refused('id_conflict', `the task id ${submission.task} stands for another task`);
     const task = planned(machine, submission, submission.row, maker, find);
     if ('ok' in task) return task;
-    added.set(task.id, task);
+    added.set(task.id, parentage === undefined ? task : asChild(task, parentage));
   }
   const runs = streaksOf(added.values(), areSiblings);
   const lack = lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs);
@@ -108,8 +113,11 @@ function plan(machine: Machine, submissions: readonly Numbered[], parentage?: Pa
   return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
 }
 
-const asChild = (task: StoredTask, { link, turnTs }: Parentage): StoredTask =>
-  task.with({ extras: { ...task.extras, parent: link }, notBeforeTs: task.notBeforeTs > task.createdTs ? task.notBeforeTs : turnTs });
+function asChild(task: StoredTask, { link, turnTs }: Parentage): StoredTask {
+  const extras = { ...task.extras, parent: link };
+  const notBeforeTs = task.notBeforeTs > task.createdTs ? task.notBeforeTs : turnTs;
+  return task.with({ extras, signature: signatureWith(task, extras), notBeforeTs });
+}
 
 function add(machine: Machine, runs: readonly Run[]): readonly StoredTask[] {
   const added: StoredTask[] = [];
@@ -137,6 +145,19 @@ export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infin
   return refused('invalid_argument', `the task would expire before it starts: ${times}; give a later deadline, or an attempt timeout`);
 }
 
+/** The rejection of a task that can't be a race. */
+export function raceConflict({ task, requires, options }: Submission): CommandOutcome | undefined {
+  if (options?.race === undefined) return undefined;
+  if (options.key !== undefined)
+    return refused('invalid_argument', "a race can't have a key, because its runners work at the same time; order races with after");
+  if (task.length > raceBounds.idLength)
+    return refused('invalid_argument', `the id of a race has ${task.length} characters; the limit is ${raceBounds.idLength}`);
+  const common = options.race.find((capability) => requires.includes(capability));
+  return common === undefined
+    ? undefined
+    : refused('invalid_argument', `every runner would need ${common}; name it in race, and not in requires`);
+}
+
 /** The task as it would be added, or why it can't be. */
 function planned(
   machine: Machine,
@@ -148,7 +169,7 @@ function planned(
   const name = submission.queue ?? routeOf(machine, submission).queue;
   const queue = machine.queues.get(name);
   if (queue === undefined) return unknownQueue(name);
-  const conflict = swarmConflict(queue, submission) ?? timeConflict(machine, submission);
+  const conflict = swarmConflict(queue, submission) ?? timeConflict(machine, submission) ?? raceConflict(submission);
   if (conflict !== undefined) return conflict;
   const task = maker.make(submission, queue, row);
   const after = task.extras?.after;

@@ -1,7 +1,7 @@
 import { type Cell, cellOf, cellOfKey, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { versionWith } from '../core/state-rules.ts';
-import { cellNamesOf, type Command, firstIn, type SingleCommand } from './commands.ts';
+import { cellNamesOf, type Command, firstIn, type SingleCommand, submissionsIn } from './commands.ts';
 import type { CellNames } from './facts.ts';
 
 /** The cell that a command belongs to; undefined if it is for the cell that it is sent to, like a registration. */
@@ -23,6 +23,12 @@ export function apartFailure(what: 'key' | 'task', names: readonly string[]): Fa
   return failure('invalid_argument', detail);
 }
 
+/** The ids of runners begin with that of their race, so only braces keep them in its cell. */
+function raceFailure(command: SingleCommand): Failure | undefined {
+  const race = submissionsIn(command).find(({ task, options }) => options?.race !== undefined && hashedPart(task) === task);
+  return race && failure('invalid_argument', `a race stays in one cell, so it needs an id with braces, like {${race.task}}`);
+}
+
 /** The refusal of what belongs to another cell. */
 export const wrongCell = (cell: number, own: Cell): Failure =>
   failure('wrong_cell', `this belongs to cell ${cell} of ${own.of}, and this node is of cell ${own.number}; /v1/cells lists the nodes`, {
@@ -34,7 +40,7 @@ export function cellRefusal(command: SingleCommand, own: Cell): Failure | undefi
   const names = cellNamesOf(command);
   const cell = cellOfFirst(names, own);
   if (cell !== undefined && cell !== own.number) return wrongCell(cell, own);
-  if ('tasks' in names) return apartFailure('task', names.tasks);
+  if ('tasks' in names) return apartFailure('task', names.tasks) ?? raceFailure(command);
   if ('name' in names || names.keys.length === 1) return undefined;
   // The keys of an upgrade are of this cell, whatever their part in braces.
   const foreign = names.keys.find((key) => cellOfKey(key, own) !== own.number);

@@ -25,7 +25,7 @@ export function flawOfTags(tags: readonly (string | undefined)[]): string | unde
 /** Describes the first rule that one of these tasks breaks. */
 export function flawOfTasks(tasks: readonly Submission[]): string | undefined {
   for (const { type, requires, swarm, options = {} } of tasks) {
-    const flaw = flawOfTags([type, ...requires, swarm]) ?? (hasKeyIfInOrder(options) ? undefined : inOrderRule);
+    const flaw = flawOfTags([type, ...requires, swarm, ...(options.race ?? [])]) ?? (hasKeyIfInOrder(options) ? undefined : inOrderRule);
     if (flaw !== undefined) return flaw;
   }
   return undefined;

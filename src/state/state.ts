@@ -203,7 +203,7 @@ export class ClusterState {
     );
     const tidyTs = memory === undefined ? undefined : Math.ceil(memory / housekeepingMs) * housekeepingMs;
     const endTs = earliest(this.secrets.nextDueTs(), this.tokens.nextDueTs(), this.reservations.next?.untilTs);
-    return earliest(this.tasks.nextTimerTs(), this.tasks.pending.nextDueTs(), endTs, tidyTs);
+    return earliest(this.tasks.nextTimerTs(), this.tasks.pending.nextDueTs(), this.tasks.nextRace?.notBeforeTs, endTs, tidyTs);
   }
 
   /**

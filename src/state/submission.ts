@@ -25,6 +25,7 @@ export const optionNames = [
   'baggage',
   'attemptTimeoutMs',
   'budget',
+  'race',
 ] as const;
 
 const noTags: readonly string[] = [];
@@ -74,11 +75,11 @@ export function submissionOf(
 
 /** Undefined if the task has none. */
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
-  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget } = body;
-  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget;
+  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race } = body;
+  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? race;
   if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined) return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
-  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget };
+  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race };
 }
 
 /**

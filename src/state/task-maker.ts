@@ -4,7 +4,7 @@ import { mayShare } from '../tasks/runs.ts';
 import { signatureOf } from '../tasks/signature.ts';
 import { type SharedFields, sharedFields, StoredTask } from '../tasks/stored-task.ts';
 import { historyItem, type TaskExtras } from '../tasks/task.ts';
-import { hasDefault, type queuedFields, type Submission } from './work-fields.ts';
+import { hasDefault, queuedFields, type Submission } from './work-fields.ts';
 
 /** The command that creates tasks. */
 interface Origin {
@@ -39,6 +39,26 @@ export class TaskMaker {
     this.#last = { submission, queue, task };
     return task;
   }
+}
+
+/** The fields with which the cluster submits a copy of a task. It starts at once, and no client repeats it. */
+export function termsOf(task: StoredTask): Omit<Submission, 'task' | 'options'> {
+  const { type, payload, requires, swarm, priority, maxAttempts, leaseMs, deadlineMs, backoff, queue } = task;
+  return {
+    type,
+    payload,
+    requires,
+    swarm,
+    priority,
+    maxAttempts,
+    leaseMs,
+    deadlineMs,
+    backoff,
+    queue,
+    own: queuedFields,
+    digest: '',
+    delayMs: 0,
+  };
 }
 
 const haveSameTerms = (a: Submission, b: Submission): boolean =>

@@ -32,7 +32,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `KeepOutput`, `AttachFile`, `ReviewChange` and `PauseSchedule`.
  *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks. `WakeAgent`, and `account` of `RegisterAgent`.
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
- *   `budget` of tasks.
+ *   `budget` and `race` of tasks.
  */
 export const newestVersion = 6;
 

@@ -21,6 +21,7 @@ import {
   maxPayloadLength,
   maxTags,
   queueBounds,
+  raceBounds,
   ruleBounds,
   taskLabels,
   traceparentPattern,
@@ -55,13 +56,15 @@ const [priority, attempts, lease] = [whole(0, maxPriority), whole(1, maxAttempts
 const attemptTimeout = optional(whole(attemptTimeoutMs.min, attemptTimeoutMs.max));
 const backoff = { baseMs: whole(0, maxBackoffMs), factor: decimal(1, maxBackoffFactor), maxMs: whole(0, maxBackoffMs) };
 
+export const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
+
 export const usageField: Field<UsageReport> = json(1024, mapOf(maxUnits, unit, amount));
 
 /** Without the log's limit of their text, which a schedule may exceed when it adds a key. */
 export const optionsShape: Field<TaskOptions> = shape({
   title: optional(text(1, maxNoteLength)),
   labels: optional(mapOf(taskLabels.most, labelName, text(0, taskLabels.value))),
-  after: optional(where(arrayOf(1, maxAfter, taskName), (ids) => new Set(ids).size === ids.length, 'names a task twice')),
+  after: optional(where(arrayOf(1, maxAfter, taskName), areDistinct, 'names a task twice')),
   afterFailure: optional(oneOf(['wait', 'cancel', 'run'])),
   approval: optional(oneOf(['person', 'vote'])),
   key: optional(tag),
@@ -71,6 +74,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
   attemptTimeoutMs: attemptTimeout,
   budget: optional(mapOf(maxUnits, unit, amount)),
+  race: optional(where(arrayOf(raceBounds.minRunners, raceBounds.maxRunners, tag), areDistinct, 'names a capability twice')),
   batch: optional(taskName),
 });
 const optionsField = json(64 * 1024, optionsShape);
@@ -107,7 +111,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
-      if ((options.attemptTimeoutMs ?? options.budget ?? options.batch) !== undefined) return 6;
+      if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;
       return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
     },
   },

@@ -3,7 +3,7 @@ import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
 import type { Run } from './runs.ts';
-import type { Amounts, Task, TaskState } from './task.ts';
+import { type Amounts, owningBatchOf, type Task, type TaskState } from './task.ts';
 
 export const batchStates = ['submitting', 'running', 'ended'] as const;
 export type BatchState = (typeof batchStates)[number];
@@ -135,10 +135,10 @@ export class Batches {
     this.put({ ...batch, submitted: batch.submitted + run.length, counts, swarm, changedTs: task.createdTs });
   }
 
-  /** Counts a run that is about to enter this state. */
-  onMoving(run: Run, state: TaskState, ts: number): void {
+  /** Counts a run that has changed its state. */
+  onMoved(run: Run, from: TaskState, to: TaskState, ts: number): void {
     const batch = this.#of(run[0]);
-    if (batch !== undefined) this.#recount(batch, run[0].state, state, run.length, ts);
+    if (batch !== undefined) this.#recount(batch, from, to, run.length, ts);
   }
 
   /** Counts a new task that takes the place of a row which had ended in this state. */
@@ -147,10 +147,10 @@ export class Batches {
     if (batch !== undefined) this.#recount({ ...batch, revivals: batch.revivals + 1 }, was, task.state, 1, task.createdTs);
   }
 
-  /** Adds what an attempt has used between two of its reports. */
+  /** Adds what an attempt of a row, or of one of its descendants, has used between two of its reports. */
   onUsed(task: Task, before: Amounts, now: Amounts): void {
-    const batch = this.#of(task);
-    if (batch === undefined) return;
+    const batch = this.get(owningBatchOf(task));
+    if (batch === undefined || task.createdIndex < batch.createdIndex) return;
     const usage = new Map(batch.usage);
     for (const [unit, amount] of now)
       if (usage.has(unit) || usage.size < maxUnits) usage.set(unit, (usage.get(unit) ?? 0) + amount - (before.get(unit) ?? 0));

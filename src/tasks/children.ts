@@ -2,15 +2,29 @@ import { stepLimits } from '../core/steps.ts';
 import { amended, type SpawnedChild } from './logbook.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskMachine } from './task-machine.ts';
-import { type Dismissal, isTerminal, logbookOf, type Task } from './task.ts';
+import { owningBatchOf, type Dismissal, isTerminal, logbookOf, type ParentLink, type Task } from './task.ts';
 
 // How the ends of parents and children reach each other.
 
 type Tables = Pick<TaskMachine, 'tasks'>;
 
 /** Undefined if the parent was removed. */
-const parentOf = ({ tasks }: Tables, child: Task): StoredTask | undefined =>
+export const parentOf = ({ tasks }: Tables, child: Task): StoredTask | undefined =>
   child.extras?.parent && tasks.predecessor(child, child.extras.parent.id);
+
+/** The tie of a new child that is not detached. */
+export const linkTo = ({ tasks }: Tables, parent: Task): ParentLink => ({
+  id: parent.id,
+  level: (parent.extras?.parent?.level ?? 0) + 1,
+  payer: tasks.payerOf(parent)?.id,
+  batch: owningBatchOf(parent),
+});
+
+/** The task, and the ancestors that may wait for it. */
+export function withAncestors(tables: Tables, task: StoredTask): readonly StoredTask[] {
+  const parent = task.extras?.parent?.level === 0 ? undefined : parentOf(tables, task);
+  return parent === undefined ? [task] : [task, ...withAncestors(tables, parent)];
+}
 
 /** Those of a task's children that are still in the state. A later task may have the id of a removed one. */
 export const presentChildren = (tables: Tables, parent: Task, children: readonly SpawnedChild[]): readonly StoredTask[] =>

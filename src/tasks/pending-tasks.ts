@@ -6,7 +6,7 @@ import { KeyLines } from './key-lines.ts';
 import type { Run } from './runs.ts';
 import { signatureOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
-import { byTurn, namedAgentOf, type Task } from './task.ts';
+import { owningBatchOf, byTurn, namedAgentOf, type Task } from './task.ts';
 
 /**
  * Limit of delayed tasks that one entry makes ready, so that many tasks due at once don't hold up the log. The next
@@ -199,7 +199,7 @@ export class PendingTasks {
     let group = this.#groups.get(task.signature);
     if (group === undefined) {
       const { signature, queue, type, requires, swarm } = task;
-      group = { signature, queue, type, requires, swarm, batch: task.extras?.batch, lanes: new Map(), size: 0 };
+      group = { signature, queue, type, requires, swarm, batch: owningBatchOf(task), lanes: new Map(), size: 0 };
       this.#groups.set(task.signature, group);
     }
     let lane = group.lanes.get(task.priority);

@@ -1,7 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import type { StoredTask } from './stored-task.ts';
-import { defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
+import { owningBatchOf, defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
 
 /**
  * Longer needs stand in a signature as their digest. V8 hashes a text of more than 16,383 characters by its length
@@ -24,7 +24,7 @@ function prefixOf(task: Pick<Task, 'queue' | 'extras'>): string {
   const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task) && namedAgentOf(task) === undefined;
   const prefix = isPlain ? '' : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]);
   // A batch has lanes of its own, so that its pause holds up no other task.
-  return (task.extras?.batch ?? '') + prefix;
+  return (owningBatchOf(task) ?? '') + prefix;
 }
 
 /** The type, and the digest of the rest on a line of its own. */

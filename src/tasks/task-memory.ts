@@ -29,7 +29,7 @@ function extrasMemory({ queue, extras }: StoredTask): number {
   if (extras === undefined) return 0;
   const { key, after = [], labels = {}, usage, spent, files = [] } = extras;
   let bytes = key === undefined ? 0 : keyBytes + 3 * (queue.length + key.length);
-  const { logbook, parent, budget } = extras;
+  const { logbook, parent, budget, race } = extras;
   if (logbook !== undefined)
     bytes +=
       extrasBytes +
@@ -39,6 +39,7 @@ function extrasMemory({ queue, extras }: StoredTask): number {
           0,
         );
   if (parent !== undefined) bytes += extrasBytes;
+  if (race !== undefined) bytes += 2 * fieldBytes * race.length;
   if (budget !== undefined) bytes += 2 * fieldBytes * Object.keys(budget).length;
   // Each may be in `waitsFor`, too.
   for (const before of after) bytes += 3 * itemBytes + before.length;

@@ -21,9 +21,11 @@ import { runMemory } from './task-memory.ts';
 import { StoredTask, type TaskChanges } from './stored-task.ts';
 import {
   byCreation,
+  byTurn,
   errorLength,
   isFailure,
   isHeld,
+  isPendingRace,
   isSuspect,
   isTerminal,
   type JsonText,
@@ -121,6 +123,8 @@ export class TaskTable {
   readonly #purged = new AgingMap<TaskId, PurgedTask>();
   readonly #orphans: Orphan[] = [];
   readonly #pending = new PendingTasks();
+  /** Pending races. They wait for a `Tick`, so the scheduler doesn't see them. */
+  readonly #races = new SortedList<StoredTask>(byTurn);
   readonly #former = new Former<StoredTask, StoredTask>();
   #nowTs = 0;
   #live = 0;
@@ -310,6 +314,11 @@ export class TaskTable {
   /** For the scheduler. */
   get pending(): PendingView {
     return this.#pending;
+  }
+
+  /** The pending race whose turn is next. */
+  get nextRace(): StoredTask | undefined {
+    return this.#races.first();
   }
 
   get keys(): Pick<KeyLines, 'holderOf' | 'lineOf' | 'isAwaited'> {
@@ -518,7 +527,8 @@ export class TaskTable {
     this.#byState[task.state].addAll(run);
     this.#memory += runMemory(run);
     this.of(task.queue).count(task.state, run.length);
-    if (task.state === 'pending') this.#pending.add(run, this.#nowTs);
+    if (isPendingRace(task)) this.#races.add(task);
+    else if (task.state === 'pending') this.#pending.add(run, this.#nowTs);
     if (task.state === 'blocked' && (task.extras?.asked ?? task.extras?.waitsFor?.[0]) !== undefined) this.#undecided.add(task);
     if (task.state === 'assigned') this.#pending.onAssigned(task);
     const payer = task.extras && this.payerOf(task);
@@ -546,7 +556,8 @@ export class TaskTable {
     this.#byState[task.state].deleteAll(run);
     this.#memory -= runMemory(run);
     this.of(task.queue).count(task.state, -run.length);
-    if (task.state === 'pending') this.#pending.remove(run);
+    if (isPendingRace(task)) this.#races.delete(task);
+    else if (task.state === 'pending') this.#pending.remove(run);
     if (task.state === 'blocked') this.#undecided.delete(task);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');

@@ -55,6 +55,8 @@ export interface TaskOptions {
   readonly baggage?: string | undefined;
   readonly attemptTimeoutMs?: number | undefined;
   readonly budget?: Readonly<Record<string, number>> | undefined;
+  /** The capabilities that race for it. No agent gets such a task itself (`races.ts`). */
+  readonly race?: readonly string[] | undefined;
   /** The batch of which it is a row. */
   readonly batch?: string | undefined;
 }
@@ -66,6 +68,8 @@ export interface ParentLink {
   readonly level: number;
   /** The ancestor whose budget it spends. */
   readonly payer: TaskId | undefined;
+  /** The batch of which an ancestor is a row. A detached child has none. */
+  readonly batch: string | undefined;
 }
 
 /** Why a parent no longer needs a child. */
@@ -80,6 +84,9 @@ export interface TaskExtras extends TaskOptions {
   /** When its last wait ended. */
   readonly wokenTs?: number | undefined;
   readonly parent?: ParentLink | undefined;
+  /** The children that run its `race`, one for each capability. Unlike its logbook, they outlast its success. */
+  readonly runners?: readonly TaskId[] | undefined;
+  readonly winner?: TaskId | undefined;
   /** If set, the next `Tick` cancels the task. */
   readonly dismissal?: Dismissal | undefined;
   /** Usage of the task and its descendants in the units of its `budget`. No retry resets it. */
@@ -92,7 +99,7 @@ export interface TaskExtras extends TaskOptions {
   readonly asked?: { readonly index: LogIndex; readonly ts: number } | undefined;
   /** Usage of its newest attempt. `isLast`: it was reported with the attempt's end. */
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
-  /** Usage of its earlier attempts, since the last retry by hand. `spentBy` adds the newest. */
+  /** Usage of its earlier attempts or of its runners, since the last retry by hand. `spentBy` adds the newest. */
   readonly spent?: Amounts | undefined;
   /** The uploads of its running attempt, oldest first. */
   readonly files?: readonly AttemptFile[] | undefined;
@@ -219,11 +226,17 @@ export function backoffMs(task: TaskId, attempt: number, backoff: Backoff): numb
 
 export const logbookOf = ({ extras }: Pick<Task, 'extras'>): Logbook => extras?.logbook ?? emptyLogbook;
 
+/** The batch that pays for the task and can pause it: its own, or that of an ancestor. */
+export const owningBatchOf = ({ extras }: Pick<Task, 'extras'>): string | undefined => extras?.batch ?? extras?.parent?.batch;
+
 /** The number of the attempt whose failure kills the task, unless it saves another step. */
 export const lastAttemptOf = ({ maxAttempts, extras }: Task): number => maxAttempts + (extras?.attemptsBefore ?? 0);
 
 /** Since when the task could start. Children and woken tasks have an earlier turn, so that begun work ends first. */
 export const dueTsOf = ({ notBeforeTs, createdTs, extras }: Task): number => Math.max(notBeforeTs, createdTs, extras?.wokenTs ?? 0);
+
+/** True for a race that waits only for its time, and then gets its runners. */
+export const isPendingRace = (task: Task): boolean => task.extras?.race !== undefined && task.state === 'pending';
 
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';
@@ -252,8 +265,8 @@ function lengthOf(texts: readonly (string | undefined)[]): number {
 /** Length of the capabilities that the task requires, and of its options. */
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
-  const { title, key, correlation, traceparent, baggage, after = [], labels = {} } = extras;
-  const own = lengthOf([title, key, correlation, traceparent, baggage]);
+  const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [] } = extras;
+  const own = lengthOf([title, key, correlation, traceparent, baggage, ...race]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

@@ -1,3 +1,4 @@
+import { defined } from '../core/assert.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
 import { versionWith } from '../core/state-rules.ts';
@@ -12,6 +13,7 @@ import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns } from './
 import { afterWait, amended, joinedChildren } from './logbook.ts';
 import { staying, unnamed } from './passing.ts';
 import type { Queue } from './queues.ts';
+import { countedStateOf, defeatText, raceOf } from './races.ts';
 import { deadDueTs, excess } from './retention.ts';
 import type { Run } from './runs.ts';
 import { signatureWith } from './signature.ts';
@@ -77,8 +79,11 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
   const via = state === 'cancelling' ? task.via : undefined;
   const assignedTs = isHeld(state) || (isTerminal(state) && machine.version >= versionWith.history) ? task.assignedTs : undefined;
   const history = extended(task.history, historyItem(machine, state, agent, reason, note));
-  machine.batches.onMoving(run, state, machine.ts);
+  const race = raceOf(machine, task);
+  const rows: Run = race === undefined ? run : [race];
+  const counted = countedStateOf(machine, rows[0]);
   machine.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
+  machine.batches.onMoved(rows, counted, countedStateOf(machine, rows[0]), machine.ts);
   if (task.extras?.files !== undefined && !isHeld(state)) machine.tasks.move(task, { extras: { ...task.extras, files: undefined } });
   if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -run.length);
   if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, run.length);
@@ -106,8 +111,24 @@ export function wakeIfDue(machine: TaskMachine, task: StoredTask): void {
   const logbook = afterWait(logbookOf(task), machine.ts);
   if (wait === undefined || logbook === undefined) return;
   if (wait.kind === 'race') dismiss(machine, task, joinedChildren(logbook, wait), 'race_lost');
+  if (task.extras?.race !== undefined) {
+    endRace(machine, task);
+    return;
+  }
   become(machine, task, 'pending', { extras: { ...task.extras, logbook, wokenTs: machine.ts } }, 'woken', wait.name);
   emitStep(machine, task);
+}
+
+/** Ends a race in the command that has decided it, so its winner is still in the state. */
+function endRace(machine: TaskMachine, race: StoredTask): void {
+  const winner = logbookOf(race).ends.find(({ state }) => state === 'succeeded')?.id;
+  if (winner === undefined) {
+    end(machine, race, 'dead', { error: defeatText(race) }, 'no_winner');
+    return;
+  }
+  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner } };
+  const result = defined(machine.tasks.get(winner)?.result, 'the winner has a result');
+  transit(machine, [race], { state: 'succeeded', changes, results: [result], reason: 'won', note: winner });
 }
 
 /** Ends a waiting task at once. If an agent holds the task, it is asked to stop. */

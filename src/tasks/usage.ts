@@ -1,5 +1,6 @@
 import { versionWith } from '../core/state-rules.ts';
 import { byText } from '../core/text-order.ts';
+import { withAncestors } from './children.ts';
 import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
 import type { Queue } from './queues.ts';
@@ -37,6 +38,16 @@ export function recordUsage(machine: TaskMachine, task: StoredTask, report: Usag
   const costOf = (unit: string): number => amountOf(machine, amounts, unit) - amountOf(machine, before, unit);
   charge(machine, task, ({ unit }) => costOf(unit));
   chargePayer(machine, task, costOf);
+  if (task.extras?.parent !== undefined) chargeRaces(machine, task, before, amounts);
+}
+
+/** A race shows the usage of all its descendants, also what its losers report after its end. */
+function chargeRaces(machine: TaskMachine, task: StoredTask, before: Amounts, now: Amounts): void {
+  for (const race of withAncestors(machine, task)) {
+    if (race.extras?.race === undefined || now.size === 0) continue;
+    const growth = new Map([...now].map(([unit, amount]) => [unit, amount - (before.get(unit) ?? 0)]));
+    machine.tasks.move(race, { extras: { ...race.extras, spent: sumOf(race.extras.spent, growth) } });
+  }
 }
 
 function chargePayer({ tasks }: TaskMachine, task: StoredTask, costOf: (unit: string) => number): void {
@@ -48,11 +59,12 @@ function chargePayer({ tasks }: TaskMachine, task: StoredTask, costOf: (unit: st
 }
 
 /** The usage of all attempts of a task since its last retry by hand, in its first `maxUnits` units. */
-export function spentBy({ extras }: Pick<Task, 'extras'>): Amounts | undefined {
-  if (extras?.spent === undefined || extras.usage === undefined) return extras?.spent ?? extras?.usage?.amounts;
-  const sums = new Map(extras.spent);
-  for (const [unit, amount] of extras.usage.amounts)
-    if (sums.has(unit) || sums.size < maxUnits) sums.set(unit, amount + (sums.get(unit) ?? 0));
+export const spentBy = ({ extras }: Pick<Task, 'extras'>): Amounts | undefined => sumOf(extras?.spent, extras?.usage?.amounts);
+
+export function sumOf(first: Amounts | undefined, second: Amounts | undefined): Amounts | undefined {
+  if (first === undefined || second === undefined) return first ?? second;
+  const sums = new Map(first);
+  for (const [unit, amount] of second) if (sums.has(unit) || sums.size < maxUnits) sums.set(unit, amount + (sums.get(unit) ?? 0));
   return sums;
 }
 

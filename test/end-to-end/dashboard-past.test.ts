@@ -2,7 +2,15 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
-import { createClient, createWorker, FatalTaskError, type QuorateClient, type TaskContext, type Worker } from '../../src/client/index.ts';
+import {
+  createClient,
+  createWorker,
+  FatalTaskError,
+  type QuorateClient,
+  type TaskContext,
+  type Worker,
+  WorkerUnavailableError,
+} from '../../src/client/index.ts';
 import { stepsCapability } from '../../src/core/steps.ts';
 import { startBrowser } from '../../tools/browser.ts';
 import { Tab } from './dashboard-tab.ts';
@@ -243,5 +251,22 @@ describe('end to end: past work in the dashboard', function () {
     await tab.go('/tasks/docs', /The history has a gap.*no task docs/);
     await tab.go('/queues/night', /The history has a gap.*Successes0.*The history has a gap/);
     await tab.check('gap', 'light');
+  });
+
+  it('leads from an archived race to its winner, and ends the rest of an account', async () => {
+    const limited = createWorker({ client, agent: { id: 'limited', capabilities: ['slow'], account: 'team' } });
+    const quick = createWorker({ client, agent: { id: 'quick', capabilities: ['quick'] } });
+    await limited.onTask('raced', () => Promise.reject(new WorkerUnavailableError('usage limit', { retryAfterMs: 3_600_000 }))).start();
+    await client.tasks.submit({ id: 'raced', type: 'raced', queue: 'night', race: ['slow', 'quick'] });
+    await tab.go('/agents/limited', 'It rests with account team until');
+    await quick.onTask('raced', (_task, context) => context.attach('won.txt', 'first')).start();
+    await has('tasks/raced', 'archived', true);
+
+    await tab.button('End the rest').click();
+    await tab.sees('limited no longer rests');
+    await tab.go('/tasks/raced', 'won by raced.quick', 'raced.slow', 'Attempt 1');
+
+    expect(await client.agents.get('limited')).not.to.have.property('rest');
+    await Promise.all([limited.drain(), quick.drain()]);
   });
 });

@@ -42,6 +42,24 @@ def test_a_worker_at_a_usage_limit_rests_and_costs_no_attempt() -> None:
         equal(client.wait(task.id).result, 1)
 
 
+def test_a_limit_rests_the_account_until_it_is_woken_and_another_wins_the_race() -> None:
+    limited, other = Worker(name="ours", capabilities=["ours"], account="team"), Worker(capabilities=["theirs"])
+    other.on("raced")(lambda task, ctx: "won")
+
+    @limited.on("raced")
+    def ask(task: Record, ctx: Context) -> None:
+        raise WorkerUnavailableError("usage limit", retry_after=3600)
+
+    client.submit("raced", id="raced", race=["ours", "theirs"])
+    with running(limited):
+        equal(until(lambda: client.request("GET", "/v1/agents/ours").get("rest"))["account"], "team")
+        with running(other):
+            equal(client.wait("raced").winner, "raced.theirs")
+        equal(client.wait("raced.ours").state, "cancelled")
+        client.wake("ours")
+        equal(client.request("GET", "/v1/agents/ours").get("rest"), None)
+
+
 def test_an_attempt_that_hangs_is_stopped_and_counts() -> None:
     worker, begun = waiting_worker("hanging")
     with running(worker):

@@ -8,6 +8,7 @@ import { Attempts, attemptsOf, Files } from '../parts/attempts.tsx';
 import { AgentLink, Card, Command, Facts, GapNote, Heading, Loaded, Pill, Progress, Since, Table, Text } from '../parts/basics.tsx';
 import { Fault } from '../parts/causes.tsx';
 import { TaskFlow } from '../parts/flow.tsx';
+import { Race, useRunners } from '../parts/race.tsx';
 import { clock, cost, counted, date, duration, sentence, spaced } from '../words.ts';
 
 export function TaskPage({ id }: { readonly id: string }) {
@@ -29,17 +30,21 @@ export function TaskPage({ id }: { readonly id: string }) {
 }
 
 function Whole({ task }: { readonly task: Task }) {
-  const { id, error, stack, result, payload, createdIndex } = task;
+  const { id, error, stack, result, payload } = task;
+  const runners = useRunners(task);
+  // A race shows the attempts and the files of its winner.
+  const work = runners.find((runner) => runner.id === task.winner) ?? task;
   // A new file has no event.
-  const { data: past, error: refusal } = useRead(id, () => readPast(id), { on: ['task'], gapMs: 1000, againMs: () => 5000 });
-  const attempts = attemptsOf(task, past);
-  const earlier = past?.ends.filter((end) => end.createdIndex !== createdIndex) ?? [];
+  const { data: past, error: refusal } = useRead(work.id, () => readPast(work.id), { on: ['task'], gapMs: 1000, againMs: () => 5000 });
+  const attempts = attemptsOf(work, past);
+  const earlier = past?.ends.filter((end) => end.createdIndex !== work.createdIndex) ?? [];
   return (
     <>
       <GapNote gaps={past?.gaps} />
       {refusal !== undefined && <p class="remark">Its earlier attempts and its files can't be read: {refusal.message}</p>}
       {past?.isCut && <p class="remark">Only its newest attempts are shown.</p>}
       <Why task={task} />
+      <Race task={task} runners={runners} />
       <TaskFlow id={id} />
       <div class="sides">
         <div>
@@ -53,8 +58,8 @@ function Whole({ task }: { readonly task: Task }) {
               <Fault error={error} stack={stack} />
             </Card>
           )}
-          <Attempts task={task} attempts={attempts} />
-          <Files task={task} past={past} attempts={attempts} />
+          <Attempts task={work} attempts={attempts} />
+          <Files task={work} past={past} attempts={attempts} />
           <Card title="Payload">{(payload ?? '') === '' ? <p class="quiet">None.</p> : <Text value={payload} />}</Card>
           <Changes task={task} />
           {earlier.map((end) => (
@@ -135,6 +140,7 @@ const Details = ({ task }: { readonly task: Task }) => (
         'Attempt timeout': task.attemptTimeoutMs && duration(task.attemptTimeoutMs),
         Priority: task.priority,
         Requires: task.requires.join(', '),
+        Race: task.race?.join(', '),
         Swarm: task.swarm,
         Key: task.key,
         Labels:

@@ -50,6 +50,12 @@ const namesThat =
     return [...earlier, ...names];
   };
 
+function misplacedRace(): never {
+  throw new InvalidArgumentError(
+    'It belongs to the task: `quorate task submit TYPE --race A,B`. Give each worker one of those --capabilities.',
+  );
+}
+
 /** For commander: `usd=2,tokens=1M`. */
 function attemptBudget(text: string): PresetChoice['budget'] {
   const limits = Object.entries(pairs(text)).map(([unit, limit]) => [unit.toLowerCase(), amount(limit)] as const);
@@ -132,6 +138,7 @@ export function addRun(agent: Command, context: Context): void {
       wholeNumber(1, 256),
     );
   withChangeFlags(run)
+    .addOption(new Option('--race <capabilities>').hideHelp().argParser(misplacedRace))
     .option(...operatorFlag)
     .action((args: readonly string[], flags: RunFlags, command: Command) => runAgent(args, flags, command, context));
 }

@@ -128,8 +128,11 @@ async function followed(id: string, session: Session, line: ProgressLine, endMs:
   }
 }
 
+/** A race counts too, because its runners are pending in its place. */
 async function firstPendingRow(batch: string, { http }: Session): Promise<TaskAnswer | undefined> {
-  const [row] = pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { batch, state: 'pending', limit: 1 } })).items;
+  const first = async (state: string): Promise<readonly TaskAnswer[]> =>
+    pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { batch, state, limit: 1 } })).items;
+  const row = (await first('pending'))[0] ?? (await first('blocked')).find(({ runners }) => runners !== undefined);
   // A list doesn't say why no agent takes a task.
   return row && taskSchema.parse(await http.request('GET', taskPath(row.id)));
 }

@@ -139,6 +139,7 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
     reasons: [
       ...gateLines(task.waitsFor),
       ...(task.waitsFor?.some(({ gate }) => gate !== 'agent') === true ? [] : because(task, agents, nowMs)),
+      ...(task.winner === undefined ? [] : [`its runner ${task.winner} has won the race`]),
       ...silenceOf(agents.holder),
       ...placeInLine(task),
       ...successorsOf(task),
@@ -203,8 +204,9 @@ function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
   }
 }
 
-function cancellationOf({ id, history }: TaskAnswer): string[] {
+function cancellationOf({ id, history, parent }: TaskAnswer): string[] {
   const { reason, note } = history?.at(-1) ?? {};
+  if (history?.slice(-2).some((step) => step.reason === 'race_lost') === true) return [`another child of ${parent} has won the race`];
   if (reason === 'rejected') return [`a person rejected it; \`quorate task retry ${taskArgument(id)}\` asks again`];
   if (reason !== 'predecessor_failed') return [];
   return [`its predecessor ${note} failed, and it was to be cancelled then; retry ${note} first, and then ${id}`];
@@ -220,7 +222,8 @@ const lossReasons = new Map<unknown, string>([
 ]);
 
 /** A lost attempt has no error, and any error of the task is that of an earlier one. */
-function endOf({ history }: TaskAnswer): string {
+function endOf({ history, race }: TaskAnswer): string {
+  if (race !== undefined) return 'its race has no winner';
   const loss = lossReasons.get(history?.at(-1)?.reason);
   if (loss === undefined) return 'all attempts failed, or the last error was not retryable';
   return `its last attempt was lost, perhaps after it had effects: ${loss}`;

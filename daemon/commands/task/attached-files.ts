@@ -13,6 +13,7 @@ import { visible } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { withTask } from '../../cli/short-ids.ts';
 import { noteGaps } from './output.ts';
+import { followRace } from './race.ts';
 
 const filesSchema = pickFields(taskHistoryAnswer, 'files', 'attempts', 'gaps');
 
@@ -27,8 +28,8 @@ export function addFile(task: Command, context: Context): void {
     .addHelpText('after', example('quorate task file fix-7 report.pdf > report.pdf'))
     .action((given: string, name: string | undefined, { attempt }: { readonly attempt?: number }, command: Command) => {
       const session = openSession(command, context);
-      return withTask(given, 'reads', session, (id) =>
-        name === undefined ? list(id, attempt, session) : write(id, name, attempt, session),
+      return withTask(given, 'reads', session, async (id) =>
+        name === undefined ? list(await followRace(id, session), attempt, session) : write(id, name, attempt, session),
       );
     });
 }

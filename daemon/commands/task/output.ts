@@ -10,6 +10,7 @@ import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
+import { followRace } from './race.ts';
 
 const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text', 'earlier', 'earlierRuns', 'gaps').loose();
 type Output = z.infer<typeof outputSchema>;
@@ -54,6 +55,7 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
           else if (!follow) printer.value(output, () => '');
           else if (isLast || output.text !== '') printer.event(output, () => '');
           if (isLast && isEmpty && printer.format === 'table') printer.note(`task ${id} is ${output.state}, and no node has output of it`);
+          if (last === undefined && output.fence === 0) await followRace(id, session);
           if (last === undefined) noteGaps(printer, output.gaps);
           if (isLast) return;
           last = output;

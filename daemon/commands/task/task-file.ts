@@ -38,6 +38,7 @@ const readings: ReadonlyMap<string, Reading> = new Map([
   ...['id', 'type', 'queue', 'swarm'].map((field) => [field, like((name) => name.trim())] as const),
   ...durations.map((name) => [`${name}Ms`, like(duration)] as const),
   ['requires', names],
+  ['race', names],
   ['after', names],
   ['labels', labels],
   ['priority', like(wholeIn)],

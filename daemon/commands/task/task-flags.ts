@@ -30,6 +30,7 @@ export const attemptTimeout = durationFrom('100ms', '365d');
 export const withTaskFlags = (command: Command): Command =>
   command
     .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
+    .option('--race <capabilities>', 'give it to one agent of each, such as claude,codex; the first success wins', list)
     .option('--swarm <swarm>', 'swarm whose agents may take it')
     .option('--payload <json>', 'JSON as text, @file, or - for stdin')
     .option('--title <text>', 'a line about it for people')

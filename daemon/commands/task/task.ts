@@ -260,6 +260,8 @@ function placeOf(task: TaskAnswer): string[] {
     ['after', after && `${few(after)}; after a failure: ${afterFailure}`],
     ['blocks', blocks && few(blocks)],
     ['parent', task.parent],
+    ['race', task.race?.join(', ')],
+    ['runners', task.runners?.join(', ')],
     ['budget', task.budget && `${pairsText(task.budget)}; spent with its children: ${pairsText(task.charged) ?? 'nothing'}`],
     ['approval', task.approval],
     ['key', inOrder === true ? `${key}, in order` : key],
@@ -267,7 +269,10 @@ function placeOf(task: TaskAnswer): string[] {
     ['traceparent', task.traceparent],
     ['baggage', task.baggage],
     ['usage', pairsText(task.usage)],
-    ['all attempts', pairsText(task.spent) === pairsText(task.usage) ? undefined : pairsText(task.spent)],
+    [
+      task.race === undefined ? 'all attempts' : 'all runners',
+      pairsText(task.spent) === pairsText(task.usage) ? undefined : pairsText(task.spent),
+    ],
     ['archived', task.archived && `it ended at ${task.endedAt}`],
   ]);
 }
@@ -334,9 +339,10 @@ async function ended(id: string, { http, settings: { consistency } }: Pick<Sessi
   return answer;
 }
 
-function describe({ id, type, state, attempt, agent, progress, note, result, error, stack }: TaskAnswer): string {
+function describe({ id, type, state, attempt, agent, winner, progress, note, result, error, stack }: TaskAnswer): string {
   const facts = [
     `task ${id}  ${type}  ${state}  attempt ${attempt}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
+    ...(winner === undefined ? [] : [`winner  ${winner}`]),
     ...(typeof progress === 'number' ? [`progress ${progress}`] : []),
     ...(typeof note === 'string' ? [`note    ${JSON.stringify(note)}`] : []),
     ...(result === undefined || result === null ? [] : [`result  ${JSON.stringify(result)}`]),

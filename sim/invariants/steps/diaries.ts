@@ -31,7 +31,7 @@ interface Tie {
 export class Diary {
   readonly id: TaskId;
   readonly options: TaskOptions;
-  readonly tie: Tie | undefined;
+  tie: Tie | undefined;
   /** Its newest event. */
   last: TaskEvent;
   steps: readonly NotedStep[] = [];
@@ -39,6 +39,8 @@ export class Diary {
   wait: (CommandOf<'WaitTask'> & { readonly untilTs: number }) | undefined;
   checkpoint: (CommandOf<'SaveCheckpoint'> & { readonly stepsBefore: number }) | undefined;
   children: readonly Diary[] = [];
+  /** Those of its children that the cluster has made for its race. They stay after its success. */
+  runners: readonly Diary[] = [];
   firstEnd: { readonly state: TaskState; readonly number: number } | undefined;
   /** Why it has to be cancelled. */
   dismissal: string | undefined;
@@ -108,6 +110,8 @@ export class Diaries {
   /** Unfinished tasks. */
   readonly live = new Set<Diary>();
   readonly #all = new Map<string, Diary>();
+  /** The runners of the race whose event comes next. */
+  readonly #newRunners: Diary[] = [];
   #ends = 0;
 
   of(id: string): Diary | undefined {
@@ -149,6 +153,8 @@ export class Diaries {
     diary.last = event;
     if (event.state === 'assigned') diary.used.clear();
     if (event.reason === 'woken') wake(diary);
+    if (event.reason === 'racing') beginRace(diary, this.#newRunners.splice(0));
+    if (event.reason === 'won') dismiss(diary.runners, 'race_lost');
     if (isTerminal(event.state)) this.#end(diary, event.state);
     else this.live.add(diary);
     return diary;
@@ -163,6 +169,7 @@ export class Diaries {
     const tie = command.op === 'SpawnTasks' ? parent && { parent, spawn: command.name, isDetached: command.detached } : undefined;
     const diary = new Diary(event, options, tie);
     if (parent !== undefined) parent.children = [...parent.children, diary];
+    if (command.op === 'Tick') this.#newRunners.push(diary);
     this.#all.set(diary.id, diary);
     return diary;
   }
@@ -181,6 +188,11 @@ export const stepOf = (write: CommandOf<'SaveStep' | 'SpawnTasks'>): NotedStep =
     ? { name: write.name, kind: 'run', value: write.value, error: write.error, write }
     : { name: write.name, kind: 'spawn', value: JSON.stringify(write.tasks.map(({ task }) => task)), error: undefined, write };
 
+function beginRace(race: Diary, runners: readonly Diary[]): void {
+  race.children = race.runners = runners;
+  for (const runner of runners) [runner.tie, runner.payer] = [{ parent: race, spawn: 'race', isDetached: false }, race.payer];
+}
+
 function wake(diary: Diary): void {
   const { wait: write, outcome: value = 'null', signal, joined } = diary;
   if (write === undefined) return;
@@ -197,7 +209,8 @@ function rewind(diary: Diary, from: string | undefined): void {
   const forgotten = children.filter(({ tie }) => steps.slice(count).some(({ name }) => name === tie?.spawn));
   dismiss(forgotten, 'step_forgotten');
   diary.steps = steps.slice(0, count);
-  diary.children = children.filter((child) => !forgotten.includes(child));
+  diary.children = children.filter((child) => !forgotten.includes(child) && !diary.runners.includes(child));
+  diary.runners = [];
   diary.attemptsBefore = 0;
   if (from !== undefined) diary.rewinds++;
   if (checkpoint !== undefined && checkpoint.stepsBefore > count) diary.checkpoint = undefined;

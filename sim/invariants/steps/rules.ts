@@ -2,7 +2,7 @@ import { stepsCapability } from '../../../src/core/steps.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { Logbook } from '../../../src/tasks/logbook.ts';
-import { dismissals, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
+import { dismissals, isTerminal, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
 import { differenceOf } from '../difference.ts';
 import { type Diary, endsText, type NotedStep, stepOf, type TaskEvent, type Write } from './diaries.ts';
@@ -94,6 +94,8 @@ const oneOutcomePerWait: StepRule = {
     hold(isMet, 'one-outcome-per-wait', () => `${id} goes on (${reason}), although it has no wait with an outcome`);
   },
   onState(diary, task) {
+    // No handler has asked for the wait of a race. `racesEndRightly` checks it.
+    if (diary.runners.length > 0) return;
     const logbook = logbookOf(task);
     const summaryOf = ({ wait, inbox }: Diary | Logbook) => ({ wait: wait?.name, inbox: inbox.map(({ name, value }) => [name, value]) });
     same('one-outcome-per-wait', diary.id, summaryOf(logbook), summaryOf(diary));
@@ -161,6 +163,37 @@ const oneWinnerPerRace: StepRule = {
   },
 };
 
+/**
+ * No agent holds a task with `race`. It gets a runner for each capability, and ends with the first of them that
+ * succeeds, or with the last that fails (docs/guide/work.md, "Races").
+ */
+const racesEndRightly: StepRule = {
+  onEvent({ id, options, runners }, { state }, { tasks }) {
+    if (options.race === undefined) return;
+    hold(state !== 'assigned', 'races-end-rightly', () => `an agent gets the race ${id} itself`);
+    const winner = runners.find(({ last }) => last.state === 'succeeded');
+    const hasFailed = winner === undefined && runners.every(({ last }) => isTerminal(last.state));
+    if (state === 'dead') hold(hasFailed, 'races-end-rightly', () => `${id} dies before all its runners have failed`);
+    const race = tasks.get(id);
+    if (state !== 'succeeded' || race === undefined) return;
+    const { result } = (winner && tasks.get(winner.id)) ?? race;
+    same('races-end-rightly', `the winner of ${id}`, [race.extras?.winner, race.result], [winner?.id ?? 'a runner', result]);
+  },
+  onState({ id, options, runners, last }, task, state) {
+    if (options.race === undefined || isTerminal(last.state)) return;
+    const name = 'races-end-rightly';
+    if (last.state === 'pending') hold((state.nextDueTs() ?? Infinity) <= task.notBeforeTs, name, () => `no Tick begins the race ${id}`);
+    if (runners.length === 0) return;
+    const states = runners.map((runner) => runner.last.state);
+    hold(!states.includes('succeeded') && !states.every(isTerminal), name, () => `${id} goes on, with runners that are ${states.join()}`);
+    for (const [at, capability] of options.race.entries()) {
+      const runner = runners[at];
+      const isRight = runner !== undefined && state.tasks.get(runner.id)?.requires.includes(capability) !== false;
+      hold(isRight, name, () => `${id} has no runner for ${capability}`);
+    }
+  },
+};
+
 /** A budget counts all attempts of its task and of its descendants. Once it is used up, none of them starts. */
 const withinTaskBudget: StepRule = {
   onEvent({ id, payer, isOverBudget }, { state }) {
@@ -182,5 +215,6 @@ export const stepRules: readonly StepRule[] = [
   childrenMatchSteps,
   begunWorkCanEnd,
   oneWinnerPerRace,
+  racesEndRightly,
   withinTaskBudget,
 ];

@@ -65,7 +65,7 @@ function checkQuery(registry: Registry, agents: readonly Agent[], random: Random
 }
 
 function checkPending({ tasks, ts }: ClusterState, agents: readonly Agent[]): void {
-  const pending = [...tasks].filter(({ state }) => state === 'pending');
+  const pending = [...tasks].filter(({ state, extras }) => state === 'pending' && extras?.race === undefined);
   const times = pending.map(({ notBeforeTs }) => notBeforeTs).filter((dueTs) => dueTs > ts);
   same('nextDueTs', tasks.pending.nextDueTs() ?? Infinity, Math.min(...times));
   same('questions', idsOf(tasks.pending.questions()), idsOf(pending.filter(({ requires }) => requires.includes('person'))));

@@ -2,7 +2,6 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { requestParts } from '../../contract/requests/parts.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
-import { codeOf } from '../../core/errors.ts';
 import { isTaskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { compact } from '../../core/object-of.ts';
@@ -10,7 +9,7 @@ import type { NodeService } from '../../node/service.ts';
 import { maxNameLength } from '../../state/bounds.ts';
 import type { Scope } from '../../state/tokens.ts';
 import { ordinalOf, type Task } from '../../tasks/task.ts';
-import { findTask } from '../find-task.ts';
+import { findTask, unlessUnknown } from '../find-task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { submissionFor, withContext } from '../submitting.ts';
 import { fitting } from '../views.ts';
@@ -85,10 +84,6 @@ const listParams = z.object({
 
 export const noPushes = (): A2aError =>
   new A2aError('PUSH_NOTIFICATION_NOT_SUPPORTED', 'this agent sends no push notifications; use GetTask');
-
-function unlessUnknown(error: unknown): undefined {
-  if (codeOf(error) !== 'unknown_task') throw error;
-}
 
 async function taskNamed(node: NodeService, id: string, by: string | undefined): Promise<Task> {
   const task = isTaskId(id) ? (await findTask(node, id, { by }).catch(unlessUnknown))?.task : undefined;

@@ -5,6 +5,7 @@ import { stepsCapability } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isTerminal, type Task } from '../../tasks/task.ts';
 import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
+import { keptRunner } from '../races.ts';
 import { changeOf, type FoundChange } from './find-change.ts';
 
 export function changeView(node: NodeService, found: FoundChange): ChangeAnswer {
@@ -30,7 +31,8 @@ export function changeView(node: NodeService, found: FoundChange): ChangeAnswer 
 }
 
 /** The change of a row, if it has one. A change saves steps, so other tasks cost no read of the history. */
-export async function changeOfRow(node: NodeService, task: Task, bounds: ReadBounds): Promise<ChangeSummary | undefined> {
+export async function changeOfRow(node: NodeService, row: Task, bounds: ReadBounds): Promise<ChangeSummary | undefined> {
+  const task = (await keptRunner(node, row.extras?.winner, bounds)) ?? row;
   if (!isTerminal(task.state) || !task.requires.includes(stepsCapability)) return undefined;
   const found = await changeOf(task, new TaskRecords(node, bounds));
   return found && changeSummary.parse(changeView(node, found));

@@ -4,9 +4,9 @@ import type { NodeService } from '../../node/service.ts';
 import type { RecordOf } from '../../tasks/history-records.ts';
 import { historyModeOf } from '../../tasks/keeping.ts';
 import { isTerminal, type Task } from '../../tasks/task.ts';
-import { findTask } from '../find-task.ts';
 import { readFile } from '../past/read-file.ts';
 import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
+import { findWork, refuseRace } from '../races.ts';
 
 /** The change with which a task has ended. */
 export interface FoundChange {
@@ -27,9 +27,10 @@ const maxFactsBytes = 64 * 1024;
 
 /** @throws QuorateError that says why the task has no change. */
 export async function findChange(node: NodeService, id: string, bounds: ReadBounds): Promise<FoundChange> {
-  const { task } = await findTask(node, id, bounds);
+  const { task } = await findWork(node, id, bounds);
   const { state, queue } = task;
   if (!isTerminal(state)) throw new QuorateError(failure('wrong_state', `task ${id} has not ended yet: it is ${state}`, { state }));
+  refuseRace(task);
   const records = new TaskRecords(node, bounds);
   const found = await changeOf(task, records);
   if (found !== undefined) return found;

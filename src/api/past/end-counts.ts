@@ -6,6 +6,7 @@ import { spentBy } from '../../tasks/usage.ts';
 import { amountsView } from '../views.ts';
 
 interface Grouping {
+  readonly batch?: string | undefined;
   readonly by?: string | undefined;
   readonly stepMs?: number | undefined;
   readonly since?: number | undefined;
@@ -24,7 +25,6 @@ class Sums {
     if (task.assignedTs !== undefined) counts.ran++;
     counts.waitedMs += waitedMsOf(task) ?? 0;
     counts.durationMs += durationMsOf(task) ?? 0;
-    this.addUsage(task);
   }
 
   addUsage(task: Task): void {
@@ -54,6 +54,7 @@ export class EndCounts {
 
   add(task: Task, ts: number): void {
     for (const sums of this.#sumsOf(task, ts)) sums.add(task);
+    this.addUsage(task, ts);
     if (task.state !== 'dead' && task.state !== 'expired') return;
     const cause = causeOf(task.error, task.history.at(-1)?.reason ?? task.state);
     const known = this.#causes.get(cause);
@@ -62,6 +63,8 @@ export class EndCounts {
   }
 
   addUsage(task: Task, ts: number): void {
+    // The runners of a race have its usage, and only a filter by batch leaves them out.
+    if (task.extras?.race !== undefined && this.#grouping.batch === undefined) return;
     for (const sums of this.#sumsOf(task, ts)) sums.addUsage(task);
   }
 

@@ -4,9 +4,9 @@ import { bytesType, emptyBytes } from '../../core/bytes.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import { fileBounds } from '../../state/bounds.ts';
-import { findTask } from '../find-task.ts';
 import { readFile, digestOfFile } from '../past/read-file.ts';
 import { TaskRecords } from '../past/task-records.ts';
+import { findWork, refuseRace } from '../races.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 
 export const taskFileRoutes = (node: NodeService): Route[] => [
@@ -41,7 +41,8 @@ export const taskFileRoutes = (node: NodeService): Route[] => [
     answers: { 200: bytesType },
     handle: async ({ params: { id, name }, query, by, read, signal, turn }) => {
       await read(query.consistency);
-      const { task } = await findTask(node, id, { signal, by });
+      const { task } = await findWork(node, id, { signal, by });
+      refuseRace(task);
       const records = new TaskRecords(node, { signal, by, turn });
       const body = await readFile(records, task, name, await records.fenceOf(task, query));
       // No name has a character that needs an escape.

@@ -7,8 +7,8 @@ import type { HistoryRecord } from '../../tasks/history-records.ts';
 import { isHeld, type Task } from '../../tasks/task.ts';
 import { AttemptOutput } from '../../wire/attempt-output.ts';
 import { offsetAfter, type OutputPiece, textOfPiece } from '../../wire/output.ts';
-import { findTask } from '../find-task.ts';
 import { TaskRecords } from '../past/task-records.ts';
+import { findWork } from '../races.ts';
 import { route, type Route } from '../route.ts';
 
 /** A read's questions, enough for all that nodes may have. An agent that goes on writing must not prolong it. */
@@ -25,7 +25,7 @@ export const taskOutputRoute = (node: NodeService): Route =>
     answers: { 200: outputAnswer },
     handle: async ({ params: { id }, query, by, read, signal, keep, turn }) => {
       await read(query.consistency);
-      const { task, isArchived } = await findTask(node, id, { signal, by });
+      const { task, isArchived } = await findWork(node, id, { signal, by });
       // Read before the output: a client that sees the end of a task must also get its last words.
       const { state, fence: newest } = task;
       const records = new TaskRecords(node, { signal, by, turn });

@@ -34,10 +34,11 @@ import { isFailure, isWaiting, ordinalOf, type Task } from '../../tasks/task.ts'
 import { lacksAssignment } from '../callers.ts';
 import { findTask } from '../find-task.ts';
 import { gapsView } from '../history-views.ts';
+import { archivedUsage } from '../races.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
-import { fitting, taskView, weightOfTask } from '../views.ts';
+import { amountsView, fitting, taskView, weightOfTask } from '../views.ts';
 import { taskFileRoutes } from './task-files.ts';
 import { taskOutputRoute } from './task-output.ts';
 
@@ -110,7 +111,9 @@ export const taskRoutes = (node: NodeService): Route[] => [
         await read(consistency);
       }
       const { task, isArchived, gaps } = await findTask(node, id, { signal, by });
-      return { body: isArchived ? { ...taskView(node, task), archived: true, gaps: gapsView(gaps) } : wholeTaskView(node, task) };
+      if (!isArchived) return { body: wholeTaskView(node, task) };
+      const spent = await archivedUsage(node, task, { signal, by });
+      return { body: { ...taskView(node, task), spent: spent && amountsView(spent), archived: true, gaps: gapsView(gaps) } };
     },
   }),
   route({

@@ -42,6 +42,9 @@ export const taskAnswerFields = {
   key: text.optional(),
   inOrder: z.boolean().optional(),
   parent: text.optional().describe('the task that has spawned it'),
+  race: z.array(text).optional(),
+  runners: z.array(text).optional().describe('the tasks that run its race, in the order of the capabilities'),
+  winner: text.optional().describe('the runner whose result, output and files it has'),
   attemptsBefore: z.int().optional().describe("set once it has saved a step: attempts before that don't count towards maxAttempts"),
   budget: z.record(text, z.number()).optional(),
   charged: z
@@ -52,7 +55,7 @@ export const taskAnswerFields = {
   traceparent: text.optional(),
   baggage: text.optional(),
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
-  spent: z.record(text, z.number()).optional().describe('usage of all its attempts since the last retry by hand'),
+  spent: z.record(text, z.number()).optional().describe('usage of all its attempts or runners since the last retry by hand'),
   waitsFor: z.array(closedGateAnswer).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
   blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),
   failedBefore: z.array(text).optional().describe('the failed predecessors that it waits for; not in lists'),

@@ -17,6 +17,7 @@ import {
   maxProgress,
   maxProgressNoteLength,
   maxRestMs,
+  raceBounds,
   maxStackLength,
   taskLabels,
   traceparentPattern,
@@ -24,6 +25,7 @@ import {
 } from '../../state/bounds.ts';
 import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
 import { maxUnits } from '../../tasks/limits.ts';
+import { areDistinct } from '../../state/work-fields.ts';
 import { restScopes } from '../../tasks/resting.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { maxOutputOffset } from '../../wire/output.ts';
@@ -36,6 +38,8 @@ export const taskLabelsBody = recordOf(taskLabels.most, 'labels', z.string().min
 export const amountsBody = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.number().min(0).max(maxAmount));
 const usage = amountsBody.optional().describe('totals of this attempt so far, by unit');
 export const taskParams = z.strictObject({ id: taskName });
+
+const raceRule = `must be ${raceBounds.minRunners} to ${raceBounds.maxRunners} different capabilities`;
 
 export const taskBody = z.strictObject({
   id: taskName.optional(),
@@ -77,6 +81,13 @@ export const taskBody = z.strictObject({
   afterFailure: z.enum(['wait', 'cancel', 'run']).optional().describe('what to do if one of them fails; by default wait'),
   approval: z.enum(['person', 'vote']).optional(),
   budget: amountsBody.optional().describe('at this usage of the task, its retries and its children, all of them wait for a person'),
+  race: z
+    .array(tag)
+    .min(raceBounds.minRunners, raceRule)
+    .max(raceBounds.maxRunners, raceRule)
+    .refine(areDistinct, raceRule)
+    .optional()
+    .describe('capabilities: an agent of each gets a copy of the task, and the first success is its result'),
   key: z.string().min(1).max(maxNameLength).optional().describe('of the tasks of a queue with one key, one runs at a time'),
   inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
   correlation: z.string().min(1).max(maxNameLength).optional(),

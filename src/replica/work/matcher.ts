@@ -152,8 +152,8 @@ export class Matcher {
         for (const one of commandsIn(command)) {
           if (one.op !== 'SubmitTask' || coming.has(one.task) || state.tasks.get(one.task) !== undefined) continue;
           const queue = state.queues.get(one.queue ?? routeOf(state, one).queue);
-          const { key, after, approval } = one.options ?? {};
-          if (queue === undefined || approval !== undefined) continue;
+          const { key, after, approval, race } = one.options ?? {};
+          if (queue === undefined || (approval ?? race) !== undefined) continue;
           if ((key ?? after) !== undefined || roomIn(state, queue, ts) < Infinity) this.#gatedAt = index;
           if (state.index >= this.#gatedAt) coming.set(one.task, maker.make(one, queue));
         }

@@ -1,6 +1,7 @@
 import { defined } from '../../core/assert.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { type CommandOutcome, type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { raceOf } from '../../tasks/races.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { purgeAfterEnds, succeed } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
@@ -74,7 +75,7 @@ function completable(machine: Machine, { task: id, fence, result }: Report): Sto
     case 'assigned':
     case 'running':
     case 'cancelling':
-      if (!mayEndWith(machine, task, result.length))
+      if (!mayEndWith(machine, task, result.length) || !mayEndWith(machine, raceOf(machine, task) ?? task, result.length))
         return refused('overloaded', 'the results that unfinished tasks wait for fill the room they have');
       return task;
     case 'succeeded':

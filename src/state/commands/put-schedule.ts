@@ -1,11 +1,11 @@
 import { versionWith } from '../../core/state-rules.ts';
 import { ruleTargets } from '../../tasks/rule.ts';
 import { defaultQueue } from '../../tasks/task.ts';
-import { swarmConflict, timeConflict } from '../admission.ts';
+import { raceConflict, swarmConflict, timeConflict } from '../admission.ts';
 import { command } from '../command.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { type CommandOutcome, done, type Machine, refused, unknownQueue } from '../machine.ts';
-import { scheduleFields } from '../schedules.ts';
+import { scheduleFields, taskOfDate } from '../schedules.ts';
 import type { Submission } from '../work-fields.ts';
 
 /** Creates or replaces a schedule. The node that takes the request has computed its next date. */
@@ -33,6 +33,11 @@ export const putSchedule = command({
     const conflict =
       version < versionWith.checkedSchedules || task === undefined ? undefined : (conflictOf(machine, task) ?? timeConflict(machine, task));
     if (conflict !== undefined) return conflict;
+    if (task?.options?.race !== undefined) {
+      if (schedule.overlap === 'queue') return refused('invalid_argument', "a race can't wait in line; choose the overlap skip");
+      const flaw = raceConflict({ ...task, task: taskOfDate(`{${schedule.name}}`, 0) });
+      if (flaw !== undefined) return flaw;
+    }
     // A script that sets the same dates again and again must not skip one that is due.
     const nextTs = before?.cron === schedule.cron && before.tz === schedule.tz ? before.nextTs : schedule.nextTs;
     schedules.set(schedule.name, { ...schedule, nextTs, lastTask: before?.lastTask, paused: before?.paused ?? false });

@@ -4,6 +4,7 @@ import { dismiss } from '../../tasks/children.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
 import { type Logbook, rewound, stepNamed } from '../../tasks/logbook.ts';
 import { passedOn } from '../../tasks/passing.ts';
+import { raceOf } from '../../tasks/races.ts';
 import { signatureWith } from '../../tasks/signature.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { isFailure, logbookOf } from '../../tasks/task.ts';
@@ -37,7 +38,8 @@ export const retryTask = command({
     if (refusal !== undefined) return refusal;
     if (from !== undefined && stepNamed(logbookOf(task), from) === undefined)
       return refused('not_found', `task ${id} has saved no step ${from}; quorate task steps lists them`);
-    const logbook = task.extras?.logbook && logbookForRetry(task.extras.logbook, from);
+    // A race gets new runners.
+    const logbook = task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from) : undefined;
     dismiss(machine, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
@@ -49,6 +51,7 @@ export const retryTask = command({
       usage: machine.version < versionWith.history ? task.extras.usage : undefined,
       spent: undefined,
       logbook,
+      runners: undefined,
       attemptsBefore: task.extras.attemptsBefore && 0,
       dismissal: undefined,
       parent: task.extras.parent?.payer === undefined ? task.extras.parent : { ...task.extras.parent, payer: tasks.payerOf(task)?.id },
@@ -98,6 +101,12 @@ const retriedEdges = 1.25;
 /** A full queue or cluster is none: what fills them may wait for this task. */
 function obstacleOf({ tasks, queues, limits, version }: Machine, task: StoredTask): CommandOutcome | undefined {
   if (!queues.has(task.queue)) return unknownQueue(task.queue);
+  // Its result would go nowhere, and a retry of all dead tasks would run it beside the new runners of its race.
+  const race = raceOf({ tasks }, task);
+  if (race !== undefined)
+    return refused('wrong_state', `the task is a runner of ${race.id}; retry that race if it has failed, or rerun this task`, {
+      state: task.state,
+    });
   // Otherwise half of its successors would be cancelled, and half would wait.
   if (tasks.graph.isDue(task)) return refused('overloaded', 'the end of the task has yet to reach all its successors; try again');
   // Ended tasks may have many times as many names as the graph has room for.

@@ -27,6 +27,7 @@ export const signalTask = command({
     const task = tasks.record(signal.task);
     if (task === undefined) return unknownTask(signal.task);
     if (isTerminal(task.state)) return wrongState(task);
+    if (task.extras?.race !== undefined) return refused('invalid_argument', `task ${task.id} is a race; send the signal to its runners`);
     const before = logbookOf(task);
     const logbook = amended(before, { inbox: [...before.inbox, { name: signal.name, value: signal.value, ts }] });
     // The awaited signal always gets through, whatever others have filled the inbox.

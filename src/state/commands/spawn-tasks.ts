@@ -1,4 +1,5 @@
 import { stepLimits } from '../../core/steps.ts';
+import { withAncestors, linkTo } from '../../tasks/children.ts';
 import { amended, type SavedStep, stepNamed } from '../../tasks/logbook.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { emitStep } from '../../tasks/task-machine.ts';
@@ -46,11 +47,7 @@ export const spawnTasks = command({
     const step: SavedStep = { name: spawn, kind: 'spawn', value, error: undefined, fence, startedTs: machine.ts, endedTs: machine.ts };
     const children = [...logbook.children, ...tasks.map(({ task: id }) => ({ id, spawn }))];
     const next = amended(logbook, { steps: [...logbook.steps, step], children });
-    const link = {
-      id: parent.id,
-      level: given.detached ? 0 : (parent.extras?.parent?.level ?? 0) + 1,
-      payer: machine.tasks.payerOf(parent)?.id,
-    };
+    const link = { ...linkTo(machine, parent), ...(given.detached && { level: 0, batch: undefined }) };
     const added =
       excessOfFamily(machine, parent, link, tasks.length) ??
       flawOfChildren(machine, parent, link, tasks) ??
@@ -90,7 +87,7 @@ function flawOfChildren(
   children: readonly Submission[],
 ): CommandOutcome | undefined {
   const ids = new Set<string>();
-  const ancestors = link.level === 0 ? [] : lineOf(machine, parent);
+  const ancestors = link.level === 0 ? [] : withAncestors(machine, parent);
   for (const { task: id, options: { budget, key, inOrder, after } = {} } of children) {
     const isTaken =
       (machine.tasks.get(id) ?? machine.tasks.purged(id) ?? logbookOf(parent).children.find((child) => child.id === id)) !== undefined;
@@ -103,11 +100,4 @@ function flawOfChildren(
       return refused('invalid_argument', `a child and task ${awaited.id} would wait for each other, by after or by a key with inOrder`);
   }
   return undefined;
-}
-
-/** The task, and the ancestors that may wait for it. */
-function lineOf(machine: Machine, task: StoredTask): readonly StoredTask[] {
-  const link = task.extras?.parent;
-  const parent = link === undefined || link.level === 0 ? undefined : machine.tasks.predecessor(task, link.id);
-  return parent === undefined ? [task] : [task, ...lineOf(machine, parent)];
 }

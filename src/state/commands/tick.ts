@@ -9,6 +9,7 @@ import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { timeOut } from '../failing.ts';
 import { expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
+import { beginRaces } from '../racing.ts';
 import { expireBatches } from '../row-rules.ts';
 
 /**
@@ -36,6 +37,7 @@ export const tick = command({
       moved += movesOfEnd(machine, task) - 1;
     }
     passOnEnds(machine, limits.maxMovesPerTick);
+    beginRaces(machine);
     if (machine.version >= versionWith.backlogForTicks) purgeExcess(machine, limits.maxMovesPerTick);
     let dropped = 0;
     for (const task of dueForRemoval(machine, ts)) {

@@ -178,6 +178,7 @@ function optionsText(options: TaskOptions = {}): string {
     attemptTimeoutMs,
     batch: options.batch,
     budget: options.budget,
+    race: options.race,
   });
 }
 
@@ -235,19 +236,34 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   resets: fields.maybe(asNumber),
 });
 
-/** Null for a task without steps, parent or charges. */
-function writeFamily({ attemptsBefore, wokenTs, parent, dismissal, charged }: TaskExtras): SnapshotRecord | null {
-  const link = parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null];
-  const fields = trimmed([attemptsBefore ?? null, wokenTs ?? null, link, dismissal ?? null, charged === undefined ? null : [...charged]]);
+/** Null for a task without steps, parent, charges or runners. */
+function writeFamily({ attemptsBefore, wokenTs, parent, dismissal, charged, runners, winner }: TaskExtras): SnapshotRecord | null {
+  const link = parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null, parent.batch ?? null];
+  const fields = trimmed([
+    attemptsBefore ?? null,
+    wokenTs ?? null,
+    link,
+    dismissal ?? null,
+    charged === undefined ? null : [...charged],
+    runners ?? null,
+    winner ?? null,
+  ]);
   return fields.length === 0 ? null : fields;
 }
 
 const readFamily = (fields: RecordFields): TaskExtras => ({
   attemptsBefore: fields.maybe(asNumber),
   wokenTs: fields.maybe(asNumber),
-  parent: fields.within((link) => ({ id: taskId(link.text()), level: link.number(), payer: link.maybe(() => taskId(link.text())) })),
+  parent: fields.within((link) => ({
+    id: taskId(link.text()),
+    level: link.number(),
+    payer: link.maybe(() => taskId(link.text())),
+    batch: link.maybe(asText),
+  })),
   dismissal: fields.maybe(() => fields.word(dismissals)),
   charged: fields.maybe(asAmounts),
+  runners: fields.maybe(() => fields.texts().map(taskId)),
+  winner: fields.maybe(() => taskId(fields.text())),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -10,6 +10,7 @@ import type { GateTables, QueueGate, TaskGate } from './gate.ts';
 import { keyGate } from './key.ts';
 import { outageGate } from './outage.ts';
 import { pausedGate } from './paused.ts';
+import { raceGate } from './race.ts';
 import { rateGate } from './rate.ts';
 import { runningGate } from './running.ts';
 import { taskBudgetGate } from './task-budget.ts';
@@ -17,7 +18,7 @@ import { timeGate } from './time.ts';
 import { waitGate } from './wait.ts';
 
 // A new gate is a file and a name in one of these lists.
-export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, waitGate, taskBudgetGate, timeGate, keyGate, batchGate];
+export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, waitGate, taskBudgetGate, timeGate, keyGate, batchGate, raceGate];
 export const queueGates: readonly QueueGate[] = [pausedGate, runningGate, rateGate, budgetGate, outageGate];
 
 export type GateName = TaskGate['name'] | QueueGate['name'] | 'agent';

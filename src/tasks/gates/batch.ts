@@ -1,12 +1,13 @@
 import { taskArgument } from '../../core/ids.ts';
+import { owningBatchOf } from '../task.ts';
 import type { TaskGate } from './gate.ts';
 
 /** Closed while the task's batch is paused. */
 export const batchGate: TaskGate = {
   name: 'batch',
-  isClosed: ({ batches }, { extras }) => batches.get(extras?.batch)?.isPaused === true,
-  why: (_tables, { extras: { batch = '' } = {} }) => ({
-    detail: `batch ${batch} is paused`,
-    next: `quorate batch resume ${taskArgument(batch)}`,
+  isClosed: ({ batches }, task) => batches.get(owningBatchOf(task))?.isPaused === true,
+  why: (_tables, task) => ({
+    detail: `batch ${owningBatchOf(task)} is paused`,
+    next: `quorate batch resume ${taskArgument(owningBatchOf(task) ?? '')}`,
   }),
 };

@@ -38,7 +38,7 @@ export function queueReasonsOf({ tasks }: GateTables, queue: Queue, ts: number):
  * work is known only to the leader.
  */
 export function agentReasonOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
-  if (!isWaiting(task.state)) return [];
+  if (!isWaiting(task.state) || task.extras?.race !== undefined) return [];
   const counts = new Map<string, number>();
   let able = 0;
   for (const id of tables.registry.able(task.requires, task.swarm)) {

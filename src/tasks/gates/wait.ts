@@ -1,15 +1,18 @@
 import { defined } from '../../core/assert.ts';
 import { taskArgument } from '../../core/ids.ts';
+import { withoutSteps } from '../../core/steps.ts';
+import { maxTakerLookups } from '../limits.ts';
 import { joinedChildren, type OpenWait } from '../logbook.ts';
-import { logbookOf, type Task } from '../task.ts';
+import { isWaiting, logbookOf, type Task } from '../task.ts';
 import { firstOf, type GateReason, type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
 
-/** Closed while the task's handler sleeps, or waits for a signal or for children. */
+/** Closed while the task's handler sleeps, or waits for a signal or for children. A race waits for its runners. */
 export const waitGate: TaskGate = {
   name: 'wait',
   isClosed: (_tables, { extras }) => extras?.logbook?.wait !== undefined,
   why(tables, task, ts) {
     const wait = defined(logbookOf(task).wait, 'the gate is closed');
+    if (task.extras?.race !== undefined) return awaitedRunners(tables, task, ts);
     const left = wait.untilTs === undefined ? undefined : spanText(wait.untilTs - ts);
     if (wait.kind === 'sleep') return { detail: `step ${wait.name} sleeps for ${left} more` };
     const { detail, next } = wait.kind === 'signal' ? awaitedSignal(task, wait) : awaitedChildren(tables, task, wait, ts);
@@ -22,6 +25,20 @@ function awaitedSignal(task: Task, { names }: OpenWait): GateReason {
   return {
     detail: `the signal ${names.join(' or ')}${unread.length === 0 ? '' : ` (unread: ${firstOf(unread, String)})`}`,
     next: `quorate task signal ${taskArgument(task.id)} ${names[0]}`,
+  };
+}
+
+function awaitedRunners({ tasks, registry }: GateTables, race: Task, ts: number): GateReason {
+  const runners = (race.extras?.runners ?? []).flatMap((id) => tasks.get(id) ?? []);
+  const textOf = (runner: Task): string => {
+    const isStranded =
+      runner.state === 'pending' && registry.able(runner.requires, runner.swarm, { lookups: maxTakerLookups }).next().done === true;
+    return isStranded ? `no agent with ${withoutSteps(runner.requires).join(' and ')} is up` : whereText(runner, ts);
+  };
+  const waiting = runners.find(({ state }) => isWaiting(state));
+  return {
+    detail: `waits for the first success of ${runners.map((runner) => `${runner.id} (${textOf(runner)})`).join(', ')}`,
+    next: waiting && `quorate explain task ${taskArgument(waiting.id)}`,
   };
 }
 

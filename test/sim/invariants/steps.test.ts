@@ -87,6 +87,10 @@ const stories: Readonly<Record<string, readonly [good: (story: Story) => unknown
         .complete(t2),
     (s) => s.do(s.wait('join', 'a'), s.wait('race', 'a')),
   ],
+  'races-end-rightly': [
+    (s) => s.do(submission({ task: t2, options: { race: ['a', 'b'] } })).do({ op: 'Tick' }),
+    (s) => s.do(submission({ task: t3 }), submission({ task: t3, options: { race: ['a', 'b'] } })).take(t3),
+  ],
   'within-task-budget': [
     (s) => s.do({ ...s.save('a'), usage: { usd: 1 } }),
     (s) => s.do(s.save('b'), { ...s.save('b'), usage: { usd: 2 } }),

@@ -132,6 +132,8 @@ const floors: Readonly<Record<string, number>> = {
   'queues-take-turns': 200,
   'runs-equal-their-tasks': 100,
   'batches-equal-their-rows': 50,
+  'races-add-up': 100,
+  'races-end-rightly': 100,
   'rows-are-found': 10,
   'rows-run-once': 50,
   'paused-rows-wait': 50,

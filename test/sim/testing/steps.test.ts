@@ -35,6 +35,17 @@ const chargedOnce =
   };
 
 describe('quorate/testing with steps', () => {
+  it('runs a race to one result, whatever fails @slow', () =>
+    simulate({ seeds: 8 }, async (simulation) => {
+      const { client, worker, sleep } = simulation;
+      const race = ['claude', 'codex'];
+      for (const tool of race) worker({ capabilities: [tool] }).onTask('order', () => sleep(500).then(() => `order-1.${tool}`));
+
+      await client.tasks.submit({ id: 'order-1', type: 'order', race, maxAttempts: 20 });
+
+      expect(await resultOf(simulation)).to.equal((await client.tasks.get('order-1')).winner);
+    }));
+
   for (const [moment, course] of [
     ['before', 'top top begin effect next'],
     ['during', 'top begin top begin effect next'],

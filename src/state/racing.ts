@@ -1,0 +1,62 @@
+import { isTaskId, type TaskId, taskId } from '../core/ids.ts';
+import { linkTo } from '../tasks/children.ts';
+import { amended, type OpenWait } from '../tasks/logbook.ts';
+import type { StoredTask } from '../tasks/stored-task.ts';
+import { isTerminal, logbookOf, maxTasksPerCommand } from '../tasks/task.ts';
+import { become, end } from '../tasks/transitions.ts';
+import { movesOfEnd } from '../tasks/unblocking.ts';
+import { readmit } from './admission.ts';
+import { raceBounds } from './bounds.ts';
+import type { Machine } from './machine.ts';
+import { termsOf } from './task-maker.ts';
+import type { Submission } from './work-fields.ts';
+
+// How a `Tick` begins races. `src/tasks/transitions.ts` ends them.
+
+/** The name of a race's children and wait in its logbook. */
+const name = 'race';
+
+/** Begins the races that are due, in their turn, as many as one command may. */
+export function beginRaces(machine: Machine): void {
+  const { tasks, limits, ts } = machine;
+  for (let moved = 0; moved < Math.min(limits.maxMovesPerTick, maxTasksPerCommand - raceBounds.maxRunners); ) {
+    const race = tasks.nextRace;
+    if (race?.extras?.race === undefined || race.notBeforeTs > ts) return;
+    moved += race.extras.race.length * movesOfEnd(machine, race);
+    begin(machine, race, race.extras.race);
+  }
+}
+
+function begin(machine: Machine, race: StoredTask, capabilities: readonly string[]): void {
+  const submissions = capabilities.map((capability, at) => runnerOf(machine, race, capability, at + 1));
+  const added = readmit(machine, submissions, { link: linkTo(machine, race), turnTs: race.notBeforeTs });
+  if ('failure' in added) {
+    end(machine, race, 'dead', { error: `its runners were refused: ${added.failure.detail}` }, 'no_winner');
+    return;
+  }
+  const runners = submissions.map(({ task }) => task);
+  const wait: OpenWait = { name, kind: 'race', names: [name], fence: 0, startedTs: machine.ts, untilTs: undefined };
+  const logbook = amended(logbookOf(race), { wait, children: runners.map((id) => ({ id, spawn: name })) });
+  become(machine, race, 'blocked', { extras: { ...race.extras, logbook, runners } }, 'racing');
+}
+
+/** A copy of the race for one capability. Deadline, approval, budget and row stay with the race. */
+function runnerOf(machine: Machine, race: StoredTask, capability: string, number: number): Submission {
+  const { title, labels, correlation, traceparent, baggage, attemptTimeoutMs, after = [] } = race.extras ?? {};
+  // It names predecessors only for their results, and so none that a person has passed over while they were unfinished.
+  const ended = after.filter((id) => isTerminal(machine.tasks.get(id)?.state ?? 'pending'));
+  const results = ended.length > 0 && ({ after: ended, afterFailure: 'run' } as const);
+  return {
+    ...termsOf(race),
+    task: runnerId(machine, race, capability, number),
+    requires: [...race.requires, capability],
+    deadlineMs: undefined,
+    options: { title, labels, correlation, traceparent, baggage, attemptTimeoutMs, ...results },
+  };
+}
+
+/** Returns for example `fix.claude`. If that is taken, as after a retry, the log's index tells them apart. */
+function runnerId({ tasks, index }: Machine, { id }: StoredTask, capability: string, number: number): TaskId {
+  const readable = [`${id}.${capability}`, `${id}.${capability}.${index}`].filter(isTaskId).map(taskId);
+  return readable.find((each) => (tasks.get(each) ?? tasks.purged(each)) === undefined) ?? taskId(`${id}.${number}.${index}`);
+}

@@ -1,0 +1,36 @@
+import { parentOf, presentChildren } from './children.ts';
+import type { StoredTask } from './stored-task.ts';
+import type { TaskMachine } from './task-machine.ts';
+import { isHeld, logbookOf, type Task, type TaskState } from './task.ts';
+
+// A *race* is a task that no agent holds. Once it could start, a `Tick` gives it one child for each capability, its
+// *runners*. It waits for their first success, and ends with that (docs/decisions/0067-the-cluster-runs-a-race.md).
+
+type Tables = Pick<TaskMachine, 'tasks'>;
+
+/** Characters of the runners' errors in that of their race. */
+const maxReasonsLength = 3000;
+
+/** The race that has made this task, if it is a runner. */
+export function raceOf(tables: Tables, task: Task): StoredTask | undefined {
+  const parent = parentOf(tables, task);
+  return parent?.extras?.race === undefined ? undefined : parent;
+}
+
+/** The state under which a batch counts the task. A race runs while an agent holds one of its runners. */
+export function countedStateOf(tables: Tables, task: Task): TaskState {
+  if (task.state !== 'blocked' || task.extras?.runners === undefined) return task.state;
+  return presentChildren(tables, task, logbookOf(task).children).some(({ state }) => isHeld(state)) ? 'running' : task.state;
+}
+
+/** The error of a race whose runners have all failed, with a line for each. */
+export function defeatText(race: Task): string {
+  const { ends } = logbookOf(race);
+  const maxLength = Math.floor(maxReasonsLength / ends.length);
+  const lines = ends.map(({ id, state, error = 'its error is not kept' }) => {
+    // A cut may split a surrogate pair.
+    const reason = error.length <= maxLength ? error : `${error.slice(0, maxLength).replace(/\p{Cs}$/u, '')}…`;
+    return state === 'dead' ? `${id}: ${reason}` : `${id}: ${state}`;
+  });
+  return ['no runner has succeeded', ...lines].join('\n');
+}
