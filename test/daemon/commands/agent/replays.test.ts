@@ -65,6 +65,7 @@ describe('agent run: the end of a usage limit', () => {
     ['Your quota will reset after 1h2m3s.', 3723],
     ['Please retry in 7.5s.', 7.5],
     ['You have hit your usage limit.', 15 * 60],
+    ["This request would exceed your account's rate limit.", 15 * 60],
     ['Try again later.', undefined],
   ] as const)
     it(`is read from "${words}"`, () => {
