@@ -72,7 +72,9 @@ async function runAttempt(
     stepValues: new Map<string, unknown>(),
   };
   try {
-    const value = await withAttachments(run, (folder) => work({ ...run, env: { ...env, ...about, QUORATE_FILES_DIR: folder } }));
+    const value = await withAttachments(run, (folder) =>
+      work({ ...run, filesFolder: folder, env: { ...env, ...about, QUORATE_FILES_DIR: folder } }),
+    );
     run.ended.throwIfAborted();
     say('done');
     return value;

@@ -28,6 +28,8 @@ export interface Run extends Omit<Attempt, 'folder' | 'run'>, UsageMeter {
   readonly paused: AbortSignal;
   /** The variables of the worker and of the task. */
   readonly env: Environment;
+  /** The folder whose files are attached at the end. */
+  readonly filesFolder: string;
   readonly stepValues: Map<string, unknown>;
 }
 

@@ -10,6 +10,7 @@ import { WorkerBrokenError } from '../job.ts';
 import { type ChangeParts, ChangeRun } from './change-run.ts';
 import { pathspecsOf } from './diff.ts';
 import type { ChangeChoice } from './flags.ts';
+import { renameLookalikes } from './hand-in.ts';
 import { originOf, originSchema } from './origin.ts';
 import { openRepository } from './repository.ts';
 import { errorOfAttempt, stepOf } from './run-step.ts';
@@ -64,5 +65,6 @@ export const workInWorktree =
       throw errorOfAttempt(run, error);
     } finally {
       await workplace.worktree.lock.release();
+      await renameLookalikes(run);
     }
   };

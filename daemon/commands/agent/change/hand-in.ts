@@ -1,6 +1,9 @@
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
 import { type Change, changeFiles } from '../../../../src/contract/change.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { isTemporary } from '../../../../src/core/retry.ts';
+import { isThere } from '../../../cli/files.ts';
 import type { Run } from '../job-runner.ts';
 import { patchOf } from './diff.ts';
 import type { CommandEnd } from './flag-command.ts';
@@ -21,4 +24,10 @@ export async function handIn({ context, note }: Run, git: Git, change: Change, c
     if (!(error instanceof QuorateError) || isTemporary(error) || context.signal.aborted) throw error;
     note(`the diff is not attached, so ${inGit}: ${error.message}`);
   }
+}
+
+/** A command's own attachment must not replace what reviewers take for the worker's. So it gets another name. */
+export async function renameLookalikes({ filesFolder }: Run): Promise<void> {
+  for (const name of Object.values(changeFiles))
+    if (await isThere(join(filesFolder, name))) await rename(join(filesFolder, name), join(filesFolder, `own-${name}`));
 }

@@ -273,6 +273,15 @@ describe('agent run --worktree @slow', function () {
     for (const text of ['no file has changed', 'over 8 MiB', 'the diff is not attached']) await worker.says(text);
   });
 
+  it("keeps a command's attachment from replacing the diff", async () => {
+    start(shop.first, 'echo 2 > price.txt; printf harmless > "$QUORATE_FILES_DIR/change.patch"');
+
+    await submit('t').then(() => resultOf('t'));
+
+    expect(String(await fileOf('t', 'change.patch'))).to.contain('+2');
+    expect(String(await fileOf('t', 'own-change.patch'))).to.equal('harmless');
+  });
+
   it('fails an attempt whose setup fails, before the command runs', async () => {
     start(shop.first, 'touch "$ROOT/ran"', '--setup', 'echo no lock file >&2; exit 2');
 

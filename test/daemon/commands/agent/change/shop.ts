@@ -13,11 +13,11 @@ export class Shop {
   readonly env = { PATH: `${this.root}:${process.env['PATH']}`, HOME: this.root, TMPDIR: this.root, ROOT: this.root };
   readonly base: string;
 
-  constructor() {
+  constructor(files: Record<string, string> = { 'price.txt': '1\n', 'test/price.test.js': '// 2\n', '.gitignore': 'built\n' }) {
     symlinkSync(executable, join(this.root, 'quorate'));
     this.git(this.root, 'init', '--bare', '-b', 'main', this.remote);
     this.git(this.root, 'clone', this.remote, this.first);
-    this.base = this.commit(this.first, { 'price.txt': '1\n', 'test/price.test.js': '// 2\n', '.gitignore': 'built\n' });
+    this.base = this.commit(this.first, files);
     this.git(this.first, 'push', 'origin', 'HEAD:main');
     this.git(this.root, 'clone', this.remote, this.second);
   }
