@@ -30,11 +30,16 @@ export function withAncestors(tables: Tables, task: StoredTask): readonly Stored
 export const presentChildren = (tables: Tables, parent: Task, children: readonly SpawnedChild[]): readonly StoredTask[] =>
   children.flatMap(({ id }) => tables.tasks.record(id) ?? []).filter((child) => parentOf(tables, child) === parent);
 
-/** Has a `Tick` cancel these children, unless they are detached. So no command walks a whole tree. */
+/**
+ * Has a `Tick` cancel these children, unless they are detached. Each passes that on when it ends, so no command walks a
+ * living tree. A dead one has ended already, and has left its children running for a retry.
+ */
 export function dismiss(tables: Tables, parent: Task, children: readonly SpawnedChild[], dismissal: Dismissal): void {
-  for (const child of presentChildren(tables, parent, children))
-    if (!isTerminal(child.state) && child.extras?.parent?.level !== 0 && child.extras?.dismissal === undefined)
-      tables.tasks.move(child, { extras: { ...child.extras, dismissal } });
+  for (const child of presentChildren(tables, parent, children)) {
+    if (child.extras?.parent?.level === 0 || child.extras?.dismissal !== undefined) continue;
+    if (child.state === 'dead') dismiss(tables, child, logbookOf(child).children, 'parent_ended');
+    else if (!isTerminal(child.state)) tables.tasks.move(child, { extras: { ...child.extras, dismissal } });
+  }
 }
 
 /** Whether unfinished tasks may keep so much more text of steps. They have more room than submissions. */

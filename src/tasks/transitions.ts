@@ -96,8 +96,8 @@ function transit(machine: TaskMachine, run: Run, transition: Transition): void {
 function endInFamily(machine: TaskMachine, task: StoredTask): void {
   const logbook = task.extras?.logbook;
   if (logbook !== undefined) {
-    // The children of a dead task go on, because it may be retried.
-    if (task.state !== 'dead') dismiss(machine, task, logbook.children, 'parent_ended');
+    // The children of a dead task go on, because it may be retried, unless its own parent no longer needs it.
+    if (task.state !== 'dead' || task.extras?.dismissal !== undefined) dismiss(machine, task, logbook.children, 'parent_ended');
     const kept = task.state === 'succeeded' ? undefined : amended(logbook, { wait: undefined });
     machine.tasks.move(task, { extras: { ...task.extras, logbook: kept } });
   }

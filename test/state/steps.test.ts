@@ -245,6 +245,21 @@ describe('state: children', () => {
     ]);
   });
 
+  for (const order of ['before', 'just after'])
+    it(`of a child that dies ${order} the root is cancelled are cancelled too`, () => {
+      const log = new StepLog();
+      log.must(log.spawn('a', ['child']));
+      log.must(log.wait('go', 'signal', ['go']));
+      log.starts('child');
+      log.must(log.spawn('b', ['grandchild'], 'child'));
+      const death = { op: 'FailTask', ...log.holding('child'), error: 'broken', retryable: false } as const;
+      const cancel = { op: 'CancelTask', task: taskId('p') } as const;
+
+      for (const command of order === 'before' ? [death, cancel] : [cancel, death]) log.must(command);
+
+      expect(log.states('child', 'grandchild')).to.deep.equal(['dead', 'cancelled']);
+    });
+
   it('race until the first success, which cancels the others', () => {
     const log = new StepLog();
     log.must(log.spawn('s', ['c1', 'c2', 'c3', 'c4']));

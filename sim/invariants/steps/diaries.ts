@@ -44,6 +44,8 @@ export class Diary {
   firstEnd: { readonly state: TaskState; readonly number: number } | undefined;
   /** Why it has to be cancelled. */
   dismissal: string | undefined;
+  /** Its parent was dead and no longer needed. It is cancelled, unless that parent had left the state by then. */
+  isAbandoned = false;
   /** A holder has used steps, even if a retry has forgotten them. */
   hasWritten = false;
   rewinds = 0;
@@ -177,8 +179,9 @@ export class Diaries {
   #end(diary: Diary, state: TaskState): void {
     this.live.delete(diary);
     diary.firstEnd ??= { state, number: this.#ends++ };
+    if (state !== 'dead' || diary.dismissal !== undefined) dismiss(diary.children, 'parent_ended');
+    else if (diary.isAbandoned) abandonBelow(diary);
     diary.wait = diary.dismissal = undefined;
-    if (state !== 'dead') dismiss(diary.children, 'parent_ended');
     if (state === 'succeeded') [diary.steps, diary.inbox, diary.children, diary.checkpoint] = [[], [], [], undefined];
   }
 }
@@ -217,8 +220,21 @@ function rewind(diary: Diary, from: string | undefined): void {
 }
 
 function dismiss(children: readonly Diary[], reason: string): void {
-  for (const child of children) if (child.tie?.isDetached === false && !isTerminal(child.last.state)) child.dismissal ??= reason;
+  for (const child of attached(children)) {
+    if (!isTerminal(child.last.state)) child.dismissal ??= reason;
+    abandonBelow(child);
+  }
 }
+
+function abandonBelow({ last, children }: Diary): void {
+  if (last.state !== 'dead') return;
+  for (const child of attached(children)) {
+    child.isAbandoned = true;
+    abandonBelow(child);
+  }
+}
+
+const attached = (children: readonly Diary[]): readonly Diary[] => children.filter(({ tie }) => tie?.isDetached === false);
 
 /** A report has the totals of its attempt. */
 function charge({ payer, used }: Diary, usage: Readonly<Record<string, number>>): void {

@@ -121,7 +121,8 @@ const childrenMatchSteps: StepRule = {
     const due = ok && !isRepeat(diary, write) ? write.tasks.length : 0;
     hold(made === due, 'children-match-steps', () => `step ${write.name} of ${diary.id} has made ${made} children, and not ${due}`);
   },
-  onEvent({ id, dismissal }, { reason }) {
+  onEvent({ id, dismissal, isAbandoned }, { reason }) {
+    if (isAbandoned && reason === 'parent_ended') return;
     if (dismissals.some((each) => each === reason)) same('children-match-steps', `the dismissal of ${id}`, reason, dismissal);
   },
   onState(diary, task, state, isIdle) {
