@@ -8,6 +8,7 @@ import { trialTsOf } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { reasonsOf } from '../tasks/gates/explain.ts';
 import { isOmitted } from '../tasks/handed-texts.ts';
+import { raceOf } from '../tasks/races.ts';
 import { restAt } from '../tasks/resting.ts';
 import { rowOf } from '../tasks/rows.ts';
 import { type Amounts, durationMsOf, isHeld, isWaiting, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
@@ -56,6 +57,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     race: task.extras?.race,
     runners: task.extras?.runners,
     winner: task.extras?.winner,
+    runnerOf: task.extras?.parent && raceOf(node.state(), task)?.id,
     attemptsBefore: task.extras?.attemptsBefore,
     budget: task.extras?.budget,
     charged: task.extras?.charged && amountsView(task.extras.charged),

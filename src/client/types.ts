@@ -243,6 +243,8 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   /** The tasks that run its `race`, and the one whose result it has. */
   readonly runners?: readonly string[] | undefined;
   readonly winner?: string | undefined;
+  /** Its parent, while that is a race in the state. Only the race can be retried. */
+  readonly runnerOf?: string | undefined;
   /** Attempts before the one that saved its newest step. They don't count towards `maxAttempts`. */
   readonly attemptsBefore?: number | undefined;
   readonly budget?: Usage | undefined;

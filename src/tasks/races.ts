@@ -8,8 +8,8 @@ import { isHeld, logbookOf, type Task, type TaskState } from './task.ts';
 
 type Tables = Pick<TaskMachine, 'tasks'>;
 
-/** Characters of the runners' errors in that of their race. */
-const maxReasonsLength = 3000;
+/** Characters of each runner's error in that of its race. */
+const maxReasonLength = 300;
 
 /** The race that has made this task, if it is a runner. */
 export function raceOf(tables: Tables, task: Task): StoredTask | undefined {
@@ -23,14 +23,14 @@ export function countedStateOf(tables: Tables, task: Task): TaskState {
   return presentChildren(tables, task, logbookOf(task).children).some(({ state }) => isHeld(state)) ? 'running' : task.state;
 }
 
-/** The error of a race whose runners have all failed, with a line for each. */
+/** The error of a race whose runners have all failed, in one line. */
 export function defeatText(race: Task): string {
-  const { ends } = logbookOf(race);
-  const maxLength = Math.floor(maxReasonsLength / ends.length);
-  const lines = ends.map(({ id, state, error = 'its error is not kept' }) => {
-    // A cut may split a surrogate pair.
-    const reason = error.length <= maxLength ? error : `${error.slice(0, maxLength).replace(/\p{Cs}$/u, '')}…`;
-    return state === 'dead' ? `${id}: ${reason}` : `${id}: ${state}`;
-  });
-  return ['no runner has succeeded', ...lines].join('\n');
+  const reasons = logbookOf(race).ends.map(({ id, state, error = state }) => `${id}: ${state === 'dead' ? beginningOf(error) : state}`);
+  return `no runner has succeeded; ${reasons.join('; ')}`;
+}
+
+function beginningOf(error: string): string {
+  // Not `slice` on the text, which may split a surrogate pair.
+  const characters = Array.from(error.replaceAll(/[\n\r]+/g, ' '));
+  return characters.slice(0, maxReasonLength).join('') + (characters.length > maxReasonLength ? '…' : '');
 }

@@ -62,6 +62,21 @@ describe('end to end: agents of several providers', function () {
     expect((await client.history.stats({ queue: 'brief' })).total.usage).to.deep.equal({ usd: 4 });
   });
 
+  it('may all fail, and then a retry of all dead tasks runs only their race again', async () => {
+    await start('both', '[ -e mended ] || { echo broken >&2; exit 1; }', '--capabilities', 'a,b');
+    await cli('task', 'submit', 'hard', '--id=hard', '--race=a,b', '--max-attempts=1');
+    const error = await until('the end of the race', async () => (await client.tasks.get('hard')).error);
+    const { stderr } = await cli('task', 'diff', 'hard');
+    writeFileSync(join(cwd, 'mended'), '');
+
+    const retry = await cli('dlq', 'retry', '--type=hard');
+
+    expect(error).to.contain('hard.a: exit 1: broken').and.contain('hard.b: exit 1: broken');
+    expect(stderr).to.contain('name one of its runners: hard.a, hard.b');
+    expect(retry).to.include({ code: 0, stdout: 'requeued 1 dead task\n' });
+    expect(await client.tasks.result('hard')).to.include({ state: 'succeeded' });
+  });
+
   it('are told that --race belongs to the task', async () => {
     expect((await inProcess('agent', 'run', '--race', 'a,b')).stderr).to.contain('quorate task submit TYPE --race');
   });

@@ -197,6 +197,15 @@ describe('state: commands that tokens gave', () => {
     expect(log.applyBy('ci', submission())).to.have.nested.property('failure.code', 'unauthorized');
   });
 
+  it("can't join, and so rest, an account outside their swarm", () => {
+    const log = new Log();
+    log.must(tokenCreation({ scopes: ['work'], swarm: 'one' }));
+
+    const results = ['team', 'one/team'].map((account) => log.applyBy('ci', registration({ swarms: ['one'], account })));
+
+    expect(results.map(({ ok }) => ok)).to.deep.equal([false, true]);
+  });
+
   it("can't take over an agent of another swarm", () => {
     const log = new Log();
     log.must(tokenCreation({ token: 'mine', scopes: ['work'], swarm: 'one' }));

@@ -62,7 +62,7 @@ describe('tasks: a race', () => {
     const { result } = track.offer({ op: 'RetryTask', task: claude });
     track.apply({ op: 'RetryTask', task: fix });
 
-    expect([state, error]).to.deep.equal(['dead', 'no runner has succeeded\nfix.claude: failed\nfix.codex: failed']);
+    expect([state, error]).to.deep.equal(['dead', 'no runner has succeeded; fix.claude: failed; fix.codex: failed']);
     expect(result).to.nested.include({ 'failure.code': 'wrong_state' });
     expect(track.go().join()).to.match(/^fix\.claude\.\d+,fix\.codex\.\d+$/);
   });

@@ -48,6 +48,7 @@ export const taskSchema = pickFields(
   'race',
   'runners',
   'winner',
+  'runnerOf',
   'budget',
   'charged',
   'attemptsBefore',

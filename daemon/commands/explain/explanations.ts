@@ -194,7 +194,11 @@ function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
     case 'retry_wait':
       return [`it failed and waits for its next attempt${waitMs > 0 ? `, in ${ms(waitMs)}` : ''}`, ...lastError(error)];
     case 'dead':
-      return [`${endOf(task)}; \`quorate task retry ${taskArgument(task.id)}\` requeues it`, ...lastError(error), ...causesOf(task)];
+      return [
+        `${endOf(task)}; \`quorate task retry ${taskArgument(task.runnerOf ?? task.id)}\` requeues it`,
+        ...lastError(error),
+        ...causesOf(task),
+      ];
     case 'expired':
       return ['its deadline has passed'];
     case 'cancelled':

@@ -113,10 +113,11 @@ async function changeRows({ verb, states }: Change, batch: string, { queue, labe
 }
 
 async function changeListed({ verb, states, kind }: Change, { queue, type, label }: Selection, { http }: Session): Promise<Tally> {
+  // Runners follow their race.
   const found = new Set<string>();
   for (const state of states)
-    for await (const { id } of everyItem(() => http, '/v1/tasks', pageWith(taskSchema), { queue, type, label: labelQuery(label), state }))
-      found.add(id);
+    for await (const task of everyItem(() => http, '/v1/tasks', pageWith(taskSchema), { queue, type, label: labelQuery(label), state }))
+      if (task.runnerOf === undefined) found.add(task.id);
   const ids = [...found];
   const tally: Tally = { changed: 0, refused: 0 };
   const failures: CliError[] = [];

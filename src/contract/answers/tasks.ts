@@ -45,6 +45,7 @@ export const taskAnswerFields = {
   race: z.array(text).optional(),
   runners: z.array(text).optional().describe('the tasks that run its race, in the order of the capabilities'),
   winner: text.optional().describe('the runner whose result, output and files it has'),
+  runnerOf: text.optional().describe('its parent, while that is a race in the state; only the race can be retried'),
   attemptsBefore: z.int().optional().describe("set once it has saved a step: attempts before that don't count towards maxAttempts"),
   budget: z.record(text, z.number()).optional(),
   charged: z
