@@ -34,7 +34,15 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
 
 /** Files that a narrow folder may import all the same, because they load no node. */
 const lightFiles: Readonly<Record<string, readonly string[]>> = {
-  daemon: ['src/storage/files.ts', 'src/tasks/gates/gate.ts', 'src/tasks/history-table.ts', 'src/tasks/limits.ts', 'src/tasks/task.ts'],
+  'src/verify': ['src/core/change-vote.ts'],
+  daemon: [
+    'src/byzantine/quorum.ts',
+    'src/storage/files.ts',
+    'src/tasks/gates/gate.ts',
+    'src/tasks/history-table.ts',
+    'src/tasks/limits.ts',
+    'src/tasks/task.ts',
+  ],
 };
 
 /** Packages that only some folders may import. */

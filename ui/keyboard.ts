@@ -18,7 +18,7 @@ export const pageKeys: Readonly<Record<(typeof dashboardPages)[number], string>>
 /** Each page has a key, `j` and `k` move through its items, `x` selects one, and `/` goes to the search. */
 export function onKey(event: KeyboardEvent): void {
   const { key, target, ctrlKey, metaKey, altKey } = event;
-  if (target instanceof HTMLSelectElement || (target instanceof HTMLInputElement && target.type !== 'checkbox')) {
+  if (target instanceof Element && target.matches('select, textarea, input:not([type=checkbox])')) {
     if (key === 'Escape') document.querySelector('main')?.focus();
     return;
   }

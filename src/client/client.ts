@@ -18,6 +18,7 @@ import { stepCalls } from './calls/steps.ts';
 import { swarmCalls } from './calls/swarms.ts';
 import { taskCalls } from './calls/tasks.ts';
 import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
+import { voteCalls } from './calls/votes.ts';
 import { ClientCells } from './link/cells.ts';
 import { endpointsOf } from './link/endpoints.ts';
 import { Http } from './link/http.ts';
@@ -66,6 +67,8 @@ export class QuorateClient {
   readonly beats: Beats;
   /** @internal The steps of their handlers. */
   readonly steps: ReturnType<typeof stepCalls>;
+  /** @internal For `agent run --vote`. */
+  readonly votes: ReturnType<typeof voteCalls>;
 
   /** @throws QuorateError if an endpoint is not a valid address, or the token is malformed. */
   constructor(
@@ -86,6 +89,7 @@ export class QuorateClient {
     this.tasks = taskCalls(via);
     this.agents = agentCalls(via, (beat, options) => this.beats.send(beat, options));
     this.steps = stepCalls(via);
+    this.votes = voteCalls(via);
     this.kv = keyCalls(via);
     this.sessions = sessionCalls(via);
     this.queues = queueCalls(via);

@@ -14,6 +14,13 @@ export interface VotedChange {
   readonly check: (typeof checkResults)[number];
 }
 
+/** The part of a change's facts that is voted on. */
+export function votedChangeOf(
+  change: Omit<VotedChange, 'check'> & { readonly check?: { readonly passed: boolean } | undefined },
+): VotedChange {
+  return { repository: change.repository, commit: change.commit, check: change.check?.passed === true ? 'passed' : 'none' };
+}
+
 export const changeVotePayload = ({ repository, commit, check }: VotedChange): string => JSON.stringify({ repository, commit, check });
 
 export const changeVoteSubject = (task: string, commit: string): string => `change:${task}@${commit}`;

@@ -1,3 +1,4 @@
+import { changeInSubject, changeVoteKind } from './change-vote.ts';
 import { isTaskId, taskArgument } from './ids.ts';
 
 /** SHA-256 of the empty payload. */
@@ -13,7 +14,7 @@ interface Asked {
   readonly payloadDigest: string;
 }
 
-/** Describes the effect of an approval, for the kinds that the cluster carries out. */
+/** Describes the effect of an approval, for the kinds that the cluster carries out, and for changes. */
 export function meaningOf({ kind, subject, payload, payloadDigest }: Asked, nameOf: (nodeId: string) => string): string | undefined {
   if (payload === undefined && payloadDigest !== emptyDigest) return undefined;
   const named = (id: string): string => (nameOf(id) === id ? id : `${nameOf(id)} (${id})`);
@@ -44,9 +45,18 @@ export function meaningOf({ kind, subject, payload, payloadDigest }: Asked, name
       const later = 'taskIndex' in fieldsOf(payload) ? '' : '; with no taskIndex, it can also end a retry or a later task with this id';
       return `ends the task of ${subject} at once, without waiting for its agent${later}`;
     }
+    case changeVoteKind:
+      return meaningOfChange(subject, payload);
     default:
       return undefined;
   }
+}
+
+function meaningOfChange(subject: string, payload: string | undefined): string | undefined {
+  const named = changeInSubject(subject);
+  if (named === undefined) return undefined;
+  if (fieldsOf(payload)['commit'] !== named.commit) return 'nothing: the subject and the payload name different commits';
+  return `this commit may be merged; read it first: quorate task diff ${taskArgument(named.task)} --commit ${named.commit}`;
 }
 
 const areTexts = (value: unknown): value is string[] => Array.isArray(value) && value.every((one) => typeof one === 'string');

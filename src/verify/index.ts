@@ -5,6 +5,7 @@ import { successionAction } from '../byzantine/certificates/epoch-chain.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import { digestOf } from '../byzantine/digest.ts';
 import { configurationDigest } from '../byzantine/encoding/encoding.ts';
+import { changeInSubject, changeVoteKind, changeVotePayload, checkResults } from '../core/change-vote.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
 import {
   assumedConfiguration,
@@ -127,6 +128,28 @@ export function verifyApproval(certificate: FileText, genesis: FileText, approva
   const bytes = typeof payload === 'string' ? new TextEncoder().encode(payload) : payload;
   const payloadDigest = digestOf(nodeHashes.sha256(bytes));
   return verifyCertificate(certificate, genesis, { ...known, kind, subject, payloadDigest, option: 'approve', nowMs });
+}
+
+/** The commit that a tool is about to merge. */
+export interface CommitApproval extends KnownEpochs, Pick<Approval, 'nowMs'> {
+  /** As `quorate task review` shows it: the remote's URL without credentials, or else the folder's name. */
+  readonly repository: string;
+  /** Its whole hash, in lower case. */
+  readonly commit: string;
+}
+
+/** Like `verifyApproval`, for the vote of `agent run --vote`: valid only for this commit of this repository. */
+export function verifyCommit(certificate: FileText, genesis: FileText, approval: CommitApproval): Verdict {
+  const { repository, commit, nowMs = Date.now(), ...known } = approval;
+  if (typeof repository !== 'string' || typeof commit !== 'string') throw new RangeError('an approval needs a repository and a commit');
+  const verdict = verifyCertificate(certificate, genesis, { ...known, kind: changeVoteKind, option: 'approve', nowMs });
+  if (!verdict.valid) return verdict;
+  const items = verdict.document.items.filter(({ subject }) => changeInSubject(subject)?.commit === commit);
+  if (items.length === 0) return invalid('other_subject', `it is about ${subjects(verdict.document.items)}; expected commit ${commit}`);
+  const payloads = checkResults.map((check) => new TextEncoder().encode(changeVotePayload({ repository, commit, check })));
+  const digests = new Set<string>(payloads.map((payload) => digestOf(nodeHashes.sha256(payload))));
+  if (items.some(({ payloadDigest }) => digests.has(payloadDigest))) return verdict;
+  return invalid('other_payload', `its payload does not name this commit of the repository ${repository}`);
 }
 
 /** The number of cached valid signatures. Votes decided at the same time share signatures. */

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { checkVoting } from '../../daemon/commands/agent/change/approval.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../src/client/index.ts';
 import type { ChangeAnswer } from '../../src/contract/reviews.ts';
 import { taskId } from '../../src/core/ids.ts';
@@ -127,6 +128,19 @@ describe('api: changes and their reviews', () => {
     expect([...together, early].map(({ status }) => status)).to.have.members([200, 409, 409]);
     expect(reviews).to.have.length(2);
     expect(await json(api(`tasks/${revision}`))).to.nested.include({ 'payload.prompt': 'fails', 'payload.revision.request': 'Neither.' });
+  });
+
+  it('refuses a worker with --vote for its token, or for too few voters', async () => {
+    const guarded = await local.serve({ asksTokens: true });
+    const token = String((await post(api('tokens'), { scopes: ['work', 'read'] }))?.['token']);
+    const narrow = createClient({ endpoints: [`http://127.0.0.1:${guarded.port}`], token });
+
+    const refusal = await checkVoting(narrow, narrow.closed).catch(String);
+    narrow.close();
+    await guarded.stop();
+
+    expect(refusal).to.contain('scope submit');
+    expect(await checkVoting(client, client.closed).catch(String)).to.contain('needs at least 4 voters; this cluster has 1');
   });
 
   it("needs the scopes and the task's swarm, and names the token", async () => {

@@ -63,3 +63,9 @@ export const change = async <T>(method: 'POST' | 'PUT' | 'DELETE', path: string,
   (await send(path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) })).json();
 
 export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
+
+/** An attached file. It has no time limit, because it may be large. */
+export async function getFile(task: string, name: string, attemptFence: number): Promise<Blob> {
+  const path = withQuery(`${taskPath(task)}/files/${encodeURIComponent(name)}`, { attemptFence, consistency: 'local' });
+  return await (await send(path, { signal: null })).blob();
+}

@@ -8,6 +8,7 @@ import { Action, Actions, PauseAction } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, GapNote, Heading, Loaded, Pager, Pill, Since } from '../parts/basics.tsx';
 import { BatchShares, BatchState, BatchTable } from '../parts/batch-table.tsx';
 import { Causes } from '../parts/causes.tsx';
+import { ChangeSize, CheckPill, promptIn } from '../parts/change.tsx';
 import { StateChips } from '../parts/filters.tsx';
 import { SelectionTable } from '../parts/selection.tsx';
 import { TaskTable } from '../parts/task-table.tsx';
@@ -127,9 +128,34 @@ function Cell({ value, isError }: { readonly value: unknown; readonly isError?: 
   );
 }
 
+const hasChanges = ({ items }: Rows): boolean => items.some((row) => row.change !== undefined);
+
+const changeColumns = {
+  heads: ['Change', 'State', 'Size', 'Check', 'Cost', 'Verdict'],
+  cells: ({ row, id, state, payload, error, usage, change: made }: Rows['items'][number]) => [
+    <div class="name">
+      {id === undefined ? row : <a href={linkTo('tasks', id)}>{`${row}. ${promptIn(payload)?.slice(0, maxCellLength) ?? id}`}</a>}
+      {state !== 'succeeded' && <Cell value={error} isError />}
+    </div>,
+    <Pill state={state} />,
+    made && <ChangeSize change={made} />,
+    made && <CheckPill check={made.check} />,
+    mainCost(usage),
+    made && (
+      <>
+        {made.revision && <a href={linkTo('tasks', made.revision)}>revision</a>} <Pill state={made.verdict} />
+      </>
+    ),
+  ],
+};
+
 function RowTable({ batch: { id, columns } }: { readonly batch: Batch }) {
   const { cursor = '0' } = place.value.query;
-  const read = useRead(cursor, () => get<Rows>(`${batchPath(id)}/rows`, { cursor, limit: pageSize }), { on: ['task'], gapMs: 1000 });
+  const read = useRead(cursor, () => get<Rows>(`${batchPath(id)}/rows`, { cursor, limit: pageSize, changes: 'true' }), {
+    on: ['task', 'vote'],
+    gapMs: 1000,
+    againMs: (page) => (hasChanges(page) ? 10_000 : undefined),
+  });
   const shown = columns.slice(0, maxColumns);
   const inputOf = (payload: unknown): unknown[] =>
     shown.length === 0 ? [payload] : shown.map((name) => Reflect.get(Object(payload), name));
@@ -157,7 +183,12 @@ function RowTable({ batch: { id, columns } }: { readonly batch: Batch }) {
           {page.items.length === 0 ? (
             <Empty title="No rows" />
           ) : (
-            <SelectionTable key={cursor} heads={heads} items={page.items} keyOf={({ row }) => `${row}`} cells={cellsOf} />
+            <SelectionTable
+              key={cursor}
+              items={page.items}
+              keyOf={({ row }) => `${row}`}
+              {...(hasChanges(page) ? changeColumns : { heads, cells: cellsOf })}
+            />
           )}
           <Pager page={page} />
         </>

@@ -1,4 +1,5 @@
 import { drawBallots } from '../../sim/picture/ballots.ts';
+import { changeInSubject } from '../../src/core/change-vote.ts';
 import { meaningOf } from '../../src/core/vote-meaning.ts';
 import type { Vote } from '../data/answers.ts';
 import { download } from '../data/download.ts';
@@ -8,6 +9,7 @@ import { hasTooFewVoters, lacksBallot, nameOf, status, votes, waiting } from '..
 import { get, Refusal } from '../data/request.ts';
 import { BallotActions } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
+import { useChange } from '../parts/change.tsx';
 import { keyOfWaiting, MoreNeeds, Proof, useNeeds, WaitingNeed } from '../parts/needs.tsx';
 import { Picture } from '../parts/picture.tsx';
 import { counted, number, quoted, spaced } from '../words.ts';
@@ -97,6 +99,7 @@ export function VotePage({ id }: { readonly id: string }) {
     on: ['vote'],
     againMs: ({ certificate }) => (certificate === undefined ? 1000 : undefined),
   });
+  const about = read.data && changeInSubject(read.data.subject);
   return (
     <>
       <Heading title={read.data?.subject ?? 'Vote'} lead={read.data && <Outcome vote={read.data} />} back="Decisions" />
@@ -104,6 +107,7 @@ export function VotePage({ id }: { readonly id: string }) {
         {(vote) => (
           <div class="sides">
             <div>
+              {about !== undefined && <VotedChange {...about} />}
               {vote.payload !== undefined && (
                 <Card title="Payload">
                   <Text value={vote.payload} />
@@ -129,6 +133,23 @@ export function VotePage({ id }: { readonly id: string }) {
         )}
       </Loaded>
     </>
+  );
+}
+
+/** Any client can name a task in a subject, so the link is there only if that task has this commit. */
+function VotedChange({ task, commit }: { readonly task: string; readonly commit: string }) {
+  return (
+    <Card title="Change">
+      <Loaded read={useChange(task)}>
+        {(change) =>
+          change.commit === commit ? (
+            <a href={linkTo('tasks', task)}>Read the diff of {task}</a>
+          ) : (
+            <p class="remark">The change of {task} is another commit, so its diff says nothing about this vote.</p>
+          )
+        }
+      </Loaded>
+    </Card>
   );
 }
 

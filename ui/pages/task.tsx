@@ -1,12 +1,16 @@
+import { useState } from 'preact/hooks';
+import { stepsCapability } from '../../src/core/steps.ts';
 import type { Task, TaskHistory } from '../data/answers.ts';
 import { journal, stepKey } from '../data/journal.ts';
 import { linkTo, linkToTasks } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
+import { hasEnded } from '../data/search.ts';
 import { GateActions, TaskActions } from '../parts/actions.tsx';
 import { Attempts, attemptsOf, Files } from '../parts/attempts.tsx';
 import { AgentLink, Card, Command, Facts, GapNote, Heading, Loaded, Pill, Progress, Since, Table, Text } from '../parts/basics.tsx';
 import { Fault } from '../parts/causes.tsx';
+import { ChangeView, RevisionNote, useChange } from '../parts/change.tsx';
 import { TaskFlow } from '../parts/flow.tsx';
 import { Race, useRunners } from '../parts/race.tsx';
 import { clock, cost, counted, date, duration, sentence, spaced } from '../words.ts';
@@ -24,8 +28,34 @@ export function TaskPage({ id }: { readonly id: string }) {
       <Heading title={task?.title ?? id} lead={lead} back="Tasks">
         {task !== undefined && <TaskActions task={task} />}
       </Heading>
-      <Loaded read={read}>{(found) => <Whole task={found} />}</Loaded>
+      {task !== undefined && <RevisionNote task={task} />}
+      <Loaded read={read}>
+        {(found) => (mayHaveChange(found) ? <Ended key={`${id} ${found.endedAt}`} task={found} /> : <Whole task={found} />)}
+      </Loaded>
     </>
+  );
+}
+
+const mayHaveChange = ({ state, requires, winner }: Task): boolean =>
+  winner !== undefined || (hasEnded(state) && requires.includes(stepsCapability));
+
+/** If the task has left a change, that comes first, and all else is folded. */
+function Ended({ task }: { readonly task: Task }) {
+  const read = useChange(task.id);
+  const [isOpen, setOpen] = useState(false);
+  if (read.data === undefined && read.error !== undefined) return <Whole task={task} />;
+  return (
+    <Loaded read={read}>
+      {(change) => (
+        <>
+          <ChangeView task={task} change={change} />
+          <details class="fold" onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+            <summary>Attempts, files and details</summary>
+            <div class="stack">{isOpen && <Whole task={task} />}</div>
+          </details>
+        </>
+      )}
+    </Loaded>
   );
 }
 

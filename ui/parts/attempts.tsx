@@ -2,7 +2,7 @@ import { bringsError } from '../../src/tasks/history-records.ts';
 import type { Flow, Task, TaskHistory } from '../data/answers.ts';
 import { download } from '../data/download.ts';
 import { linkWith, place } from '../data/place.ts';
-import { send, taskPath, withQuery } from '../data/request.ts';
+import { getFile } from '../data/request.ts';
 import { cost, date, fileSize, spaced } from '../words.ts';
 import { Action } from './actions.tsx';
 import { AgentLink, Card, Facts, Pill, Table, toneOf } from './basics.tsx';
@@ -106,10 +106,7 @@ export function Files({
   const keyOf = ({ fence, name }: TaskHistory['files'][number]): string => `${fence} ${name}`;
   // A later file replaces one of the same attempt and name.
   const files = new Map(past?.files.filter(({ createdIndex }) => createdIndex === task.createdIndex).map((file) => [keyOf(file), file]));
-  const save = async (name: string, attemptFence: number): Promise<void> => {
-    const path = withQuery(`${taskPath(task.id)}/files/${encodeURIComponent(name)}`, { attemptFence, consistency: 'local' });
-    download(name, await (await send(path, { signal: null })).blob());
-  };
+  const save = async (name: string, fence: number): Promise<void> => download(name, await getFile(task.id, name, fence));
   return files.size === 0 ? null : (
     <Card title="Files">
       <Table

@@ -13,10 +13,10 @@ interface Parent {
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
 
 const statesByTone = {
-  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve', 'active'],
-  busy: ['assigned', 'running', 'busy', 'healing', 'submitting'],
+  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve', 'active', 'passed', 'approved'],
+  busy: ['assigned', 'running', 'busy', 'healing', 'submitting', 'voting', 'changes_requested'],
   warn: ['retry_wait', 'cancelling', 'draining', 'resting', 'suspect', 'open', 'no_consensus', 'reject', 'paused', 'held_up', 'missing'],
-  bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed', 'failed'],
+  bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed', 'failed', 'rejected'],
 };
 
 export const toneOf = (state: string): string => Object.entries(statesByTone).find(([, states]) => states.includes(state))?.[0] ?? 'plain';

@@ -69,7 +69,7 @@ function windowBefore(text: string, position: number): number {
   return from <= 0 ? 0 : from + 1 + text.slice(from, from + 1000).indexOf('\n');
 }
 
-function Terminal({ text, name, isRunning }: { readonly text: string; readonly name: string; readonly isRunning: boolean }) {
+export function Terminal({ text, name, isRunning }: { readonly text: string; readonly name: string; readonly isRunning: boolean }) {
   const [view, setView] = useState<View>({ is: 'following' });
   const screen = useRef<HTMLPreElement>(null);
   const from = view.is === 'reading' ? view.from : windowBefore(text, text.length);

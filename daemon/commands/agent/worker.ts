@@ -5,6 +5,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
 import { attemptHandler, workInFolder } from './attempts.ts';
+import { checkVoting } from './change/approval.ts';
 import { type ChangeSetting, checkStateVersion, workInWorktree } from './change/changes.ts';
 import { presetPerformer } from './conversation.ts';
 import { JobRunner } from './job-runner.ts';
@@ -68,7 +69,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     const performer = 'command' in exec ? shellPerformer(exec) : presetPerformer(exec, { client, env, log });
     const jobs = new JobRunner({ rules, maySpawn, stop, hurry, log });
     const work =
-      changes === undefined ? workInFolder(process.cwd(), performer, jobs) : workInWorktree({ ...changes, performer, jobs, stop });
+      changes === undefined ? workInFolder(process.cwd(), performer, jobs) : workInWorktree({ ...changes, client, performer, jobs, stop });
     const attempt = attemptHandler({ work, env, log });
     const handler: TaskHandler = (task, context) =>
       attempt(task, context).catch((error: unknown) => {
@@ -83,6 +84,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   );
   const start = async (): Promise<void> => {
     if (changes !== undefined) await checkStateVersion(client, stop);
+    if (changes?.choice.vote === true) await checkVoting(client, stop);
     await worker.start(stop);
   };
   try {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { changeSchema } from '../../../src/contract/change.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { submittedSchema, taskSchema, taskPath } from '../../cli/answers/tasks.ts';
 import { durationFrom } from '../../cli/arguments.ts';
@@ -21,6 +22,7 @@ interface ApproveFlags {
 }
 
 const usualOpenMs = 600_000;
+const withCommit = changeSchema.pick({ commit: true });
 
 /** `approve`. */
 export function addApproveCommand(program: Command, context: Context): void {
@@ -36,7 +38,13 @@ export function addApproveCommand(program: Command, context: Context): void {
     .action(
       onTask(context, 'changes', async (id, session, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags) => {
         const { http, printer } = session;
-        const { state, approval, approvalPayload } = taskSchema.parse(await http.request('GET', taskPath(id)));
+        const { state, approval, approvalPayload, result } = taskSchema.parse(await http.request('GET', taskPath(id)));
+        if (approval === undefined && withCommit.safeParse(result).success)
+          throw new CliError(
+            exitCodes.conflict,
+            `task ${id} needs no approval`,
+            `judge its change with \`quorate task review ${taskArgument(id)} --${reject ? 'reject' : 'approve'}\``,
+          );
         if (approval === undefined)
           throw new CliError(exitCodes.conflict, `task ${id} needs no approval`, `see \`quorate explain task ${taskArgument(id)}\``);
         if (state !== 'blocked') throw new CliError(exitCodes.conflict, `task ${id} waits for no approval: it is ${state}`);

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { commitSchema } from '../../../src/contract/change.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import {
   type CertificateDocument,
@@ -9,6 +10,7 @@ import {
   type Verdict,
   verifyApproval,
   verifyCertificate,
+  verifyCommit,
   verifyEvidence,
 } from '../../../src/verify/index.ts';
 import type { Context } from '../../cli/context.ts';
@@ -29,6 +31,14 @@ export function addVerify(vote: Command, context: Context): void {
   aboutCertificate(vote.command('verify').description('check a certificate offline; exit 0 if it is valid, 7 if not'))
     .option('--genesis <file>', "the cluster's genesis.json, from a source you trust (default: that of the context in use)")
     .option('--approves <kind subject...>', 'reject it unless it approves exactly this, with this --payload, and has not expired')
+    .addOption(
+      new Option('--repository <url>', 'for a vote of `agent run --vote`: --approves takes one commit of this repository').conflicts([
+        'kind',
+        'subject',
+        'payload',
+        'option',
+      ]),
+    )
     .option('--kind <kind>', 'reject any other kind')
     .option('--subject <subject>', 'reject any other subject')
     .option('--payload <text>', 'reject any other payload: text, @file, or - for stdin')
@@ -61,6 +71,7 @@ interface VerifyFlags {
   readonly cert?: string;
   readonly genesis?: string;
   readonly approves?: readonly string[];
+  readonly repository?: string;
   readonly kind?: string;
   readonly subject?: string;
   readonly payload?: string;
@@ -81,10 +92,18 @@ async function verify(file: string, flags: VerifyFlags & { readonly genesis: str
     ...(flags.promoted === undefined ? {} : { promoted: await readInput(flags.promoted, context) }),
     allowUncertified: flags.allowUncertified === true,
   };
+  if (flags.repository !== undefined) {
+    const [repository, commit] = [flags.repository, commitSchema.safeParse(flags.approves?.join(' ').toLowerCase()).data];
+    if (commit === undefined) throw usageError("--repository needs a commit's whole hash", 'write --approves "$(git rev-parse HEAD)"');
+    return withGenesis(flags.genesis, () => verifyCommit(certificate, genesis, { ...known, repository, commit }));
+  }
   if (flags.approves !== undefined) {
     const [kind, subject, ...others] = flags.approves;
     if (kind === undefined || subject === undefined || others.length > 0)
-      throw usageError('--approves takes a kind and a subject', 'for example --approves deploy deploy:web');
+      throw usageError(
+        '--approves takes a kind and a subject',
+        'for example --approves deploy deploy:web, or --approves COMMIT --repository URL',
+      );
     if ((flags.kind ?? kind) !== kind || (flags.subject ?? subject) !== subject || (flags.option ?? 'approve') !== 'approve')
       throw usageError('--kind, --subject or --option contradicts --approves', 'leave it out');
     return withGenesis(flags.genesis, () => verifyApproval(certificate, genesis, { ...known, kind, subject, payload: payload ?? '' }));

@@ -7,10 +7,11 @@ import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
-import type { NodeService } from '../../node/service.ts';
+import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { isTerminal } from '../../tasks/task.ts';
+import { findTask, unlessUnknown } from '../find-task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sha256, submissionFor } from '../submitting.ts';
 import { taskView } from '../views.ts';
@@ -19,7 +20,8 @@ import type { FoundChange } from './find-change.ts';
 const conflict = (detail: string): QuorateError => new QuorateError(failure('wrong_state', detail));
 
 /** Records a review, unless it repeats the newest. @throws QuorateError if the change can't have this one. */
-export async function review(node: NodeService, found: FoundChange, asked: ReviewRequest, { submit, by }: RouteContext): Promise<void> {
+export async function review(node: NodeService, found: FoundChange, asked: ReviewRequest, context: RouteContext): Promise<void> {
+  const { submit, by } = context;
   const { task, facts, reviews, request } = found;
   const { commit, verdict, by: who, reason } = asked;
   const isRequest = verdict === 'changes_requested';
@@ -31,7 +33,7 @@ export async function review(node: NodeService, found: FoundChange, asked: Revie
   const earlier = request?.revision === undefined ? undefined : node.state().tasks.get(taskId(request.revision));
   if (isRequest && earlier !== undefined && !isTerminal(earlier.state))
     throw conflict(`task ${earlier.id} revises this change already, in the same worktree; wait for it, or cancel it`);
-  const revisions = isRequest ? [revisionOf(node, found, defined(reason, 'a request has a reason'))] : [];
+  const revisions = isRequest ? [await revisionOf(node, found, defined(reason, 'a request has a reason'), context)] : [];
   const { id, createdIndex, queue, swarm, agent: author } = task;
   const result = await submit({
     op: 'ReviewChange',
@@ -53,14 +55,16 @@ export async function review(node: NodeService, found: FoundChange, asked: Revie
 const withPrompt = z.looseObject({ prompt: z.string() });
 
 /** A copy of the task that goes on from its commit. It has no predecessors, because their work is in that commit. */
-function revisionOf(node: NodeService, found: FoundChange, request: string): Submission {
+async function revisionOf(node: NodeService, found: FoundChange, request: string, bounds: TokenBounds): Promise<Submission> {
   const { task, facts } = found;
-  const view = taskView(node, task);
+  const parent = task.extras?.parent && (await findTask(node, task.extras.parent.id, bounds).catch(unlessUnknown))?.task;
+  // A runner lacks the budget, the deadline and the approval of its race.
+  const view = taskView(node, parent?.extras?.runners?.includes(task.id) === true ? parent : task);
   const original = view['payload'] ?? task.type;
   const fields = withPrompt.safeParse(original).data ?? { prompt: typeof original === 'string' ? original : JSON.stringify(original) };
   const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, request };
   const own = { id: revisionId(node, found), payload: { ...fields, revision }, requires: ownNeedsOf(task) };
-  const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined };
+  const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined, race: undefined };
   return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);
 }
 

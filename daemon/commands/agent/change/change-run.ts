@@ -1,11 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FatalTaskError, WorkerUnavailableError } from '../../../../src/client/index.ts';
+import { FatalTaskError, type QuorateClient, WorkerUnavailableError } from '../../../../src/client/index.ts';
 import { shortenedText } from '../../../../src/client/worker/outcome.ts';
 import type { Change } from '../../../../src/contract/change.ts';
 import { messageOf } from '../../../cli/errors.ts';
 import type { JobRunner, Run } from '../job-runner.ts';
 import { type Job, type Performer, plainTextOf, type TakeTurn } from '../job.ts';
+import { openVote } from './approval.ts';
 import { checkCommit } from './check.ts';
 import { changedPaths, sizeOf } from './diff.ts';
 import { type CommandEnd, reasonOf } from './flag-command.ts';
@@ -21,6 +22,7 @@ import type { Workplace } from './workplace.ts';
 export interface ChangeParts {
   readonly choice: ChangeChoice;
   readonly repository: Repository;
+  readonly client: QuorateClient;
   readonly performer: Performer;
   readonly jobs: JobRunner;
   /** Aborted once the worker is told to stop. */
@@ -128,18 +130,20 @@ export class ChangeRun {
   }
 
   async #finish(summary: string, verdict: Verdict): Promise<unknown> {
-    const { repository } = this.#parts;
+    const { repository, choice, client } = this.#parts;
     const { origin, worktree } = this.#workplace;
     const { note, ended } = this.#run;
     ended.throwIfAborted();
     await repository.publish(verdict.commit, branchRef(origin.worktree, verdict.fence));
     const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch: branchOf(origin.worktree, verdict.fence) };
-    await handIn(this.#run, repository.git, change, verdict);
+    // Without a changed file the commit is the base, which no judge is shown.
+    const vote = choice.vote && change.files > 0 ? await openVote(client, this.#run, change) : undefined;
+    await handIn(this.#run, repository.git, { ...change, vote }, verdict);
     const { branch, base, commit, files, added, removed } = change;
     note(files === 0 ? `no file has changed, so ${branch} is the base` : `${branch} has the change`);
     await this.#workplace.keepSession();
     await worktree.remove().catch((error: unknown) => note(`the worktree stays: ${messageOf(error)}`));
-    return { summary, branch, base, commit, files, added, removed };
+    return { summary, branch, base, commit, files, added, removed, vote };
   }
 
   /** Saves the work of a run that has not succeeded. A failed one may be the task's last, so it shows its diff. */

@@ -10,6 +10,7 @@ export interface ChangeFlags {
   readonly checkTimeout?: number;
   readonly protect?: readonly string[];
   readonly saveEvery?: number;
+  readonly vote?: boolean;
 }
 
 /** All of it comes from flags, and nothing from a payload. */
@@ -20,6 +21,7 @@ export interface ChangeChoice {
   readonly checkTimeoutMs: number;
   readonly protect: readonly string[];
   readonly saveEveryMs: number;
+  readonly vote: boolean;
 }
 
 /** For commander. An unset variable in `--check "$TESTS"` would let every change pass. */
@@ -43,13 +45,23 @@ export const withChangeFlags = (command: Command): Command =>
     .option('--check <command>', "shell command that must pass, outside the tool's sandbox; a failure goes back up to 3 times", notEmpty)
     .option('--check-timeout <duration>', 'time after which the check fails (default 15m)', durationFrom('100ms', '1d'))
     .option('--protect <glob...>', 'fail the check if such a file is changed, added or removed', glob)
+    .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit')
     .option('--save-every <duration>', 'time between two saves of a worktree (default 1m)', durationFrom('100ms', '1d'));
 
 /** Undefined without `--worktree`. @throws CliError for flags that need it then. */
-export function changeChoiceOf({ worktree, push, setup, check, checkTimeout, protect, saveEvery }: ChangeFlags): ChangeChoice | undefined {
+export function changeChoiceOf(flags: ChangeFlags): ChangeChoice | undefined {
+  const { worktree, push, setup, check, checkTimeout, protect, saveEvery, vote } = flags;
   if (worktree === true)
-    return { push, setup, check, checkTimeoutMs: checkTimeout ?? 900_000, protect: protect ?? [], saveEveryMs: saveEvery ?? 60_000 };
-  const given = Object.entries({ push, setup, check, 'check-timeout': checkTimeout, protect, 'save-every': saveEvery });
+    return {
+      push,
+      setup,
+      check,
+      checkTimeoutMs: checkTimeout ?? 900_000,
+      protect: protect ?? [],
+      saveEveryMs: saveEvery ?? 60_000,
+      vote: vote === true,
+    };
+  const given = Object.entries({ push, setup, check, 'check-timeout': checkTimeout, protect, 'save-every': saveEvery, vote });
   const [name] = given.find(([, value]) => value !== undefined) ?? [];
   if (name !== undefined) throw usageError(`--${name} needs --worktree`, 'add --worktree, and start the worker in a git repository');
   return undefined;

@@ -1,0 +1,162 @@
+import type { changeFiles } from '../../src/contract/change.ts';
+import type { ChangeAnswer, ChangeSummary } from '../../src/contract/reviews.ts';
+import type { Task, TaskHistory } from '../data/answers.ts';
+import { download } from '../data/download.ts';
+import { linkTo } from '../data/place.ts';
+import { type Read, useRead } from '../data/reading.ts';
+import { get, getFile, taskPath } from '../data/request.ts';
+import { cost, counted, quoted } from '../words.ts';
+import { AgentLink, Card, Command, Empty, Facts, GapNote, Loaded, Pill } from './basics.tsx';
+import { Fault } from './causes.tsx';
+import { Diff, LineCounts } from './diff.tsx';
+import { Review } from './review.tsx';
+import { AttemptOutput, Terminal } from './terminal.tsx';
+
+interface OfChange {
+  readonly change: ChangeAnswer;
+}
+
+/** The reviews of others have no event. */
+export const useChange = (id: string): Read<ChangeAnswer> =>
+  useRead(id, () => get<ChangeAnswer>(`${taskPath(id)}/change`), { on: ['vote'], againMs: () => 5000 });
+
+const fieldOf = (value: unknown, name: string): unknown => Reflect.get(Object(value), name);
+const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : JSON.stringify(value ?? undefined));
+
+export const promptIn = (payload: unknown): string | undefined => textOf(fieldOf(payload, 'prompt') ?? payload);
+
+export const ChangeSize = ({ change }: { readonly change: ChangeSummary }) => (
+  <span class="figure">
+    {counted(change.files, 'file')} <LineCounts {...change} />
+  </span>
+);
+
+export const CheckPill = ({ check }: Pick<ChangeSummary, 'check'>) => (
+  <Pill state={check === undefined ? 'not_run' : check.passed ? 'passed' : 'failed'} />
+);
+
+/** The way back from a revision to the task that it revises. */
+export function RevisionNote({ task: { payload } }: { readonly task: Task }) {
+  const [of, request] = ['of', 'request'].map((name) => textOf(fieldOf(fieldOf(payload, 'revision'), name)));
+  return of === undefined || request === undefined ? null : (
+    <p class="remark prose" tabIndex={0}>
+      Revises <a href={linkTo('tasks', of)}>{of}</a>: {request}
+    </p>
+  );
+}
+
+export const ChangeView = ({ task, change }: OfChange & { readonly task: Task }) => (
+  <>
+    <GapNote gaps={change.gaps} />
+    <div class="sides change">
+      <div>
+        <Summary task={task} change={change} />
+        {change.patchBytes === undefined ? <MissingPatch change={change} /> : <Patch change={change} />}
+      </div>
+      <div>
+        <Review change={change} />
+        <Check change={change} />
+        <Transcript change={change} />
+      </div>
+    </div>
+  </>
+);
+
+function Summary({ task, change }: OfChange & { readonly task: Task }) {
+  const { repository, branch, base, commit, check } = change;
+  const summary = textOf(fieldOf(task.result, 'summary'));
+  return (
+    <section class="card wide">
+      <p class="prose prompt" tabIndex={0}>
+        {promptIn(task.payload) ?? task.type}
+      </p>
+      {summary && (
+        <p class="prose" tabIndex={0}>
+          {summary}
+        </p>
+      )}
+      {task.state !== 'succeeded' && <Fault error={task.error} stack={undefined} />}
+      <Facts
+        facts={{
+          Size: <ChangeSize change={change} />,
+          Check: <CheckPill check={check} />,
+          Cost: cost(task.spent) || 'not reported',
+          Agent: task.agent && <AgentLink id={task.agent} />,
+          Winner: change.task !== task.id && <a href={linkTo('tasks', change.task)}>{change.task}</a>,
+          Batch: task.batch && <a href={linkTo('batches', task.batch)}>{task.batch}</a>,
+        }}
+      />
+      <Facts
+        facts={{
+          Branch: branch && <code title={repository}>{branch}</code>,
+          Commit: <code title={`${commit} on ${base}`}>{`${commit.slice(0, 8)} on ${base.slice(0, 8)}`}</code>,
+          Repository: change.vote && repository,
+        }}
+      />
+    </section>
+  );
+}
+
+function useFile({ task, fence }: ChangeAnswer, name: (typeof changeFiles)[keyof typeof changeFiles]) {
+  const load = async () => {
+    const blob = await getFile(task, name, fence);
+    return { blob, text: await blob.text() };
+  };
+  return useRead(`${task} ${fence}`, load, { on: [] });
+}
+
+const MissingPatch = ({ change: { base, commit, branch } }: OfChange) => (
+  <Card title="Diff">
+    <Empty title="The diff is over 8 MiB" command={`git diff ${base} ${commit}`}>
+      Only {branch === undefined ? "the worker's repository" : 'the branch'} has it.
+    </Empty>
+  </Card>
+);
+
+function Patch({ change }: OfChange) {
+  const read = useFile(change, 'change.patch');
+  const { data } = read;
+  const saving = data && (
+    <button type="button" class="bare" onClick={() => download(`${change.task}.patch`, data.blob)}>
+      Download the patch
+    </button>
+  );
+  return (
+    <Card title="Diff" aside={saving}>
+      <Loaded read={read}>{({ text }) => (text === '' ? <Empty title="No file has changed" /> : <Diff patch={text} />)}</Loaded>
+      {change.files > 0 && <Command text={`quorate task diff ${quoted(change.task)} | git apply`} />}
+    </Card>
+  );
+}
+
+function Check({ change }: OfChange) {
+  const { check, checkBytes = 0 } = change;
+  return (
+    <Card title="Check" aside={check && `${check.passed ? 'passed' : 'failed'} in round ${check.rounds}`}>
+      {check === undefined ? <p class="quiet">No check has run on this commit.</p> : <code>{check.command}</code>}
+      {checkBytes > 0 && <CheckLog change={change} />}
+    </Card>
+  );
+}
+
+const CheckLog = ({ change }: OfChange) => (
+  <Loaded read={useFile(change, 'check.log')}>{({ text }) => <Terminal text={text} name="check.log" isRunning={false} />}</Loaded>
+);
+
+/** The timeline of the task has the earlier ones. */
+const maxRuns = 4;
+
+/** A crash or a usage limit spreads one conversation over several runs. */
+function Transcript({ change: { task, fence: last } }: OfChange) {
+  const past = useRead(task, () => get<TaskHistory>(`/v1/history/tasks/${encodeURIComponent(task)}`), { on: [] }).data?.attempts ?? [];
+  const earlier = past.filter(({ createdIndex, fence }) => createdIndex === past.at(-1)?.createdIndex && fence < last);
+  const fences = [...earlier.map(({ fence }) => fence), last];
+  const runs = `${fences.length > maxRuns ? `the last ${maxRuns} of ` : ''}${counted(fences.length, 'run')}`;
+  return (
+    <Card title="Transcript" aside={runs}>
+      {fences.slice(-maxRuns).map((fence) => (
+        <AttemptOutput key={fence} id={task} fence={fence} isRunning={false} />
+      ))}
+    </Card>
+  );
+}

@@ -1,0 +1,98 @@
+import { useState } from 'preact/hooks';
+import type { ChangeAnswer, ReviewRequest } from '../../src/contract/reviews.ts';
+import { changeVotePayload, changeVoteSubject, votedChangeOf } from '../../src/core/change-vote.ts';
+import type { Vote } from '../data/answers.ts';
+import { linkTo } from '../data/place.ts';
+import { useRead, useReading } from '../data/reading.ts';
+import { lacksBallot, status } from '../data/readings.ts';
+import { change as send, get, isReadOnly, Refusal, taskPath } from '../data/request.ts';
+import { spaced } from '../words.ts';
+import { Action, Actions, BallotActions } from './actions.tsx';
+import { Ago, Card, Loaded, Pill } from './basics.tsx';
+
+interface OfChange {
+  readonly change: ChangeAnswer;
+}
+
+/** In `localStorage`. */
+const nameKey = 'quorate.name';
+
+export const Review = ({ change }: OfChange) => (
+  <Card title="Review" aside={<Pill state={change.verdict} />}>
+    {change.vote !== undefined && <ChangeVote change={change} id={change.vote} />}
+    {change.reviews.map(({ verdict, at, by, token, reason, revision }) => (
+      <div class="reviewed">
+        <p class="quiet">
+          <b>{spaced(verdict)}</b> {by && <bdi>by {by} </bdi>}
+          {token && `with token ${token} `}· <Ago atMs={Date.parse(at)} />
+        </p>
+        {reason && <p class="prose">{reason}</p>}
+        {revision && (
+          <p>
+            Goes on as <a href={linkTo('tasks', revision)}>{revision}</a>
+          </p>
+        )}
+      </div>
+    ))}
+    {!isReadOnly && <ReviewForm change={change} />}
+  </Card>
+);
+
+function ReviewForm({ change: { task, commit, vote } }: OfChange) {
+  const [reason, setReason] = useState('');
+  const [name, setName] = useState(localStorage.getItem(nameKey) ?? '');
+  const give = (verdict: ReviewRequest['verdict']) => async (): Promise<void> => {
+    const body: ReviewRequest = { commit, verdict, by: name.trim() || undefined, reason: reason.trim() || undefined };
+    if (verdict === 'changes_requested' && body.reason === undefined) throw new Refusal(400, 'Write above what should change.');
+    localStorage.setItem(nameKey, name);
+    await send('POST', `${taskPath(task)}/reviews`, body);
+    setReason('');
+  };
+  const label = vote === undefined ? 'Your reason, or what should change' : 'What should change';
+  return (
+    <div class="review">
+      <textarea aria-label={label} placeholder={label} value={reason} onInput={({ currentTarget }) => setReason(currentTarget.value)} />
+      <input aria-label="Your name" placeholder="Your name" value={name} onInput={({ currentTarget }) => setName(currentTarget.value)} />
+      <Actions>
+        {vote === undefined && <Action label="Approve" run={give('approved')} done={`${task} is approved.`} isMain />}
+        {vote === undefined && <Action label="Reject" run={give('rejected')} done={`${task} is rejected.`} />}
+        <Action label="Ask for changes" run={give('changes_requested')} done={`A revision of ${task} is submitted.`} />
+      </Actions>
+      <p class="quiet">
+        {vote === undefined ? 'Your verdict is recorded. It signs and merges nothing.' : 'Asking casts no ballot, and revokes no approval.'}
+      </p>
+    </div>
+  );
+}
+
+/** Whether an open vote is on exactly the commit that the page shows. */
+const isVoteOn = ({ subject, payload }: Vote, change: ChangeAnswer): boolean =>
+  subject === changeVoteSubject(change.task, change.commit) && payload === changeVotePayload(votedChangeOf(change));
+
+function ChangeVote({ change, id }: OfChange & { readonly id: string }) {
+  const own = useReading(status).data;
+  const read = useRead(id, () => get<Vote>(`/v1/votes/${encodeURIComponent(id)}`), {
+    on: ['vote'],
+    againMs: ({ state }) => (state === 'open' ? 2000 : undefined),
+  });
+  return (
+    <Loaded read={read}>
+      {(vote) => (
+        <div class="reason">
+          <p>
+            <a href={linkTo('decisions', id)}>The vote</a>{' '}
+            {vote.state === 'open'
+              ? `has ${vote.ballots.filter(({ choice }) => choice === 'approve').length} of the ${vote.minSupport} approvals that it needs.`
+              : `has ended with a certificate: ${vote.outcome}.`}
+          </p>
+          {own !== undefined && lacksBallot(vote) && isVoteOn(vote, change) && (
+            <>
+              <p class="quiet">The operator of {own.name} may cast its one ballot on this commit.</p>
+              <BallotActions vote={vote} node={own.name} />
+            </>
+          )}
+        </div>
+      )}
+    </Loaded>
+  );
+}
