@@ -598,11 +598,14 @@ const throughJson = (records: Iterable<SnapshotRecord>): SnapshotRecord[] => JSO
 
 const plainStep = { task: 0, agent: 1, fenceOff: 0, bit: true, small: 2, laterMs: 0, session: 0, seq: 1, acked: 0, key: undefined };
 
-/** Few random logs have it. */
+/** Few random logs have these. */
 const expiryDuringBackoff: Step[] = [
   ...(['RegisterAgent', 'SubmitTask', 'Schedule', 'FailTask'] as const).map((op) => Object.assign({ op }, plainStep)),
   { ...plainStep, op: 'Tick', laterMs: 35_000 },
 ];
+const successDespiteCancel = (['RegisterAgent', 'SubmitTask', 'Schedule', 'CancelTask', 'CompleteTask'] as const).map(
+  (op): Step => Object.assign({ op }, plainStep),
+);
 
 describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
   it('hold after every entry of random logs', () => {
@@ -624,7 +627,7 @@ describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
           for (const event of events) if (event.kind === 'task') reached.add(`${before.get(event.task)?.state ?? 'none'}→${event.state}`);
         }
       }),
-      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff]] },
+      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff], [successDespiteCancel]] },
     );
 
     // The random logs are useful only if they cover the transitions of the table.
