@@ -83,10 +83,18 @@ function withGenesis({ clusterId, ...place }: StorePlace) {
   return { ...place, genesis };
 }
 
+/** Programs may spread or clone a task, which sees only its own fields. So each gets the getters of its class. */
+function withOwnFields(state: SavedState['state']): SavedState['state'] {
+  for (const task of state.tasks)
+    for (const [name, field] of Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(task))))
+      if ('get' in field) Object.defineProperty(task, name, { ...field, enumerable: true });
+  return state;
+}
+
 /** @deprecated Run `quorate snapshot restore`. */
 export async function loadSnapshot(source: AsyncIterable<Uint8Array>): Promise<StateInTerm & Pick<Server.SnapshotContents, 'header'>> {
   const saved = await server().loadSnapshot(source);
-  return { ...saved, term: saved.header.term };
+  return { ...saved, state: withOwnFields(saved.state), term: saved.header.term };
 }
 
 /** @deprecated Run `quorate snapshot restore`. */
@@ -99,7 +107,7 @@ export async function readStoredState(place: StorePlace): Promise<StateInTerm & 
     const { state, index, term, commitIndex = index, damage, isIncomplete } = await server().readStoredLog(withGenesis(place));
     if (damage !== undefined || isIncomplete)
       throw new Error(damage ?? `the store in ${place.dataDir} is lost or incomplete; read that of another node`);
-    return { state, index, term, uncommitted: Math.max(0, index - commitIndex) };
+    return { state: withOwnFields(state), index, term, uncommitted: Math.max(0, index - commitIndex) };
   } finally {
     await unlock();
   }

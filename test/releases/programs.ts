@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { defined } from '../../src/core/assert.ts';
 import { codeOf } from '../../src/core/errors.ts';
+import { taskId as asTaskId } from '../../src/core/ids.ts';
 import { silentLogger as logger } from '../../src/core/logger.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { served } from '../end-to-end/polling.ts';
@@ -186,5 +187,6 @@ export const embeddedNode: Program = async ({ build, directory, name }) => {
     refusal instanceof quorate.SnapshotFileError,
     quorate.loadIdentity(privateKey).nodeId === nodeId,
   ];
-  return { values: [key, state.keys.get('kept/plain')?.value, kinds], shapes: end };
+  const { type, maxAttempts } = structuredClone(defined(state.tasks.get(asTaskId('dead')), 'the task is restored'));
+  return { values: [key, state.keys.get('kept/plain')?.value, kinds, type, maxAttempts], shapes: end };
 };
