@@ -167,6 +167,31 @@ for (const { version, commit, programs, data, exempt } of releases)
       }
     });
 
+    it('gives its worker no task with saved steps, which it would repeat', async () => {
+      const [now, then] = [await today.library(), await release.library()];
+      await using client = now.createClient({ endpoints: urls });
+      await using oldClient = then.createClient({ endpoints: urls });
+      const saver = now.createWorker({ client, agent: { id: 'saver', capabilities: [] } });
+      const old = then.createWorker({ client: oldClient, agent: { id: 'old', capabilities: [], concurrency: 1 } });
+      const taken: string[] = [];
+      saver.onTask('stepped', (_, context) => context.waitFor('go'));
+      old.onTask('stepped', async ({ id }) => taken.push(id));
+      await saver.start();
+      await client.tasks.submit({ id: 'with-steps', type: 'stepped' });
+      await until('the wait', async () => (await client.tasks.get('with-steps')).state === 'blocked' || undefined);
+      await saver.drain();
+
+      await client.tasks.signal('with-steps', 'go');
+      await client.tasks.submit({ id: 'without-steps', type: 'stepped' });
+      await old.start();
+      await client.tasks.result('without-steps');
+      await old.drain();
+
+      expect(taken).to.deep.equal(['without-steps']);
+      expect(await client.tasks.get('with-steps')).to.include({ state: 'pending' });
+      await client.tasks.cancel('with-steps');
+    });
+
     for (const [name, program] of Object.entries(programs))
       for (const [i, whose] of ["today's", 'its own'].entries())
         it(`runs its program ${name} with ${whose} package`, async () => {
