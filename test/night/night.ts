@@ -114,12 +114,14 @@ export class Night {
     return new WorkerProcess(this.#options.cluster.endpoints.join(), flags, { cwd: this.shop[clone], env });
   }
 
-  /** Kills a worker once the first half of its change is saved. Returns the task's id. */
+  /** Kills a worker once the first half of its change and its tokens are saved. Returns the task's id. */
   async #kill(fate: Fate): Promise<string> {
     const member = this.crew.find((each) => each.fate === fate) ?? expect.fail(`no worker ${fate}`);
     const id = await untilSlowly(`a save of ${member.id}`, async () => {
       const wish = this.plot.struck.get(fate);
-      return wish !== undefined && (await this.#isHalfSaved(wish)) ? idOf(wish) : undefined;
+      if (wish === undefined || !(await this.#isHalfSaved(wish))) return undefined;
+      const { usage } = await this.client.tasks.get(idOf(wish));
+      return usage?.['tokens'] === member.model.billed(member.preset).tokens ? idOf(wish) : undefined;
     });
     await member.worker.stop('SIGKILL');
     if (fate === 'restarts') member.worker = this.#start(member);
