@@ -13,7 +13,7 @@ export const usual = { task: quick, maxWaiting: 40, breaker: { failures: 3, open
 
 /**
  * The operator of the tenants' queues. It changes settings, rules and schedules while work runs. It approves, cancels
- * and retries tasks, drains agents and moves seats.
+ * and retries tasks, drains and wakes agents, and moves seats.
  */
 export function steer(office: Office): void {
   office.every(100, () => createQueues(office));
@@ -113,7 +113,8 @@ function openGate(office: Desk, { id }: Task, gate: 'after' | 'approval', open: 
 
 function steerAgent(office: Office): void {
   const agent = handOf(office.below(hands));
-  const group = office.state?.registry.get(agent)?.group;
+  const { group, account } = office.state?.registry.get(agent) ?? {};
+  if (account !== undefined) office.send({ op: 'WakeAgent', agent });
   if (group !== undefined && !office.oneIn(3)) office.send({ op: 'MoveSeat', group, to: agent, fence: undefined });
   else office.send({ op: 'DrainAgent', agent, ...(office.hasQueues && !office.oneIn(4) ? { withinMs: office.below(600) } : {}) });
 }
