@@ -104,7 +104,8 @@ export class Night {
     await Promise.all(this.crew.map(({ worker }) => worker.says('registered')));
     const list = join(this.shop.root, 'changes.txt');
     writeFileSync(list, wishes.map(promptOf).join('\n'));
-    expect(await this.quorate('task', 'submit', 'fix', '--from', list, '--id', 'night')).to.include({ code: 0 });
+    // The script can't repeat a command, so the leases must outlast even a slow election.
+    expect(await this.quorate('task', 'submit', 'fix', '--from', list, '--id', 'night', '--lease', '1m')).to.include({ code: 0 });
     say(`${wishes.length} changes are submitted to ${roles.length} workers in two clones`);
   }
 
