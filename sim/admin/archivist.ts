@@ -6,6 +6,7 @@ import type { Assembly } from '../../src/node/assembly.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { submissionOf } from '../../src/state/submission.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
+import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import { HistoryIsOfTheLog, HistoryKeepsPace } from '../invariants/history.ts';
 import { type Action, calmDisk, type Plan } from '../plan/plan.ts';
 import { hold, refusalOf } from '../violation.ts';
@@ -81,6 +82,7 @@ export class Archivist {
     if (draw < 8 || some === undefined) return draw < 20 && (await this.#submit(node));
     if (draw < 14) return own && (await service.submit({ op: 'EraseTasks', ids: [{ task: own.id }] }));
     if (draw < 16) return await service.submit({ op: 'PutHistory', keepMs: undefined, floorTs: records[some.position >> 3]?.ts });
+    if (draw >= 90) return own && (await this.#review(node, own));
     const wishes: readonly Wish[] = [
       { id: some.id },
       { id: (own ?? some).id },
@@ -96,6 +98,12 @@ export class Archivist {
     const ids = Array.from({ length: 1 + this.#random.below(4) }, () => taskId(`${ownPrefix}${this.#tasks++}`));
     const bodyOf = (id: string) => ({ type: 'archived', requires: ['archive'], deadlineMs: 100, payload: secretOf(id).padEnd(600) });
     return Promise.all(ids.map((id) => service.submit(submissionOf(id, bodyOf(id), () => id))));
+  }
+
+  /** The reason has the task's secret, so an erasure must remove the review too. */
+  #review({ service }: Assembly, { id, createdIndex, queue }: HistoryRecord): Promise<unknown> {
+    const change = { task: id, createdIndex, queue, swarm: undefined, commit: 'c', author: undefined };
+    return service.submit({ op: 'ReviewChange', ...change, verdict: 'rejected', who: undefined, reason: secretOf(id), revisions: [] });
   }
 
   #harm(machine: Machine): void {
