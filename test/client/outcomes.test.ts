@@ -45,6 +45,21 @@ describe('client: the end of a handler', () => {
     expect([resting, cluster.state.tasks.counts().succeeded]).to.deep.equal([10, 50]);
   });
 
+  it('at a usage limit frees no slot for the next task before the cluster knows of the limit', async () => {
+    let calls = 0;
+    await run(5, {}, async (_task, context) => {
+      calls++;
+      await new Promise<void>((resolve) => void cluster.after(500, resolve));
+      // The report waits until this is sent.
+      context.output('You have met your limit.');
+      throw new WorkerUnavailableError('usage limit', { retryAfterMs: 20_000 });
+    });
+
+    await cluster.run(2000);
+
+    expect(calls).to.equal(1);
+  });
+
   it('comes at the timeout of an attempt that hangs, and all eight tasks succeed', async () => {
     const reasons: string[] = [];
     let calls = 0;

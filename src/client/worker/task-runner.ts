@@ -55,6 +55,9 @@ const stopMessages: Readonly<Record<StopReason | 'paused', string>> = {
   'timed-out': 'the attempt timed out',
 };
 
+/** Whether a handler's signal has aborted because its task was cancelled. */
+export const isCancelled = ({ reason }: AbortSignal): boolean => reason instanceof Error && reason.message === stopMessages.cancelled;
+
 /**
  * Drives the attempts of a worker, and owns its slots. It passes each event to its `Attempt`, and each action that
  * comes back to its owner: `Leases`, `Reporter` or the user's handler. To follow a task, read `attempt.ts` first.
@@ -71,6 +74,8 @@ export class TaskRunner {
   /** The attempts that need a slot, in order of arrival. */
   #line = new Set<Attempt>();
   #slots = new Map<Attempt, Slot>();
+  /** Their reports will begin a rest. They count as held, or a claim could overtake them and bring another task. */
+  readonly #unavailable = new Set<Attempt>();
   readonly #onHandlerEnd = gathered<HandlerEnd>((ends) => this.#onHandlersEnded(ends));
   readonly #tell = (attempt: Attempt, event: AttemptEvent): void => {
     this.#countOutcome(attempt, event);
@@ -196,7 +201,7 @@ export class TaskRunner {
     const { refused, room: linkRoom } = this.#reporter;
     return this.#prefetch.roomWithin(withinMs, {
       concurrency: this.#parts.concurrency,
-      held: this.#slots.size + inLine,
+      held: this.#slots.size + inLine + this.#unavailable.size,
       slow,
       refused,
       linkRoom,
@@ -229,10 +234,12 @@ export class TaskRunner {
       case 'vacate':
         return this.#vacate(attempt, nowMs);
       case 'report':
+        if (action.report.is === 'unavailable') this.#unavailable.add(attempt);
         return this.#reporter.report(attempt, action.report);
       case 'warn':
         return this.#parts.onError(action.of === 'cut-off' ? cutOffError(attempt) : this.#stuckError(attempt));
       case 'forget':
+        this.#unavailable.delete(attempt);
         this.#runs.delete(attempt);
         this.#reporter.forget(attempt);
         if (attempt.run.attempts.size === 0) this.#parts.onChange();
@@ -319,6 +326,7 @@ export class TaskRunner {
       // Its cell doesn't answer. It must take up neither a slot nor the link, which the other cells could use.
       if (attempt.isBeforeHandler) this.#step(attempt, release);
       this.#reporter.setAside(attempt);
+      this.#unavailable.delete(attempt);
       onChange();
     }
     // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
