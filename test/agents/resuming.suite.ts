@@ -42,12 +42,14 @@ for (const tool of presetNames)
     const task = async (query = '') => (await json(`${node.base}/v1/tasks/t${query}`)) ?? {};
     const prompts = (): string => model.heard.at(-1)?.prompts.join('\n') ?? '';
     const results = (): string => model.heard.at(-1)?.results.join('\n') ?? '';
+    const usageIsCounted = () =>
+      until('its usage', async () => JSON.stringify(await task()).includes(`"tokens":${model.billed(tool).tokens}`) || undefined);
 
     async function interrupt(signal: NodeJS.Signals): Promise<void> {
       // OpenCode tells the cost of a step only after its commands.
       startWorker(tool === 'opencode' ? [first] : [first, endless]);
       await until('the second step', () => (tool === 'opencode' ? model.heard[1] : existsSync(join(home.cwd, 'started')) || undefined));
-      await until('its usage', async () => JSON.stringify(await task()).includes(`"tokens":${model.billed(tool).tokens}`) || undefined);
+      await usageIsCounted();
       // Claude Code writes its session with a delay.
       await until(
         'the stored session',
@@ -73,6 +75,17 @@ for (const tool of presetNames)
         expect(results()).to.contain('first-result');
         expect(existsSync(join(home.cwd, 'finished'))).to.equal(true);
       });
+
+    it('has told its whole cost when it is cancelled, as the loser of a race is', async () => {
+      startWorker([first]);
+      await until('the second step', () => model.heard[1]);
+      await usageIsCounted();
+
+      await json(`${node.base}/v1/tasks/t`, { method: 'DELETE' });
+
+      await until('its end', async () => (await task())['state'] === 'cancelled' || undefined);
+      expect(await task(), worker.log).to.deep.include({ spent: model.billed(tool) });
+    });
 
     it('begins a new session if the old one is gone', async () => {
       await interrupt('SIGKILL');

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
+import { isCancelled } from '../../../src/client/worker/task-runner.ts';
 import { messageOf } from '../../cli/errors.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { CommandSteps } from './command-steps.ts';
@@ -115,7 +116,8 @@ export class JobRunner {
 
   async #follow(command: Subprocess, job: Job, { task, context, note, paused }: Run, place: Place): Promise<unknown> {
     this.#running.add(command);
-    for (const each of [context.signal, paused, job.stop]) each?.addEventListener('abort', () => command.kill(), { once: true });
+    const kill = (): void => command.kill(isCancelled(context.signal) ? job.cancelSignal : undefined);
+    for (const each of [context.signal, paused, job.stop]) each?.addEventListener('abort', kill, { once: true });
     try {
       const ended = await command.result.catch((error: unknown) => {
         // A task's variable with a NUL would fail at every worker.

@@ -11,6 +11,8 @@ export interface Job extends Pick<SubprocessOptions, 'command' | 'stdin'> {
   readonly env?: Environment;
   /** Aborts if the command is to be killed. */
   readonly stop?: AbortSignal;
+  /** If the task is cancelled, the command gets this signal before it is killed. */
+  readonly cancelSignal?: NodeJS.Signals | undefined;
   /** The fate of the processes that a successful command leaves behind. */
   readonly leftovers: 'stay' | 'end';
   onStdout(text: string): void;

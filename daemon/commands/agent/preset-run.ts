@@ -74,6 +74,7 @@ export class PresetRun implements Job {
   /** A file could replace the figures of the tool, or leave no room for its units. */
   readonly env = { QUORATE_USAGE_FILE: undefined };
   readonly leftovers = 'end';
+  readonly cancelSignal: Job['cancelSignal'];
   readonly cost: RunCost;
   readonly #choice: PresetChoice;
   readonly #attempt: Attempt;
@@ -94,11 +95,12 @@ export class PresetRun implements Job {
   #trouble: Trouble | undefined;
 
   constructor(choice: PresetChoice, attempt: Attempt, parts: PresetRunParts) {
-    const { args, stdin = String, reader, sessionFormat } = presets[choice.name];
+    const { args, stdin = String, reader, sessionFormat, cancelSignal } = presets[choice.name];
     const { message, session, spent, sessions, env } = parts;
     const maxUsd = choice.budget['usd'] && rounded(choice.budget['usd'] - (spent.amounts['usd'] ?? 0));
     this.command = [choice.name, ...args({ own: choice.args, maxUsd, session })];
     this.stdin = stdin(message);
+    this.cancelSignal = cancelSignal;
     [this.#choice, this.#attempt, this.#parts] = [choice, attempt, parts];
     this.#read = reader(this.#report);
     this.#file = sessionFormat && new SessionFile(sessionFormat, { env, folder: attempt.folder }, () => this.#reportProgress());

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { listProcesses } from './process-list.ts';
 
-/** Time that processes have to end after each of SIGTERM and SIGKILL. */
+/** Time that processes have to end after each signal. */
 const patienceMs = 2_000;
 /** Time between two looks at them. */
 const lookMs = 20;
@@ -34,6 +34,12 @@ export class ProcessFamily {
     this.leader = leader;
     this.mark = mark;
     this.#sessions = new Set([leader]);
+  }
+
+  /** Sends the signal, and terminates those that are left 2 s later. */
+  async interrupt(signal: NodeJS.Signals): Promise<void> {
+    if (await this.#signal(signal)) await this.#repeat(0);
+    await this.terminate();
   }
 
   /** Sends SIGTERM, and 2 s later SIGKILL. Resolves when all have ended. */

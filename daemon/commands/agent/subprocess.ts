@@ -95,9 +95,9 @@ export class Subprocess {
     return this.#stderr?.();
   }
 
-  /** Sends SIGTERM to the command and its descendants, and SIGKILL after 2 s. */
-  kill(): void {
-    this.#ending ??= this.#family?.terminate();
+  /** Sends SIGTERM to the command and its descendants, and SIGKILL after 2 s. `first` comes before both. */
+  kill(first?: NodeJS.Signals): void {
+    this.#ending ??= first === undefined ? this.#family?.terminate() : this.#family?.interrupt(first);
   }
 
   /** Sends SIGKILL to the command and its descendants at once. */

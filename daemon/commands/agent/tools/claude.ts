@@ -208,6 +208,8 @@ export const claude: Preset = {
   stdin: (content) => `${JSON.stringify({ type: 'user', client_composed: true, message: { role: 'user', content } })}\n`,
   resuming: /^(-c|-r|--continue|--resume)(=|$)/,
   refusal: /^error: |^--[\w-]+ |^No conversation found/im,
+  // Other stops don't use it, because the session would tell the model that the user has rejected its command.
+  cancelSignal: 'SIGINT',
   reader(report) {
     const reader = new ClaudeReader(report);
     return (value) => reader.read(eventSchema.parse(value) ?? {});

@@ -47,6 +47,8 @@ export interface Preset {
   readonly resuming: RegExp;
   /** Matches its stderr if it refuses its arguments or settings. */
   readonly refusal: RegExp;
+  /** The signal at which it prints its cost and exits. A cancelled task has no later run that could tell it. */
+  readonly cancelSignal?: NodeJS.Signals;
   /** Set if its session's file has the usage sooner than its output. */
   readonly sessionFormat?: SessionFormat;
   /** Returns a function that adds one JSON value of stdout to the report, and returns the text in it for people. */
