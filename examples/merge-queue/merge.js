@@ -23,7 +23,10 @@ const git = (...args) => run('git', args);
 
 /** The cluster only says where to look. The certificate and the genesis decide. */
 function approvedCommit(task, certificate) {
-  const { commit, vote } = JSON.parse(quorate('task', 'review', '-o', 'json', '--', task));
+  const { commit, vote, revision } = JSON.parse(quorate('task', 'review', '-o', 'json', '--', task));
+  // Asking for changes revokes no certificate.
+  if (revision !== undefined && JSON.parse(quorate('task', 'get', '-o', 'json', '--', revision)).state !== 'cancelled')
+    throw new Error(`a reviewer has asked for changes; name ${revision} instead`);
   if (vote === undefined) throw new Error('it has no vote');
   quorate('vote', 'cert', '--', vote, certificate);
   const trust = [`--genesis=${genesis}`, ...(chain === undefined ? [] : [`--chain=${chain}`])];

@@ -39,9 +39,20 @@ describe('api: changes and their reviews', () => {
       if (!isSecond && (payload === 'huge at last' || payload === 'plain at last')) throw new Error('once more');
     });
     await worker.start();
-    const prompts = ['passes', 'fails', 'empty', 'huge at last', 'plain at last', 'other', { prompt: 'Mend it.', base: 'main' }];
+    const prompts = [
+      'passes',
+      'fails',
+      'empty',
+      'huge at last',
+      'plain at last',
+      'other',
+      { prompt: 'Mend it.', base: 'main' },
+      { file: 'a.ts' },
+    ];
     await client.batches.submit('night', { type: 'fix', queue: 'night', requires: ['git'], priority: 4, labels: { team: 'a' } }, prompts);
     for (const row of prompts.keys()) await archived(`night-${row + 1}`);
+    await ask('night-8', 'First.');
+    await archived((await changeOf('night-8')).revision ?? '');
     await worker.drain();
     await client.tasks.submit({ id: 'waits', type: 'fix' });
   });
@@ -128,6 +139,29 @@ describe('api: changes and their reviews', () => {
     expect([...together, early].map(({ status }) => status)).to.have.members([200, 409, 409]);
     expect(reviews).to.have.length(2);
     expect(await json(api(`tasks/${revision}`))).to.nested.include({ 'payload.prompt': 'fails', 'payload.revision.request': 'Neither.' });
+  });
+
+  it('keeps the fields of a payload without a prompt, which a script may read', async () => {
+    const { revision } = await changeOf('night-8');
+
+    expect(await json(api(`tasks/${revision}`))).to.nested.include({ 'payload.file': 'a.ts', 'payload.revision.request': 'First.' });
+  });
+
+  it('says that the diff of a revised change lacks the revision', async () => {
+    const { revision } = await changeOf('night-8');
+
+    expect((await cli('task', 'diff', 'night-8', '-o', 'json')).err).to.contain(`quorate task diff ${revision}`);
+  });
+
+  it('refuses a second request that would drop the work of the first, until that is rejected', async () => {
+    const { revision = '' } = await changeOf('night-8');
+
+    const refused = await cli('task', 'review', 'night-8', '--ask', 'Second.');
+    await cli('task', 'review', revision, '--reject');
+    const taken = await cli('task', 'review', 'night-8', '--ask', 'Second.');
+
+    expect([refused.code, taken.code]).to.deep.equal([5, 0]);
+    expect(refused.err).to.contain(`goes on as task ${revision}`);
   });
 
   it('refuses a worker with --vote for its token, or for too few voters', async () => {

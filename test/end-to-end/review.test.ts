@@ -50,6 +50,10 @@ describe('end to end: reviews and signed approvals of changes', function () {
   const castOn = async (vote: string | undefined, choice: string, ...nodes: number[]): Promise<void> => {
     for (const node of nodes) await until('a ballot', async () => (await post(api(`votes/${vote}/ballots`, node), { choice }))?.['id']);
   };
+  const mergeQueueOf = (repository: string) => {
+    const flags = [example('merge.js'), '--genesis', at('genesis.json'), '--repository', repository];
+    return (...args: string[]) => spawnSync(process.execPath, [...flags, ...args], { cwd: at('ci'), env, encoding: 'utf8' });
+  };
 
   before(async () => {
     [cluster, browser] = await Promise.all([DevCluster.up(4, ...steady), startBrowser()]);
@@ -201,8 +205,7 @@ describe('end to end: reviews and signed approvals of changes', function () {
 
   it('merges only approved commits, and none that would bring a rejected one along', async () => {
     const { repository, commit, base } = await changeOf('good');
-    const flags = [example('merge.js'), '--genesis', at('genesis.json'), '--repository', repository];
-    const merge = (...args: string[]) => spawnSync(process.execPath, [...flags, ...args], { cwd: at('ci'), env, encoding: 'utf8' });
+    const merge = mergeQueueOf(repository);
 
     const unchecked = merge('--check', 'echo clash; false', 'good');
     const { status, stdout } = merge('--check', 'test -e good.txt', 'night-1', 'bad', 'stacked', 'good', 'good');
@@ -210,6 +213,23 @@ describe('end to end: reviews and signed approvals of changes', function () {
     expect([unchecked.stdout, status]).to.deep.equal(['good: not merged: clash\n', 1]);
     expect(stdout).to.match(/^night-1: .*no vote\nbad: .*other_outcome.*\nstacked: .*main lacks.*\ngood: merged\ngood: merged before\n$/s);
     expect(sh('remote.git', 'git log -1 --format=%P main')).to.equal(`${base} ${commit}`);
+  });
+
+  it('merges a revision in place of the approved change, and its judge hears every request', async () => {
+    await served(api('tasks'), posting({ id: 'draft', type: 'sign' }));
+    let change = await changeOf('draft');
+    for (const request of ['Add this.', 'Add that.']) {
+      await castOn(change.vote, 'approve', 0, 1);
+      await cli('task', 'review', change.task, '--ask', request);
+      change = await changeOf((await changeOf(change.task, 'approved')).revision ?? '');
+    }
+    await castOn(change.vote, 'approve', 0, 1);
+    const { task, vote, repository } = await changeOf(change.task, 'approved');
+
+    const { stdout } = mergeQueueOf(repository)('draft', task);
+
+    expect(stdout).to.match(/^draft: not merged: .*draft\.rev-.*\ndraft\.rev-\w+: merged\n$/);
+    expect(readFileSync(at(`asked-${vote}`), 'utf8')).to.match(/Add this\..*Add that\./s);
   });
 
   it('lets a finished change wait while too many votes are open, at the cost of no attempt', async () => {

@@ -59,7 +59,9 @@ function ReviewForm({ change: { task, commit, vote } }: OfChange) {
         <Action label="Ask for changes" run={give('changes_requested')} done={`A revision of ${task} is submitted.`} />
       </Actions>
       <p class="quiet">
-        {vote === undefined ? 'Your verdict is recorded. It signs and merges nothing.' : 'Asking casts no ballot, and revokes no approval.'}
+        {vote === undefined
+          ? 'A verdict is only a record. It signs and merges nothing.'
+          : 'Asking casts no ballot, and revokes no approval.'}
       </p>
     </div>
   );

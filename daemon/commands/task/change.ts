@@ -72,7 +72,7 @@ async function readChange(id: string, { http, printer, settings: { consistency }
 async function printDiff(id: string, session: Session, flags: CommitFlag): Promise<void> {
   const { printer, context } = session;
   const change = await readChange(id, session, flags.commit);
-  const { task, fence, patchBytes, branch, base, commit, check } = change;
+  const { task, fence, patchBytes, branch, base, commit, check, revision } = change;
   if (patchBytes === undefined)
     throw new CliError(
       exitCodes.notFound,
@@ -81,6 +81,7 @@ async function printDiff(id: string, session: Session, flags: CommitFlag): Promi
     );
   const bytes = await readAttached(task, changeFiles.patch, { attemptFence: fence }, session);
   if (check?.passed === false) printer.note(`The change of task ${id} has failed its check.`);
+  if (revision !== undefined) printer.note(`This is the change before its revision; see \`quorate task diff ${taskArgument(revision)}\`.`);
   if (bytes.length === 0) printer.note(`Task ${id} has changed no file.`);
   if (printer.format === 'table' && !context.stdoutIsTerminal) return context.outBytes(bytes);
   const patch = new TextDecoder().decode(bytes);

@@ -6,16 +6,17 @@ import type { ReviewRequest } from '../../contract/reviews.ts';
 import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { taskId } from '../../core/ids.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import { findTask, unlessUnknown } from '../find-task.ts';
+import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sha256, submissionFor } from '../submitting.ts';
 import { taskView } from '../views.ts';
-import type { FoundChange } from './find-change.ts';
+import { changeView } from './change-views.ts';
+import { changeOf, type FoundChange } from './find-change.ts';
 
 const conflict = (detail: string): QuorateError => new QuorateError(failure('wrong_state', detail));
 
@@ -30,9 +31,7 @@ export async function review(node: NodeService, found: FoundChange, asked: Revie
     throw conflict(`a vote decides on this change; cast a ballot with: quorate vote cast ${facts.vote} CHOICE`);
   const last = reviews.at(-1);
   if (last?.verdict === verdict && last.reason === reason && last.who === who && last.token === by) return;
-  const earlier = request?.revision === undefined ? undefined : node.state().tasks.get(taskId(request.revision));
-  if (isRequest && earlier !== undefined && !isTerminal(earlier.state))
-    throw conflict(`task ${earlier.id} revises this change already, in the same worktree; wait for it, or cancel it`);
+  if (isRequest && request?.revision !== undefined) await refuseIfRevised(node, request.revision, context);
   const revisions = isRequest ? [await revisionOf(node, found, defined(reason, 'a request has a reason'), context)] : [];
   const { id, createdIndex, queue, swarm, agent: author } = task;
   const result = await submit({
@@ -52,7 +51,19 @@ export async function review(node: NodeService, found: FoundChange, asked: Revie
   resultOf(result);
 }
 
-const withPrompt = z.looseObject({ prompt: z.string() });
+/** A further revision would begin at the old commit, without the work of the earlier one. */
+async function refuseIfRevised(node: NodeService, revision: string, bounds: ReadBounds): Promise<void> {
+  const earlier = (await findTask(node, revision, bounds).catch(unlessUnknown))?.task;
+  if (earlier === undefined) return;
+  if (!isTerminal(earlier.state))
+    throw conflict(`task ${revision} revises this change already, in the same worktree; wait for it, or cancel it`);
+  const found = earlier.state === 'cancelled' ? undefined : await changeOf(earlier, new TaskRecords(node, bounds));
+  if (found !== undefined && changeView(node, found).verdict !== 'rejected')
+    throw conflict(`this change goes on as task ${revision}; ask for changes there, or reject that one to drop its work`);
+}
+
+const anyFields = z.looseObject({}).catch({});
+const withPrompt = z.object({ prompt: z.string() });
 
 /** A copy of the task that goes on from its commit. It has no predecessors, because their work is in that commit. */
 async function revisionOf(node: NodeService, found: FoundChange, request: string, bounds: TokenBounds): Promise<Submission> {
@@ -61,9 +72,9 @@ async function revisionOf(node: NodeService, found: FoundChange, request: string
   // A runner lacks the budget, the deadline and the approval of its race.
   const view = taskView(node, parent?.extras?.runners?.includes(task.id) === true ? parent : task);
   const original = view['payload'] ?? task.type;
-  const fields = withPrompt.safeParse(original).data ?? { prompt: typeof original === 'string' ? original : JSON.stringify(original) };
+  const prompt = typeof original === 'string' ? original : (withPrompt.safeParse(original).data?.prompt ?? JSON.stringify(original));
   const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, request };
-  const own = { id: revisionId(node, found), payload: { ...fields, revision }, requires: ownNeedsOf(task) };
+  const own = { id: revisionId(node, found), payload: { ...anyFields.parse(original), prompt, revision }, requires: ownNeedsOf(task) };
   const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined, race: undefined };
   return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);
 }
