@@ -284,6 +284,8 @@ export class DevCluster {
       const count = regions === undefined ? (nodes ?? 3) : totalOf(regions.nodes);
       const ports = { httpPort: httpPort ?? 7401, peerPort: peerPort ?? 7501 };
       await initCells({ nodes: count, cells, directory: this.#directory, ...ports, guardMembership, regions, isToy: true });
+      // The directory often lies in a repository, and has the nodes' keys.
+      await writeFile(join(this.#directory, '.gitignore'), '*\n');
     }
     const genesis = await readGenesis(path);
     const remove = `use another --dir, or remove ${this.#directory} if its data is not needed`;

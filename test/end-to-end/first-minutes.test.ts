@@ -67,6 +67,7 @@ describe('end to end: the package, installed in an empty folder', function () {
     const ports = ['--http-port', String(first), '--peer-port', String(first + 3)];
 
     await quorate('dev', 'up', '--nodes', '3', '--detach', ...ports);
+    expect(await readFile(join(app, devDirectory, '.gitignore'), 'utf8')).to.equal('*\n');
     const agent = execFile(
       join(app, 'node_modules/.bin/quorate'),
       ['agent', 'run', '--id', 'reader', '--capabilities', 'text', '--exec', 'wc -w'],
