@@ -6,6 +6,7 @@ import { readIfThere, writeDurably } from '../../../../src/storage/files.ts';
 import { isThere } from '../../../cli/files.ts';
 import { jsonIn } from '../../../cli/record-file.ts';
 import { saveRef } from './refs.ts';
+import { removeFolder } from './remove-folder.ts';
 import type { Repository } from './repository.ts';
 import { Snapshots } from './snapshots.ts';
 import { type Holder, WorktreeLock } from './worktree-lock.ts';
@@ -77,7 +78,7 @@ export class Worktree {
     if (record?.user !== undefined) await this.snapshots(record.user.base, record.user.fence).save();
     await this.update({ user: undefined });
     if (record === undefined) return;
-    await rm(this.folder, { recursive: true, force: true });
+    await removeFolder(this.folder);
     // Not `prune`, which would also forget a worktree of the user on a disk that is unplugged.
     await exclusively(() => git.ask(['worktree', 'remove', '--force', '--force', this.folder]));
   }

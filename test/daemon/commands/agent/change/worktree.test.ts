@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { openRepository, type Repository } from '../../../../../daemon/commands/agent/change/repository.ts';
@@ -41,6 +41,23 @@ describe('agent run: a worktree @slow', () => {
     expect(await after(7.1)).to.deep.equal([false, true, true]);
     expect(await after(31)).to.deep.equal([false, false, true]);
     expect(shop.git(shop.first, 'show', 'refs/quorate/left/7:unsaved')).to.equal('work');
+  });
+
+  it('goes although a build has left read-only folders, and follows no link', () => {
+    const cwd = join(shop.root, 'open');
+    mkdirSync(cwd);
+    for (const folder of [shop.root, cwd]) chmodSync(folder, 0o777);
+    // In a process of its own, because no mode binds root.
+    const script = `
+      import { execSync } from 'node:child_process';
+      import { removeFolder } from '${import.meta.resolve('../../../../../daemon/commands/agent/change/remove-folder.js')}';
+      if (process.getuid() === 0) process.setuid(65534);
+      execSync('mkdir -p kept w/built/module && ln -s ../../kept w/built/link && chmod -R 555 kept w');
+      await removeFolder('w');`;
+
+    execFileSync(process.execPath, ['--input-type=module', '--eval', script], { cwd });
+
+    expect([existsSync(join(cwd, 'w')), statSync(join(cwd, 'kept')).mode & 0o777]).to.deep.equal([false, 0o555]);
   });
 
   it('never replaces a folder that no worker has made', async () => {
