@@ -114,10 +114,11 @@ export class JobRunner {
     });
   }
 
-  async #follow(command: Subprocess, job: Job, { task, context, note, paused }: Run, place: Place): Promise<unknown> {
+  async #follow(command: Subprocess, job: Job, run: Run, place: Place): Promise<unknown> {
+    const { task, context, note } = run;
     this.#running.add(command);
     const kill = (): void => command.kill(isCancelled(context.signal) ? job.cancelSignal : undefined);
-    for (const each of [context.signal, paused, job.stop]) each?.addEventListener('abort', kill, { once: true });
+    for (const each of [run.ended, job.stop]) each?.addEventListener('abort', kill, { once: true });
     try {
       const ended = await command.result.catch((error: unknown) => {
         // A task's variable with a NUL would fail at every worker.

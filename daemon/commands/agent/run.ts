@@ -144,12 +144,15 @@ export function addRun(agent: Command, context: Context): void {
 }
 
 /** With `--worktree` it outlasts a restart, so that a task comes back to its files. */
-function defaultIdOf({ preset, worktree, account = '' }: RunFlags): string | undefined {
+function defaultIdOf({ preset, worktree, account, capabilities, types, queues, swarms }: RunFlags): string | undefined {
   const stem = `${preset ?? 'exec'}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}`;
   if (worktree !== true) return preset && `${stem}-${process.pid}`;
   const folder = process.cwd();
-  // Two clones often have the same name, and one clone may serve two accounts.
-  const digest = createHash('sha256').update(`${account}:${folder}`).digest('hex').slice(0, 6);
+  // Two clones often have the same name, and one clone may serve two accounts or kinds of tasks.
+  const digest = createHash('sha256')
+    .update(JSON.stringify([folder, account, capabilities, types, queues, swarms]))
+    .digest('hex')
+    .slice(0, 6);
   return `${stem}-${basename(folder)
     .replaceAll(/[^\w-]+/g, '-')
     .slice(0, 40)}-${digest}`;
@@ -180,7 +183,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   } = context.env;
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
-  const changes = choice && (await prepareChanges(choice, env, log));
+  const changes = choice && (await prepareChanges(choice, flags.exec, env, log));
   // `--race` names tools as capabilities.
   const all = changes === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
   const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };

@@ -116,6 +116,7 @@ class HandlerContext implements TaskContext {
   readonly fence: number;
   readonly traceparent: string | undefined;
   readonly deadlineMs: number | undefined;
+  readonly attemptTimeoutMs: number | undefined;
   readonly progress: TaskContext['progress'];
   readonly output: TaskContext['output'];
   readonly attach: TaskContext['attach'];
@@ -134,6 +135,7 @@ class HandlerContext implements TaskContext {
     this.fence = task.fence;
     this.traceparent = task.traceparent ?? undefined;
     this.deadlineMs = task.deadlineMs ?? undefined;
+    this.attemptTimeoutMs = task.attemptTimeoutMs ?? undefined;
     this.progress = (fraction, note) => news.setProgress(fraction, note);
     this.output = (text) => news.write(text);
     this.attach = (name, content) => call.attach(name, content);

@@ -45,6 +45,8 @@ export interface TaskContext extends StepContext {
    * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
    */
   readonly deadlineMs: number | undefined;
+  /** Milliseconds until this attempt times out, from the same moment. Undefined if it has no timeout. */
+  readonly attemptTimeoutMs?: number | undefined;
   /**
    * Reports progress, 0 to 1, with a note that is cut to 4096 characters. Both replace the last report. The cluster has
    * them after a second or so, in memory only.

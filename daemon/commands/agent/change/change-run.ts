@@ -65,7 +65,9 @@ export class ChangeRun {
     try {
       await this.#keeper.save();
       return await this.#rounds();
-    } catch (error) {
+    } catch (thrown) {
+      // The error of a tool that was stopped doesn't say why.
+      const error: unknown = this.#run.ended.reason ?? thrown;
       await this.#leave(error).catch(this.#noteUnsaved);
       throw error;
     }
@@ -146,11 +148,11 @@ export class ChangeRun {
     return { summary, branch, base, commit, files, added, removed, vote };
   }
 
-  /** Saves the work of a run that has not succeeded. A failed one may be the task's last, so it shows its diff. */
+  /** Saves the work of a run that has not succeeded. It may be the task's last, so it shows its diff. */
   async #leave(error: unknown): Promise<void> {
     await this.#workplace.keepSession();
     await this.#keeper.save();
-    if (this.#run.ended.aborted || error instanceof WorkerUnavailableError) return;
+    if (this.#run.context.signal.aborted || error instanceof WorkerUnavailableError) return;
     const { git } = this.#parts.repository;
     const [{ commit }, last] = [this.#keeper.progress, this.#verdict];
     const verdict = last !== undefined && (await changedPaths(git, last.commit, commit)).length === 0 ? last : undefined;

@@ -30,6 +30,6 @@ async function objectionTo({ choice: { protect }, git, snapshots }: CheckParts, 
   const touched = protect.length === 0 ? [] : await changedPaths(git, base, commit, '--', ...pathspecsOf(protect));
   if (touched.length > 0) return `protected files must be as in commit ${base.slice(0, 12)}, but these differ: ${someOf(touched)}`;
   // The check would see their files, and the commit would lack them.
-  const nested = [...submodulesIn(await git.lines(['diff-tree', '-r', base, commit])), ...(await snapshots.dirtySubmodules())];
+  const nested = [...submodulesIn(await git.lines(['diff-tree', '-r', base, commit])), ...(await snapshots.unsaved())];
   return nested.length === 0 ? undefined : `changes in a submodule or a nested repository can't be saved: ${someOf([...new Set(nested)])}`;
 }

@@ -73,6 +73,11 @@ export class Git {
     return (await this.run(args)).split('\n').filter((line) => line !== '');
   }
 
+  /** The paths that git neither tracks nor ignores. That of a nested repository ends with a slash. */
+  async untracked(): Promise<string[]> {
+    return (await this.run(['ls-files', '-z', '--others', '--exclude-standard'])).split('\0').slice(0, -1);
+  }
+
   /** For a question that git may answer with an exit code: undefined then. */
   async ask(args: readonly string[]): Promise<string | undefined> {
     try {

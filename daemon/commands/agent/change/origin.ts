@@ -3,13 +3,16 @@ import * as z from 'zod';
 import { FatalTaskError, type WorkerTask } from '../../../../src/client/index.ts';
 import { commitSchema, type Revision, revisionSchema, slugSchema } from '../../../../src/contract/change.ts';
 import { isThere } from '../../../cli/files.ts';
+import { inAnyCase } from '../presets.ts';
 import type { Repository } from './repository.ts';
 
 /** The value of the step `base`: the commit from which a change begins, and the name of its worktree. */
 export const originSchema = z.object({ commit: commitSchema, worktree: slugSchema });
 export type Origin = z.infer<typeof originSchema>;
 
-const fieldsSchema = z.object({ base: z.unknown().optional(), revision: z.unknown().optional() }).catch({});
+const fieldsSchema = z
+  .preprocess(inAnyCase('base'), z.object({ base: z.unknown().optional(), revision: z.unknown().optional() }))
+  .catch({});
 const baseSchema = z.string().regex(/^(?![-^])[^\s\p{Cc}]{1,255}$/u);
 /** A list may have a column `revision` of its own, so only this form is meant for the worker. */
 const meantSchema = z.object({ of: z.string(), worktree: z.string() });

@@ -28,7 +28,9 @@ export class Snapshots {
   async tree(): Promise<string> {
     // From the base each time, so that a file drops out once the tool has added it to `.gitignore`.
     await this.#git.run(['read-tree', '--reset', this.#options.base]);
-    await this.#git.run(['add', '--all']);
+    // Git would add no file at all if one of them has no commit.
+    const excluded = (await this.#nestedRepositories()).map((path) => `:(exclude,literal)${path}`);
+    await this.#git.run(['add', '--all', '--', ...excluded]);
     return await this.#git.run(['write-tree']);
   }
 
@@ -53,9 +55,14 @@ export class Snapshots {
     return before;
   }
 
-  /** The paths of submodules with changes that no tree has. It follows one of the other calls. */
-  dirtySubmodules(): Promise<string[]> {
-    return this.#git.lines(['diff-files', '--raw', '--ignore-submodules=untracked']).then(submodulesIn);
+  /** The submodules and nested repositories with changes that no tree has. It follows one of the other calls. */
+  async unsaved(): Promise<string[]> {
+    const changed = await this.#git.lines(['diff-files', '--raw', '--ignore-submodules=untracked']);
+    return [...submodulesIn(changed), ...(await this.#nestedRepositories())];
+  }
+
+  async #nestedRepositories(): Promise<string[]> {
+    return (await this.#git.untracked()).filter((path) => path.endsWith('/')).map((path) => path.slice(0, -1));
   }
 
   async #tip(): Promise<string> {

@@ -2,8 +2,14 @@ import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from
 import { join } from 'node:path';
 import { expect } from 'chai';
 import * as z from 'zod';
+import { attemptHandler } from '../../../../../daemon/commands/agent/attempts.ts';
+import { workInWorktree } from '../../../../../daemon/commands/agent/change/changes.ts';
+import { changeChoiceOf } from '../../../../../daemon/commands/agent/change/flags.ts';
+import { openRepository } from '../../../../../daemon/commands/agent/change/repository.ts';
+import { JobRunner } from '../../../../../daemon/commands/agent/job-runner.ts';
+import { shellPerformer } from '../../../../../daemon/commands/agent/job.ts';
 import { startOf } from '../../../../../daemon/commands/agent/process-list.ts';
-import { createClient, type QuorateClient, type TaskSubmission } from '../../../../../src/client/index.ts';
+import { createClient, createWorker, type QuorateClient, type TaskSubmission } from '../../../../../src/client/index.ts';
 import { changeSchema } from '../../../../../src/contract/change.ts';
 import { WorkerProcess } from '../../../../agents/worker-process.ts';
 import { type LocalNode, localNode } from '../../../../api/local-node.ts';
@@ -15,6 +21,8 @@ const resultSchema = z.looseObject({ branch: z.string(), base: z.string(), commi
 const savedSchema = z.object({ saved: z.object({ 'quorate.worker': z.object({ change: z.object({ commit: z.string() }) }) }) });
 /** Edits and hangs in its first run. A later one adds a line to what it finds. */
 const halfDone = 'if [ -e "$ROOT/pid" ]; then echo rest >> work.txt; else echo half > work.txt; echo $$ > "$ROOT/pid"; exec sleep 600; fi';
+
+const idOf = (worker: WorkerProcess) => until('a registration', () => /agent (\S+) registered/.exec(worker.log)?.[1]);
 
 describe('agent run --worktree @slow', function () {
   this.timeout(60_000);
@@ -49,6 +57,7 @@ describe('agent run --worktree @slow', function () {
   }
   const fileOf = async (id: string, name: string) => Buffer.from(await client.tasks.file(id, name));
   const outputOf = async (id: string) => (await run('task', 'output', id, '--endpoints', node.base)).out;
+  const diffOf = async (id: string) => (await run('task', 'diff', id, '--endpoints', node.base)).out;
   const textIn = async (clone: string, id: string, path: string) => shop.git(clone, 'show', `${(await resultOf(id)).branch}:${path}`);
   const untilSaved = (id: string) =>
     until('a save with the first edit', async () => {
@@ -111,6 +120,7 @@ describe('agent run --worktree @slow', function () {
       /protected.*test\/price.test.js/,
     ],
     'finds a nested repository': ['git clone -q "$ROOT/remote.git" lib; true', [], /nested repository.*lib/],
+    'finds a nested repository without a commit': ['git init -q "[ä]pp"', [], /nested repository.*\[ä]pp/],
   };
   for (const [what, [exec, flags, reason]] of Object.entries(failures))
     it(`gives up with the diff and no branch if the check ${what} in every round`, async () => {
@@ -289,6 +299,66 @@ describe('agent run --worktree @slow', function () {
 
     expect((await endOf('t')).error).to.equal('--setup has failed: exit 2\nno lock file');
     expect(existsSync(join(shop.root, 'ran'))).to.equal(false);
+  });
+
+  it('leaves its diff if a step of the command fails', async () => {
+    start(shop.first, 'echo 2 > price.txt; quorate step run build -- false');
+
+    await submit('t', { maxAttempts: 1 });
+
+    expect(await endOf('t')).to.include({ state: 'dead' });
+    expect(await diffOf('t')).to.contain('-1\n+2\n');
+  });
+
+  it('stops before the timeout of an attempt, and leaves its diff', async () => {
+    const [{ env }, log, stop] = [shop, () => {}, new AbortController().signal];
+    const command = '[ $QUORATE_ATTEMPT = 1 ] || sleep 600; echo 2 > price.txt; false';
+    const work = workInWorktree({
+      choice: changeChoiceOf({ worktree: true }) ?? expect.fail(),
+      repository: await openRepository(shop.first, undefined, env),
+      performer: shellPerformer({ command, stdin: undefined, unavailableExits: [] }),
+      jobs: new JobRunner({ rules: { format: 'text', kind: 'tail' }, maySpawn: false, stop, hurry: stop, log }),
+      client,
+      stop,
+    });
+    const worker = createWorker({ client, agent: { id: 'a', capabilities: [] } });
+    // Only the handler's time is short, so the cluster waits for the diff however slow this machine is.
+    worker.onTask('fix', (task, context) => {
+      if (context.attempt === 2) Object.assign(context, { attemptTimeoutMs: context.attemptTimeoutMs && 1000 });
+      return attemptHandler({ work, env, log })(task, context);
+    });
+    await worker.start();
+
+    await submit('t', { maxAttempts: 2, attemptTimeoutMs: 3_600_000 });
+    const { error } = await endOf('t');
+    await worker.drain();
+
+    expect(error).to.contain('the attempt timed out');
+    expect(await diffOf('t')).to.contain('-1\n+2\n');
+  });
+
+  it('reads the columns Prompt and Base of a spreadsheet', async () => {
+    shop.commit(shop.first, { 'next.txt': '' });
+    start(shop.first, 'touch new');
+
+    await submit('t', { payload: { Prompt: 'Add a file.', Base: 'origin/main' } });
+
+    expect(shop.git(shop.first, 'log', '-1', '--format=%P %s', (await resultOf('t')).branch)).to.equal(`${shop.base} Add a file.`);
+  });
+
+  it('warns of scripts that no worktree will have', async () => {
+    for (const name of ['edit.sh', 'check.sh', 'notes.txt']) writeFileSync(join(shop.first, name), '');
+
+    const worker = start(shop.first, './edit.sh price.txt', '--check', 'sh "check.sh"; cat "$QUORATE_CHECKOUT"/notes.txt');
+    await idOf(worker);
+
+    expect(worker.log.match(/\S+(?= is not committed)/g)).to.deep.equal(['check.sh', 'edit.sh']);
+  });
+
+  it('gives workers of one clone that take different tasks different ids', async () => {
+    const ids = await Promise.all(['fix', 'docs'].map((type) => idOf(start(shop.first, 'true', '--types', type))));
+
+    expect(ids[0]).to.not.equal(ids[1]);
   });
 
   it("doesn't start without a repository, a commit, its remote or state version 6", async () => {
