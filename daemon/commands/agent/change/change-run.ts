@@ -31,6 +31,8 @@ export interface ChangeParts {
 
 /** The value of a check's step. Its fence names the branch, so a run that repeats the end makes no second one. */
 interface Verdict extends CommandEnd {
+  /** The worker that ends the task may have another `--check`. */
+  readonly command: string | undefined;
   readonly commit: string;
   readonly round: number;
   readonly fence: number;
@@ -96,7 +98,7 @@ export class ChangeRun {
     this.#takeTurn ??= await performer({ ...this.#run, folder: place.folder, run: (job) => this.#runJob(job) });
     const earlierWork = earlierWorkText(origin.commit, await changedPaths(repository.git, origin.commit, commit));
     const save = (): Promise<void> => this.#keeper.save().catch(this.#noteUnsaved);
-    const timer = setTimeout(() => void save().then(() => timer.refresh()), choice.saveEveryMs);
+    const timer = setTimeout(() => void save().then(() => timer.refresh()), choice.saveEveryMs).unref();
     // After the grace, the time may be too short for a push.
     const onStop = (): void => void save();
     stop.addEventListener('abort', onStop);
@@ -127,7 +129,7 @@ export class ChangeRun {
     return stepOf(this.#run, `check-${round}-${commit.slice(0, 12)}`, async () => {
       if (choice.check !== undefined) this.#run.note(`check ${round}: ${choice.check}`);
       const end = await checkCommit({ choice, git: repository.git, snapshots, runCommand }, origin.commit, commit);
-      return { commit, round, fence: this.#run.context.fence, ...end };
+      return { command: choice.check, commit, round, fence: this.#run.context.fence, ...end };
     });
   }
 
@@ -160,12 +162,12 @@ export class ChangeRun {
   }
 
   async #changeOf(commit: string, verdict: Verdict | undefined): Promise<Change> {
-    const { repository, choice } = this.#parts;
+    const { repository } = this.#parts;
     const { worktree, commit: base } = this.#workplace.origin;
     const check =
-      verdict === undefined || choice.check === undefined
+      verdict?.command === undefined
         ? undefined
-        : { command: choice.check, passed: verdict.failure === undefined, rounds: verdict.round };
+        : { command: verdict.command, passed: verdict.failure === undefined, rounds: verdict.round };
     return { repository: repository.name, worktree, base, commit, ...(await sizeOf(repository.git, base, commit)), check };
   }
 

@@ -242,11 +242,12 @@ describe('agent run --worktree @slow', function () {
     writeFileSync(join(shop.remote, 'hooks/post-receive'), `#!/bin/sh\ngrep -q refs/heads && kill -9 ${killed.child.pid}`, { mode: 0o755 });
 
     await submit('t').then(() => killed.exited);
-    start(shop.second, 'false', ...flags);
+    start(shop.second, 'false', ...flags, '--check', 'another');
 
     const { branch, summary } = await resultOf('t');
     expect([summary, ...shop.refs(shop.remote, 'refs/heads/quorate')]).to.deep.equal(['work', `refs/heads/${branch}`]);
     expect(await shop.written('log')).to.equal('work\ncheck');
+    expect(JSON.parse(String(await fileOf('t', 'change.json')))).to.nested.include({ 'check.command': flags.at(-1) });
   });
 
   it('uses no attempt while the remote is down, and fails one that it refuses', async () => {
@@ -290,6 +291,17 @@ describe('agent run --worktree @slow', function () {
 
     expect(String(await fileOf('t', 'change.patch'))).to.contain('+2');
     expect(String(await fileOf('t', 'own-change.patch'))).to.equal('harmless');
+  });
+
+  it('works on a dozen changes at once, without a warning', async () => {
+    const ids = Array.from({ length: 12 }, (_, at) => `t${at}`);
+    const exec = 'echo $QUORATE_TASK_ID | tee -a "$ROOT/log" >> own; until [ $(wc -l < "$ROOT/log") -eq 12 ]; do sleep 0.2; done';
+    const worker = start(shop.first, exec, '--concurrency', '12');
+
+    await Promise.all(ids.map((id) => submit(id)));
+
+    for (const id of ids) expect(await textIn(shop.first, id, 'own')).to.equal(id);
+    expect(worker.log).to.not.match(/warning/i);
   });
 
   it('fails an attempt whose setup fails, before the command runs', async () => {
