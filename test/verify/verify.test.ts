@@ -226,6 +226,7 @@ describe('verify: as a part of other programs @slow', () => {
       'latestMembers',
       'verifyApproval',
       'verifyCertificate',
+      'verifyCommit',
       'verifyEvidence',
       'verifyPromotion',
     ]);
