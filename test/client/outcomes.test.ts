@@ -60,6 +60,23 @@ describe('client: the end of a handler', () => {
     expect(calls).to.equal(1);
   });
 
+  it('is not called overdue while its step waits for a cluster that is down', async () => {
+    const errors: unknown[] = [];
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [] }, onError: (error) => void errors.push(error) });
+    worker.onTask('t', (_task, context) =>
+      context.step('charge', () => {
+        for (const node of cluster.nodes) node.crash();
+      }),
+    );
+    await cluster.outcome(client.tasks.submit({ type: 't', leaseMs: 60_000 }));
+    await cluster.outcome(worker.start());
+
+    await cluster.run(30_000);
+
+    expect(errors).to.not.be.empty;
+    expect(errors.join()).to.not.contain('still runs');
+  });
+
   it('comes at the timeout of an attempt that hangs, and all eight tasks succeed', async () => {
     const reasons: string[] = [];
     let calls = 0;

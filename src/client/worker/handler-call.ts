@@ -46,6 +46,10 @@ export class HandlerCall {
     return this.#input.is === 'fetched' ? this.#input.loaded : noSteps;
   }
 
+  get isSaving(): boolean {
+    return this.#steps?.isSaving === true;
+  }
+
   get steps(): StepRunner {
     const attempt = this.#attempt;
     const tell = (event: AttemptEvent): void => this.#tell(attempt, event);

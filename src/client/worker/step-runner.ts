@@ -48,12 +48,18 @@ export class StepRunner {
   /** The functions of `onPause` that have yet to run. */
   readonly #cleanUps: ((why: string) => unknown)[] = [];
   #checkpoints = 0;
+  #writes = 0;
   /** The cluster's answer to the newest save. */
   #next: MoveAfterSave = 'continue';
 
   constructor(parts: StepRunnerParts) {
     this.#parts = parts;
     this.#saved = new Map(parts.loaded.items.map((step) => [step.name, step]));
+  }
+
+  /** True while a write waits for the cluster. */
+  get isSaving(): boolean {
+    return this.#writes > 0;
   }
 
   step<Value>(name: string, run: (step: StepRun) => Value | Promise<Value>): Promise<AfterJson<Value>> {
@@ -190,19 +196,24 @@ export class StepRunner {
   async #write(what: string, write: StepWrite): Promise<void> {
     const { attempt, client, tell } = this.#parts;
     const roomUntilMs = client.surroundings.now() + roomPatienceMs;
-    for (let failures = 1; ; failures++) {
-      try {
-        this.#next = await client.steps.save(attempt.task, write, attempt.news.usage);
-        if (this.#next === 'cancel') tell({ is: 'stop', reason: 'cancelled' });
-        return;
-      } catch (error) {
-        const detail = `${what} can't be saved: ${reasonIn(error)}`;
-        if (failedWith(error, 'stale_fence')) tell({ is: 'stop', reason: 'lost' });
-        if (!isTemporary(error)) throw new FatalTaskError(detail, { cause: error });
-        const isOver = attempt.phase.is === 'done' || (failedWith(error, 'overloaded') && client.surroundings.now() >= roomUntilMs);
-        if (isOver) throw new Error(detail, { cause: error });
+    this.#writes++;
+    try {
+      for (let failures = 1; ; failures++) {
+        try {
+          this.#next = await client.steps.save(attempt.task, write, attempt.news.usage);
+          if (this.#next === 'cancel') tell({ is: 'stop', reason: 'cancelled' });
+          return;
+        } catch (error) {
+          const detail = `${what} can't be saved: ${reasonIn(error)}`;
+          if (failedWith(error, 'stale_fence')) tell({ is: 'stop', reason: 'lost' });
+          if (!isTemporary(error)) throw new FatalTaskError(detail, { cause: error });
+          const isOver = attempt.phase.is === 'done' || (failedWith(error, 'overloaded') && client.surroundings.now() >= roomUntilMs);
+          if (isOver) throw new Error(detail, { cause: error });
+        }
+        await pause(client.surroundings, retryPauseMs(retries, failures), client.closed);
       }
-      await pause(client.surroundings, retryPauseMs(retries, failures), client.closed);
+    } finally {
+      this.#writes--;
     }
   }
 

@@ -237,6 +237,8 @@ export class TaskRunner {
         if (action.report.is === 'unavailable') this.#unavailable.add(attempt);
         return this.#reporter.report(attempt, action.report);
       case 'warn':
+        // A handler that waits for the cluster to save its step is not at fault.
+        if (action.of === 'stuck-handler' && this.#slots.get(attempt)?.call.isSaving === true) return undefined;
         return this.#parts.onError(action.of === 'cut-off' ? cutOffError(attempt) : this.#stuckError(attempt));
       case 'forget':
         this.#unavailable.delete(attempt);
