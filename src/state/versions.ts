@@ -13,7 +13,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 3 | none | queues, gates, strategies, groups and schedules |
  * | 4 | none | messages, reservations and the handle key |
  * | 5 | 1.0.0 | keys with a time to live, and the layout of the voters |
- * | 6 | | rests of agents, timeouts of attempts, ended tasks by queue, and the history |
+ * | 6 | 1.1.0 | rests of agents, timeouts of attempts, ended tasks by queue, and the history |
+ * | 7 | 1.2.0 | retries of steps, and clean-up tasks |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
@@ -34,7 +35,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
  *   `budget` and `race` of tasks.
  */
-export const newestVersion = 6;
+export const newestVersion = 7;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>
