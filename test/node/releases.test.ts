@@ -14,7 +14,7 @@ import { decodeEntry } from '../../src/wire/commands.ts';
 import { applyLog, type Expected, type ExpectedState, folderOf, readLog, readNode } from './releases/reading.ts';
 import { sampleLog, snapshotLimits } from './releases/sample-log.ts';
 
-const releases = ['0.1.0', '1.0.0'];
+const releases = ['0.1.0', '1.0.0', '1.1.0'];
 
 /** The first record has the format number, which may change. Later releases may append fields to the others. */
 function expectSame(state: ClusterState, { hash, records }: ExpectedState): void {
@@ -66,11 +66,18 @@ describe('node: data written by earlier releases', () => {
     });
   }
 
-  it('has the files of the present release, with every command and every kind of record', async () => {
-    expect(releases.at(-1)).to.equal(version);
-    const entries = await readLog(join(folderOf(version), 'log.ndjson'));
+  it('has the files of each release that the changelog dates, and the changelog begins with this version', async () => {
+    const changelog = await readFile(new URL('../../../CHANGELOG.md', import.meta.url), 'utf8');
 
-    const { state } = await loadSnapshot(createReadStream(join(folderOf(version), 'snapshot')));
+    expect(changelog.match(/(?<=^## )\S+(?= - \d{4}-\d\d-\d\d$)/gm)).to.deep.equal(releases.toReversed());
+    expect(/^## (\S+)/m.exec(changelog)?.[1]).to.equal(version);
+  });
+
+  it('has every command and every kind of record in the files of the last release', async () => {
+    const folder = folderOf(releases.at(-1) ?? '');
+    const entries = await readLog(join(folder, 'log.ndjson'));
+
+    const { state } = await loadSnapshot(createReadStream(join(folder, 'snapshot')));
 
     // What a newer state version adds belongs to the next release, and to the next test.
     if (state.version === newestVersion) expect(missingIn(entries, state)).to.deep.equal([]);

@@ -26,6 +26,9 @@ interface Release {
   readonly exempt: readonly RegExp[];
 }
 
+/** The type of the export `version` was the number of the release itself. */
+const ownVersion = /^signature quorate version /;
+
 const releases: readonly Release[] = [
   {
     version: '0.1.0',
@@ -56,7 +59,7 @@ const releases: readonly Release[] = [
       ['POST', 'reservations', { agent: 'holder', paths: ['lib/**'], why: 'mine' }],
       storingTask('gated', { after: ['pending'], approval: 'person', title: 'Gated', labels: { tenant: 'acme' } }),
     ],
-    exempt: [],
+    exempt: [ownVersion],
   },
 ];
 

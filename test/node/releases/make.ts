@@ -62,7 +62,7 @@ function writeNode(directory: string): void {
   rmSync(work, { recursive: true });
   const settings = join(directory, 'node.toml');
   writeFileSync(settings, readFileSync(settings, 'utf8').replace('"../genesis.json"', '"genesis.json"'));
-  for (const name of ['log', 'lock', 'store/db/LOCK', 'store/db/LOG', 'store/db/LOG.old'])
+  for (const name of ['log', 'lock', 'store/db/LOCK', 'store/db/LOG', 'store/db/LOG.old', 'history/LOCK', 'history/LOG'])
     rmSync(join(directory, name), { recursive: true, force: true });
 }
 
