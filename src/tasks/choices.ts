@@ -25,7 +25,10 @@ export class Choices {
   readonly #windowSize: number;
   #size = 0;
 
-  /** @param windowSize of so many choices of one agent, the tasks that are alike are brought together. */
+  /**
+   * @param windowSize How many consecutive choices for one agent may be reordered to group similar tasks. With 4, the
+   * order A B A B becomes A A B B. With 1, nothing is reordered.
+   */
   constructor(windowSize = 32) {
     this.#windowSize = windowSize;
   }

@@ -54,7 +54,10 @@ export interface SavedCheckpoint {
   readonly stay: boolean;
 }
 
-/** All that lets a task go on where it was. It is replaced, and never changes. Lists are in the order of the log. */
+/**
+ * The durable state from which a task resumes: saved steps, unread signals, children, the open wait and the checkpoint.
+ * It is immutable; `amended` returns an updated copy. Lists are in the order of the log.
+ */
 export interface Logbook {
   readonly steps: readonly SavedStep[];
   readonly inbox: readonly UnreadSignal[];

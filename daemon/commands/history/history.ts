@@ -56,7 +56,9 @@ export function addHistoryCommands(program: Command, context: Context): void {
     .argument('<id>')
     .addHelpText('after', example('quorate history get fix-7'))
     .action(onTask(context, 'reads', showRecords));
-  withFilter(history.command('export').description('print whole tasks as lines of JSON, the oldest first; exit 4 if some may lack'))
+  withFilter(
+    history.command('export').description('print finished tasks as JSON Lines, oldest first; exit 4 if the export may be incomplete'),
+  )
     .argument('[ids...]', 'only the last ends of these tasks, in place of a filter')
     .addHelpText('after', example('quorate history export --since 1d'))
     .action(async (ids: readonly string[], filter: HistoryFilter, command: Command) => {
