@@ -92,9 +92,9 @@ const ownVersion = (): string => {
   return version;
 };
 
-/** Commands that read the replicated state and take --consistency. */
+/** Commands that read the replicated state and take --consistency. `worker` leaves the check to `agent`. */
 const reads =
-  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|batch (submit|results)|worker|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

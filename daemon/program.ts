@@ -7,7 +7,7 @@ const groups: Groups = {
   'Every day:': {
     dev: async () => (await import('./commands/dev.ts')).addDevCommands,
     task: async () => (await import('./commands/task/task.ts')).addTaskCommands,
-    agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
+    'agent worker': async () => (await import('./commands/worker.ts')).addAgentAndWorkerCommands,
     status: async () => (await import('./commands/status.ts')).addStatusCommands,
     history: async () => (await import('./commands/history/history.ts')).addHistoryCommands,
     ui: async () => (await import('./commands/ui.ts')).addUiCommand,
@@ -17,7 +17,7 @@ const groups: Groups = {
     explain: async () => (await import('./commands/explain/explain.ts')).addExplainCommands,
   },
   'Organize work:': {
-    batch: async () => (await import('./commands/batch/batch.ts')).addBatchCommands,
+    batch: async () => (await import('./commands/task/batch-verbs.ts')).addBatchCommands,
     flow: async () => (await import('./commands/task/flow.ts')).addFlowCommands,
     step: async () => (await import('./commands/step/step.ts')).addStepCommands,
     queue: async () => (await import('./commands/queue/queue.ts')).addQueueCommands,

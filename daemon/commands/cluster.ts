@@ -46,49 +46,53 @@ export function addClusterCommands(program: Command, context: Context): void {
     .command('init')
     .description('create the genesis of a cluster and a data directory for each node; with -o k8s-secret, print a Secret instead')
     .addHelpText('after', example('quorate cluster init --nodes 3 --dir cluster'))
+    .optionsGroup('Size and regions:')
     .option('--nodes <n>', 'number of nodes (required, except with --regions)', wholeNumber(1, 99));
-  withRecoveryOptions(withRegionOptions(init))
+  withRegionOptions(init)
     .option(...cellsOption)
+    .optionsGroup('Directory and addresses:')
     .option('--dir <dir>', 'new or empty directory (required, except with -o k8s-secret)')
     .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports and ask for tokens', hostList)
     .option('--http-port <port>', 'client port of the first node; the others use the next ones', port, 7401)
     .option('--peer-port <port>', 'peer port of the first node; the others use the next ones', port, 7501)
+    .optionsGroup('Kubernetes:')
     .option('--release <name>', 'with -o k8s-secret: name of the Helm release, and so of the Secret (default quorate)')
     .option('--domain <domain>', "with -o k8s-secret: the chart's value domain, for regions in several clusters of Kubernetes", domainName)
+    .optionsGroup('Security:')
     .option('--guard-membership', guardMembershipHelp)
-    .option('--no-guard-membership', noGuardMembershipHelp)
-    .action(async (flags: InitFlags, command: Command) => {
-      const regions = regionPlanOf(flags);
-      const nodes = regions === undefined ? flags.nodes : totalOf(regions.nodes);
-      if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
-      if (command.optsWithGlobals<GlobalFlags>().output?.toLowerCase() === 'k8s-secret')
-        return context.out(await secretOf(flags, nodes, regions));
-      const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: await recoveryOf(flags) };
-      const printer = printerOf(command, context);
-      if (dir === undefined) throw usageError('no directory is given', 'set --dir');
-      if ((release ?? flags.domain) !== undefined)
-        throw usageError(`--${release === undefined ? 'domain' : 'release'} needs -o k8s-secret`, 'add that, or leave it out');
-      if (plan.hosts !== undefined && plan.hosts.length !== plan.nodes)
-        throw usageError(`--hosts names ${plan.hosts.length} machines for ${plan.nodes} nodes`, 'name one for each node');
-      const { initCells } = await import('../node/genesis.ts');
-      const geneses = await initCells({ ...plan, directory: dir });
-      const members = geneses.flatMap((genesis, cell) => genesis.members.map((member) => ({ ...member, cell })));
-      const inCells = (text: string): readonly string[] => (geneses.length === 1 ? [] : [text]);
-      const placed = <T>(...cells: readonly T[]): readonly T[] => (regions === undefined ? [] : cells);
-      const value = geneses.length === 1 ? geneses[0] : { cells: geneses };
-      printer.rows(value, members, ['NODE', ...inCells('CELL'), ...placed('REGION', 'ROLE'), 'HTTP', 'PEER', 'ID'], (member) => [
-        member.name,
-        ...inCells(String(member.cell)),
-        ...placed(regionOf(member), member.voter === false ? 'spare' : 'voter'),
-        member.http,
-        member.peer,
-        member.nodeId,
-      ]);
-      if (printer.format === 'table' && regions !== undefined) printer.note(`Layout: ${textOfLayout(regions.layout)}`);
-      const copy = plan.hosts === undefined ? '' : "move each node's directory to its machine, and there: ";
-      if (printer.format === 'table') printer.note(`Next: ${copy}quorate start --data-dir ${dir}/node-1`);
-      return undefined;
-    });
+    .option('--no-guard-membership', noGuardMembershipHelp);
+  withRecoveryOptions(init).action(async (flags: InitFlags, command: Command) => {
+    const regions = regionPlanOf(flags);
+    const nodes = regions === undefined ? flags.nodes : totalOf(regions.nodes);
+    if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
+    if (command.optsWithGlobals<GlobalFlags>().output?.toLowerCase() === 'k8s-secret')
+      return context.out(await secretOf(flags, nodes, regions));
+    const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: await recoveryOf(flags) };
+    const printer = printerOf(command, context);
+    if (dir === undefined) throw usageError('no directory is given', 'set --dir');
+    if ((release ?? flags.domain) !== undefined)
+      throw usageError(`--${release === undefined ? 'domain' : 'release'} needs -o k8s-secret`, 'add that, or leave it out');
+    if (plan.hosts !== undefined && plan.hosts.length !== plan.nodes)
+      throw usageError(`--hosts names ${plan.hosts.length} machines for ${plan.nodes} nodes`, 'name one for each node');
+    const { initCells } = await import('../node/genesis.ts');
+    const geneses = await initCells({ ...plan, directory: dir });
+    const members = geneses.flatMap((genesis, cell) => genesis.members.map((member) => ({ ...member, cell })));
+    const inCells = (text: string): readonly string[] => (geneses.length === 1 ? [] : [text]);
+    const placed = <T>(...cells: readonly T[]): readonly T[] => (regions === undefined ? [] : cells);
+    const value = geneses.length === 1 ? geneses[0] : { cells: geneses };
+    printer.rows(value, members, ['NODE', ...inCells('CELL'), ...placed('REGION', 'ROLE'), 'HTTP', 'PEER', 'ID'], (member) => [
+      member.name,
+      ...inCells(String(member.cell)),
+      ...placed(regionOf(member), member.voter === false ? 'spare' : 'voter'),
+      member.http,
+      member.peer,
+      member.nodeId,
+    ]);
+    if (printer.format === 'table' && regions !== undefined) printer.note(`Layout: ${textOfLayout(regions.layout)}`);
+    const copy = plan.hosts === undefined ? '' : "move each node's directory to its machine, and there: ";
+    if (printer.format === 'table') printer.note(`Next: ${copy}quorate start --data-dir ${dir}/node-1`);
+    return undefined;
+  });
 }
 
 async function secretOf(flags: InitFlags, nodes: number, regions: RegionPlan | undefined): Promise<string> {

@@ -41,27 +41,37 @@ const nodeArgument = [
   (text: string): number => wholeNumber(1, 99)(text.replace(/^node-/, '')),
 ] as const;
 
-function addUp(devCommand: DevCommand, open: (dir: string) => Promise<DevCluster>, context: Context): void {
-  const upCommand = withRegionOptions(
-    devCommand('up', 'start a cluster; Ctrl-C stops it').addHelpText('after', example('quorate dev up --nodes 3 --detach')),
-  )
-    .option('--rtt <duration>', 'delay the frames between nodes of different regions, so that a round trip takes this long', duration)
+const dirOption = ['--dir <dir>', 'directory of the cluster', devDirectory] as const;
+
+function addUp(dev: Command, open: (dir: string) => Promise<DevCluster>, context: Context): void {
+  const upCommand = dev
+    .command('up')
+    .description('start a cluster; Ctrl-C stops it')
+    .addHelpText('after', example('quorate dev up --nodes 3 --detach'))
+    .optionsGroup('The cluster:')
     .option('--nodes <n>', 'number of nodes (default: those of the cluster in the directory, else 3)', wholeNumber(1, 99))
+    .option('--detach', 'run in the background')
+    .option(...dirOption)
+    .option('--allow-chaos', 'let `quorate chaos` put faults on the nodes');
+  withRegionOptions(upCommand.optionsGroup('Regions and cells:'))
+    .option('--rtt <duration>', 'delay the frames between nodes of different regions, so that a round trip takes this long', duration)
     .option(...cellsOption)
+    .optionsGroup('Ports and timing:')
     .option('--http-port <port>', 'client port of the first node (default 7401)', port)
     .option('--peer-port <port>', 'peer port of the first node (default 7501)', port)
     .option('--heartbeat <duration>', "interval of the leader's heartbeats (default 100ms)", duration)
     .option('--election-timeout <duration>', 'time without a heartbeat until an election (default 1s)', duration)
+    .optionsGroup('Votes:')
     .option(
       '--votes-auto-approve <kinds>',
       'comma-separated kinds of votes to approve automatically; * for all but guarded ones (with --regions: autopilot)',
     )
+    .optionsGroup('Traces and notifications:')
     .option('--trace-sample <shares>', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT, such as task=1')
     .option('--notify-url <url>', 'gets a signed POST for each new item that waits for a person')
+    .optionsGroup('Votes:')
     .option('--guard-membership', guardMembershipHelp)
-    .option('--no-guard-membership', noGuardMembershipHelp)
-    .option('--allow-chaos', 'let `quorate chaos` put faults on the nodes')
-    .option('--detach', 'run in the background');
+    .option('--no-guard-membership', noGuardMembershipHelp);
   formerly(upCommand, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action(
     async (flags: UpFlags, command: Command) => up(await open(flags.dir), flags, command, context),
   );
@@ -75,9 +85,12 @@ export function addDevCommands(program: Command, context: Context): void {
     return new Cluster(dir, context.executable, context.interrupt);
   };
   const devCommand: DevCommand = (name, description) =>
-    dev.command(name).description(description).option('--dir <dir>', 'directory of the cluster', devDirectory);
+    dev
+      .command(name)
+      .description(description)
+      .option(...dirOption);
 
-  addUp(devCommand, open, context);
+  addUp(dev, open, context);
 
   devCommand('down', 'stop all nodes')
     .addHelpText('after', example('quorate dev down'))

@@ -103,11 +103,13 @@ function addSet(schedule: Command, context: Context): void {
     .addHelpText('after', example(`quorate schedule set nightly '0 2 * * *' --tz Europe/Berlin --type report --overlap skip --missed last`))
     .argument('<name>')
     .argument('<cron>', 'five fields, or six with the seconds first; in quotes')
+    .optionsGroup('The schedule:')
     .option('--tz <zone>', 'time zone, such as Europe/Berlin (default UTC)')
     .addOption(new Option('--overlap <rule>', 'for a date at which the last task is unfinished (default skip)').choices(['skip', 'queue']))
     .addOption(
       new Option('--missed <rule>', 'dates to make up for after the cluster was down (default last)').choices(['last', 'all', 'none']),
     )
+    .optionsGroup('The task:')
     .requiredOption('--type <type>', 'type of its tasks');
   withTaskFlags(set).action(async (name: string, cron: string, { tz, overlap, missed, ...task }: SetFlags, command: Command) => {
     const { http, printer } = openSession(command, context);

@@ -72,41 +72,46 @@ function addRestore(snapshot: Command, context: Context): void {
     .description('create a NEW cluster of one node from a snapshot file')
     .addHelpText('after', example('quorate snapshot restore state.snap --data-dir new/node-1'))
     .argument('<file>')
+    .optionsGroup('The new node:')
     .requiredOption('--data-dir <dir>', 'new or empty directory')
     .option('--name <name>', "the node's name", 'node-1')
     .option('--http-host <host>', 'client address of the node', '127.0.0.1')
     .option('--http-port <port>', 'client address of the node', port, 7401)
     .option('--peer-host <host>', 'peer address of the node', '127.0.0.1')
     .option('--peer-port <port>', 'peer address of the node', port, 7501)
+    .optionsGroup('Security:')
     .option(
       '--guard-membership',
       'require a certificate to change voters once there are 4 or more (default if the saved cluster had 4 or more)',
     )
     .option('--no-guard-membership', 'let voters change without a certificate')
+    .optionsGroup('What is restored:')
     .option('--history', 'import FILE.history, and fail without it (default if it is there)')
     .option('--no-history', 'begin with an empty history')
     .addOption(earlierRecoveriesOption());
-  withRecoveryOptions(restore).action(async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
-    const printer = printerOf(command, context);
-    const { restoreCluster } = await clusters();
-    const { genesis, leftOut, history } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
-    const answer = {
-      clusterId: genesis.clusterId,
-      dataDir: flags.dataDir,
-      leftOut,
-      guardMembership: isGuarded(genesis),
-      history: history && historyOf(history),
-    };
-    printer.value(answer, () => `cluster ${genesis.clusterId} is in ${flags.dataDir}`);
-    if (printer.format !== 'table') return;
-    printer.note(guardText(genesis));
-    if (answer.history !== undefined) printer.note(`History: ${historyText(answer.history)}`);
-    if (leftOut.length > 0) printer.note(`Not in the file: ${leftOut.join(', ')}. Store them again with \`quorate secret put\``);
-    if (genesis.recovery === undefined)
-      printer.note('It has no recovery keys, and can get none later. To have some, restore again with --recovery-keys');
-    printer.note(`It has no tokens, and asks for none. To ask for them, set auth = "token" in ${flags.dataDir}/node.toml`);
-    printer.note(`Next: quorate start --data-dir ${flags.dataDir}`);
-  });
+  withRecoveryOptions(restore.optionsGroup('Security:')).action(
+    async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
+      const printer = printerOf(command, context);
+      const { restoreCluster } = await clusters();
+      const { genesis, leftOut, history } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
+      const answer = {
+        clusterId: genesis.clusterId,
+        dataDir: flags.dataDir,
+        leftOut,
+        guardMembership: isGuarded(genesis),
+        history: history && historyOf(history),
+      };
+      printer.value(answer, () => `cluster ${genesis.clusterId} is in ${flags.dataDir}`);
+      if (printer.format !== 'table') return;
+      printer.note(guardText(genesis));
+      if (answer.history !== undefined) printer.note(`History: ${historyText(answer.history)}`);
+      if (leftOut.length > 0) printer.note(`Not in the file: ${leftOut.join(', ')}. Store them again with \`quorate secret put\``);
+      if (genesis.recovery === undefined)
+        printer.note('It has no recovery keys, and can get none later. To have some, restore again with --recovery-keys');
+      printer.note(`It has no tokens, and asks for none. To ask for them, set auth = "token" in ${flags.dataDir}/node.toml`);
+      printer.note(`Next: quorate start --data-dir ${flags.dataDir}`);
+    },
+  );
 }
 
 /** Replaces the usual advice to read locally, which a snapshot can't. */

@@ -24,14 +24,18 @@ export function addStartCommand(program: Command, context: Context): void {
     .command('start')
     .description('run a node in the foreground')
     .addHelpText('after', example('quorate start --data-dir cluster/node-1'))
+    .optionsGroup('The node:')
     .option('--data-dir <dir>', "the node's data directory (env QUORATE_DATA_DIR)")
+    .optionsGroup('Joining a cluster:')
     .option(
       '--join <url>',
       'URL of a member of the cluster to join; needs a --token of `quorate member token` (env QUORATE_JOIN, QUORATE_JOIN_TOKEN)',
     );
   start.addOption(start.createOption('--spare', 'with --join: join as a spare, like --role spare').conflicts('role'));
   for (const { key, argument, help, value } of keyTexts({}))
-    start.option(`--${key} <${argument}>`, value === undefined || value === '""' ? help : `${help} (default ${value.replaceAll('"', '')})`);
+    start
+      .optionsGroup(headingOf(key))
+      .option(`--${key} <${argument}>`, value === undefined || value === '""' ? help : `${help} (default ${value.replaceAll('"', '')})`);
   for (const key of Object.keys(formerKeys)) start.addOption(start.createOption(`--${key} <value>`).hideHelp());
   start.addOption(start.createOption('--stop-on-stdin-end', 'stop when stdin ends').hideHelp());
   start.addOption(start.createOption('--dev-faults', 'impair links as faults.json says').hideHelp());
@@ -76,3 +80,17 @@ function settingFlags(command: Command, flags: StartFlags): Record<string, strin
   }
   return given;
 }
+
+/** Headings of the help. A key of node.toml belongs to the first heading whose pattern it matches. */
+const headings = [
+  ['Joining a cluster:', /^role$/],
+  ['Security:', /^http-(tls|allowed)-|-open$|^(auth|operator-admin|ui|votes-auto-approve)$/],
+  ['Development and drills:', /^(allow-chaos|toy)$/],
+  ['Addresses:', /^(http|peer|advertise)-/],
+  ['Elections and requests:', /-timeout$|^(lead|heartbeat|read-mode)$/],
+  ['Storage:', /^(history|snapshot|store)-/],
+  ['Gossip:', /^gossip-/],
+  ['Logs, traces and notifications:', /^(log|trace|notify)-/],
+] as const;
+
+const headingOf = (key: string): string => headings.find(([, pattern]) => pattern.test(key))?.[0] ?? 'The node:';

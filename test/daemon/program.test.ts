@@ -77,7 +77,7 @@ describe('daemon: usage errors', () => {
     const headings = out.match(/^\S.*:$/gm) ?? [];
 
     expect([headings[0], ...headings.slice(-2)]).to.deep.equal(['Every day:', 'Options:', 'Example:']);
-    expect(out.match(/(?<=^ {2})\w+/gm)?.slice(0, 4)).to.deep.equal(['dev', 'task', 'agent', 'status']);
+    expect(out.match(/(?<=^ {2})\w+/gm)?.slice(0, 4)).to.deep.equal(['dev', 'task', 'agent', 'worker']);
   });
 
   it('ends a group without a command with 2 and its help', async () => {
@@ -85,6 +85,22 @@ describe('daemon: usage errors', () => {
 
     expect(code).to.equal(2);
     expect(err).to.contain('put');
+  });
+
+  it('passes the arguments of `worker` on to `agent run`, or to another verb of `agent`', async () => {
+    const reached = async (line: string): Promise<unknown> => {
+      const program = await createProgram(bareContext({ out: () => {}, err: () => {} }), ['worker']);
+      let call: unknown;
+      for (const verb of program.commands[0]?.commands ?? [])
+        verb.action(() => void (call = [verb.name(), verb.opts()['preset'], verb.optsWithGlobals()['endpoints'], verb.args]));
+      await program.parseAsync(line.split(' '), { from: 'user' });
+      return call;
+    };
+
+    for (const name of ['worker', 'worker run', 'worker start'])
+      expect(await reached(`${name} --preset codex --endpoints x -- --id -o`), name).to.deep.equal(['run', 'codex', 'x', ['--id', '-o']]);
+    expect(await reached('worker get ada')).to.deep.equal(['get', undefined, undefined, ['ada']]);
+    expect(await run('worker', '--help')).to.deep.equal(await run('agent', 'run', '--help'));
   });
 
   it('prints its version with --version', async () => {
@@ -264,6 +280,20 @@ describe('daemon: examples of commands', () => {
     );
   });
 
+  it('follow flags that are in groups of at most twelve, if a command has more than twelve', async () => {
+    const crowded = leaves(await program()).filter(([, { options }]) => {
+      const headings = options.filter(({ hidden }) => !hidden).map(({ helpGroupHeading }) => helpGroupHeading);
+      const sizeOf = (heading: string): number => headings.filter((each) => each === heading).length;
+      // Each command also has --help.
+      return headings.length + 1 > 12 && headings.some((heading) => heading === undefined || sizeOf(heading) > 12);
+    });
+
+    expect(
+      crowded.map(([name]) => name).filter((name) => name !== 'agent run'),
+      'group their flags with optionsGroup',
+    ).to.deep.equal([]);
+  });
+
   for (const [name, example] of Object.entries(examples)) {
     it(`are accepted: ${example}`, async () => {
       const whole = await program();
@@ -404,16 +434,19 @@ function* commandText(command: Command, path: string): Generator<string> {
   const names = command.registeredArguments.map((one) => (one.required ? `<${one.name()}>` : `[${one.name()}]`));
   yield `${path.includes(' ') ? '###' : '##'} ${path}\n\n${plain(command.description())}\n`;
   if (commands.length === 0) yield `\`quorate ${[path, ...names].join(' ')}\`\n\nExample: \`${examples[path]}\`\n`;
+  const options = help.visibleOptions(command).filter(({ long }) => long !== '--help');
+  const groups = help.groupItems(options, options, (option: Option) => option.helpGroupHeading ?? '');
+  const row = (name: string, text: string): string => `| \`${name}\` | ${plain(text)} |`;
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
-      .map((one) => [one.name(), help.argumentDescription(one)]),
-    ...help
-      .visibleOptions(command)
-      .flatMap((option: Option) => (option.long === '--help' ? [] : [[option.flags, help.optionDescription(option)]])),
+      .map((one) => row(one.name(), help.argumentDescription(one))),
+    ...[...groups].flatMap(([heading, group]) => [
+      ...(heading === '' ? [] : [`| **${heading}** | |`]),
+      ...group.map((option) => row(option.flags, help.optionDescription(option))),
+    ]),
   ];
-  if (rows.length > 0)
-    yield ['| | |', '|---|---|', ...rows.map(([name = '', text = '']) => `| \`${name}\` | ${plain(text)} |`), ''].join('\n');
+  if (rows.length > 0) yield ['| | |', '|---|---|', ...rows, ''].join('\n');
   for (const child of commands) yield* commandText(child, `${path} ${child.name()}`);
 }
 

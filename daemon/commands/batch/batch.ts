@@ -10,8 +10,7 @@ import { listChanges } from './changes.ts';
 import { awaitBatch, endedIn, failedIn, summaryOf } from './progress.ts';
 
 /** `batch list`, `changes`, `get`, `wait`, `pause`, `resume`. */
-export function addBatchCommands(program: Command, context: Context): void {
-  const batch = program.command('batch').description('follow the lists of `task submit --from`');
+export function addBatchVerbs(batch: Command, context: Context): void {
   withPages(batch.command('list').description('list batches, the newest first'))
     .addHelpText('after', example('quorate batch list'))
     .action(async (flags: PageFlags, command: Command) => {

@@ -26,7 +26,7 @@ export function addChaosCommands(program: Command, context: Context): void {
       .argument('<nodes...>', 'names of members, leader, follower, or region:NAME')
       .addOption(new Option('--for <duration>', 'how long the fault lasts').argParser(durationFrom('100ms', '15m')).default(10_000, '10s'))
       .addOption(
-        new Option('--budget <percent>', "take it back once this share of a month's error budget is spent, and exit with 8")
+        new Option('--budget <percent>', "take the fault back once this share of a month's error budget is spent, and exit with 8")
           .argParser(percentFrom(0.01, 100))
           .default(0.05, '5%'),
       )

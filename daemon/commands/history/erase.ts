@@ -18,6 +18,7 @@ const idSchema = pickFields(endAnswer, 'id');
 
 export function addErase(history: Command, context: Context): void {
   withFilter(history.command('erase').description('remove ended tasks for good, with their output and files').argument('[ids...]'))
+    .optionsGroup('Confirmation:')
     .option('--yes', 'erase all that the filter finds; without it, they are only counted')
     .addHelpText('after', example('quorate history erase fix-7'))
     .action(async (named: readonly string[], { yes, ...filter }: HistoryFilter & { readonly yes?: boolean }, command: Command) => {

@@ -24,6 +24,7 @@ export function pastTime(text: string, nowMs = Date.now()): number {
 /** Adds the flags of a `HistoryFilter`. */
 export const withFilter = (command: Command): Command =>
   command
+    .optionsGroup('Filters:')
     .option('--since <time>', 'only tasks that ended since then, such as 12h, 22:00 or 2027-03-04', (text) => pastTime(text))
     .option('--until <time>', 'only those that ended before then', (text) => pastTime(text))
     .option('--state <list>', `only those that ended so: ${endStates.join(', ')}`, someOf(endStates))

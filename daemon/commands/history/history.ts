@@ -44,7 +44,7 @@ export function addHistoryCommands(program: Command, context: Context): void {
       history
         .command('list', { isDefault: true })
         .description('list ended tasks, by --since, --state and other filters; `list` may be left out'),
-    ),
+    ).optionsGroup('Output:'),
   )
     .addOption(new Option('--order <order>', 'which come first (default: newest)').choices(['newest', 'oldest']))
     .option('--full', 'in JSON, whole tasks with payload and result')

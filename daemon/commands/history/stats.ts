@@ -21,6 +21,7 @@ export function addStats(history: Command, context: Context): void {
   withFilter(
     history.command('stats').description('count the ends of tasks, also retried ones, with their cost and their most frequent errors'),
   )
+    .optionsGroup('Output:')
     .option('--by <field>', 'a row for each queue, type, agent, state or label:NAME')
     .addHelpText('after', example('quorate history stats --since 12h --by queue'))
     .action(async ({ by, ...filter }: HistoryFilter & { readonly by?: string }, command: Command) => {

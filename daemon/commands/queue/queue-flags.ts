@@ -20,36 +20,61 @@ const strategies = 'round-robin, weighted, least-connections, least-used, load-a
 /** A flag, the place of its value in the body of the request, its help and its parser. */
 type Setting = readonly [flag: string, path: string, help: string, parse: (text: string) => unknown];
 
-const settings: readonly Setting[] = [
-  ['rate <rate>', 'rate', 'limit on starts, such as 2/s or 100/10m', rate],
-  ['burst <n>', 'rate.burst', "starts at once within --rate (default: a tenth of a second's worth)", positive],
-  ['intake <rate>', 'intake', 'limit on submissions, in the same form', rate],
-  ['intake-burst <n>', 'intake.burst', 'submissions at once within --intake (default: its count)', positive],
-  ['max-running <n>', 'maxRunning', 'limit on the tasks that agents hold', wholeNumber(1, 100_000)],
-  ['max-waiting <n>', 'maxWaiting', 'waiting tasks from which on submissions are rejected (default 100000)', positive],
-  ['warn-at <fraction>', 'warnAt', 'share of --max-waiting from which on events warn (default 0.8)', share],
-  ['budget <amounts>', 'budget', 'limits on usage, such as usd=20,tokens=5M', amounts((limit) => ({ limit }))],
-  ['reserve <amounts>', 'budget', 'set aside for each start (default: a twentieth of the limit)', amounts((reserve) => ({ reserve }))],
-  ['per <duration>', 'budget.perMs', 'period of the budget, counted in UTC (default: it is never refilled)', days],
-  ['weight <n>', 'weight', 'share of the agents relative to other queues (default 1)', wholeNumber(1, 1000)],
-  ['strategy <name>', 'strategy', `chooses the agent: ${strategies} (default least-used)`, keyword],
-  ['weights <pairs>', 'weights', 'factors of load-aware (default load=0.5,latency=0.3,failures=0.2)', amounts(Number, share)],
-  ['requires <capabilities>', 'requires', 'comma-separated capabilities that all its tasks require', list],
-  ['swarm <swarm>', 'swarm', 'swarm of all its tasks', String],
-  ['priority <n>', 'task.priority', 'default of its tasks (default 0)', wholeNumber(0, 9)],
-  ['max-attempts <n>', 'task.maxAttempts', 'default of its tasks (default 3)', wholeNumber(1, 1000)],
-  ['lease <duration>', 'task.leaseMs', 'default of its tasks (default 10s)', durationFrom('100ms', '1d')],
-  ['attempt-timeout <duration>', 'task.attemptTimeoutMs', 'default of its tasks (default none)', attemptTimeout],
-  ['backoff <times>', 'task.backoff', 'default of its tasks: first delay, factor, maximum (default 1s,2,1m)', backoff],
-  ['breaker-failures <n>', 'breaker.failures', "failures in a row that open an agent's breaker (default 5)", wholeNumber(1, 1000)],
-  ['breaker-open <duration>', 'breaker.openMs', 'time in which that agent gets nothing (default 30s)', upToHour],
-  ['breaker-trial <duration>', 'breaker.trialMs', 'time between trials after that, and in an outage (default 10s)', upToHour],
-  ['aging <duration>', 'agingMs', 'time in which an overtaken task gains 1 priority; 0 for never (default 30s)', durationFrom('0', '400d')],
-  ['keep <duration>', 'keepMs', 'time for which ended tasks are kept, other than dead ones (default 7d)', durationFrom('0', '400d')],
-  ['history <which>', 'history', 'ended tasks that the history keeps: all, failures or none (default all)', keyword],
-  ['dead-keep <n>', 'dead.keep', 'dead tasks that are kept (default 1000)', wholeNumber(0, 100_000)],
-  ['dead-for <duration>', 'dead.forMs', 'time for which they are kept (default 7d)', durationFrom('0', '400d')],
-];
+/** The settings by their heading in the help. */
+const groups: Readonly<Record<string, readonly Setting[]>> = {
+  'Rates and bounds:': [
+    ['rate <rate>', 'rate', 'limit on starts, such as 2/s or 100/10m', rate],
+    ['burst <n>', 'rate.burst', "starts at once within --rate (default: a tenth of a second's worth)", positive],
+    ['intake <rate>', 'intake', 'limit on submissions, in the same form', rate],
+    ['intake-burst <n>', 'intake.burst', 'submissions at once within --intake (default: its count)', positive],
+    ['max-running <n>', 'maxRunning', 'limit on the tasks that agents hold', wholeNumber(1, 100_000)],
+    ['max-waiting <n>', 'maxWaiting', 'waiting tasks from which on submissions are rejected (default 100000)', positive],
+    ['warn-at <fraction>', 'warnAt', 'share of --max-waiting from which on events warn (default 0.8)', share],
+  ],
+  'Budget:': [
+    [
+      'budget <amounts>',
+      'budget',
+      'limits for all its tasks together, such as usd=20,tokens=5M; at a limit no task starts, and running tasks go on',
+      amounts((limit) => ({ limit })),
+    ],
+    ['reserve <amounts>', 'budget', 'set aside for each start (default: a twentieth of the limit)', amounts((reserve) => ({ reserve }))],
+    ['per <duration>', 'budget.perMs', 'period of the budget, counted in UTC (default: it is never refilled)', days],
+  ],
+  'Scheduling:': [
+    ['weight <n>', 'weight', 'share of the agents relative to other queues (default 1)', wholeNumber(1, 1000)],
+    ['strategy <name>', 'strategy', `chooses the agent: ${strategies} (default least-used)`, keyword],
+    ['weights <pairs>', 'weights', 'factors of load-aware (default load=0.5,latency=0.3,failures=0.2)', amounts(Number, share)],
+    [
+      'aging <duration>',
+      'agingMs',
+      'time in which an overtaken task gains 1 priority; 0 for never (default 30s)',
+      durationFrom('0', '400d'),
+    ],
+    ['requires <capabilities>', 'requires', 'comma-separated capabilities that all its tasks require', list],
+    ['swarm <swarm>', 'swarm', 'swarm of all its tasks', String],
+  ],
+  'Defaults of its tasks:': [
+    ['priority <n>', 'task.priority', 'default of its tasks (default 0)', wholeNumber(0, 9)],
+    ['max-attempts <n>', 'task.maxAttempts', 'default of its tasks (default 3)', wholeNumber(1, 1000)],
+    ['lease <duration>', 'task.leaseMs', 'default of its tasks (default 10s)', durationFrom('100ms', '1d')],
+    ['attempt-timeout <duration>', 'task.attemptTimeoutMs', 'default of its tasks (default none)', attemptTimeout],
+    ['backoff <times>', 'task.backoff', 'default of its tasks: first delay, factor, maximum (default 1s,2,1m)', backoff],
+  ],
+  'Circuit breakers:': [
+    ['breaker-failures <n>', 'breaker.failures', "failures in a row that open an agent's breaker (default 5)", wholeNumber(1, 1000)],
+    ['breaker-open <duration>', 'breaker.openMs', 'time in which that agent gets nothing (default 30s)', upToHour],
+    ['breaker-trial <duration>', 'breaker.trialMs', 'time between trials after that, and in an outage (default 10s)', upToHour],
+  ],
+  'Ended tasks:': [
+    ['keep <duration>', 'keepMs', 'time for which ended tasks are kept, other than dead ones (default 7d)', durationFrom('0', '400d')],
+    ['history <which>', 'history', 'ended tasks that the history keeps: all, failures or none (default all)', keyword],
+    ['dead-keep <n>', 'dead.keep', 'dead tasks that are kept (default 1000)', wholeNumber(0, 100_000)],
+    ['dead-for <duration>', 'dead.forMs', 'time for which they are kept (default 7d)', durationFrom('0', '400d')],
+  ],
+};
+
+const settings = Object.values(groups).flat();
 
 const nameOf = ([flag]: Setting): string => flag.replace(/ .*/, '');
 
@@ -65,8 +90,11 @@ const unsetPaths = (text: string): string[] =>
 
 /** Adds a flag for each setting of a queue, and `--unset`. */
 export function withSettings(command: Command): Command {
-  for (const [flag, , help, parse] of settings) command.option(`--${flag}`, help, parse);
-  return command.option('--unset <flags>', 'give settings their defaults again, such as rate,max-running,budget.usd', unsetPaths);
+  for (const [heading, group] of Object.entries(groups))
+    for (const [flag, , help, parse] of group) command.optionsGroup(heading).option(`--${flag}`, help, parse);
+  return command
+    .optionsGroup('Back to the defaults:')
+    .option('--unset <flags>', 'give settings their defaults again, such as rate,max-running,budget.usd', unsetPaths);
 }
 
 /** The changes that the flags of `withSettings` name, as the body of a request. @throws CliError if they contradict. */

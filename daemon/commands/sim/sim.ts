@@ -35,10 +35,13 @@ const withPictures = (command: Command): Command =>
  */
 export function addSimCommands(program: Command, context: Context): void {
   const sim = program.command('sim').description('run the cluster in a deterministic simulator with faults');
-  withPictures(withBuilds(withJobs(withSeeds(sim.command('run'), 'run', 'seeds', 1))))
+  const run = withJobs(withSeeds(sim.command('run').optionsGroup('Runs:'), 'run', 'seeds', 1));
+  withBuilds(run.optionsGroup('The simulated cluster:'));
+  withPictures(run.optionsGroup('Reports:'))
     .argument('[scenario]', 'name from `quorate sim list`, file of a scenario, or all', 'random')
     .description('run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed, 11 if unmet')
     .option('--junit <file>', 'file for a JUnit report, with a test case for each run')
+    .optionsGroup('Runs:')
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
     .addHelpText('after', example('quorate sim run random --seeds 100 --jobs 4'))
     .action((name: string, flags: SimFlags, command: Command) => runSeeds(context, name, flags, wantsJson(command, context)));

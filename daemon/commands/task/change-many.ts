@@ -42,11 +42,12 @@ const passedOver: ReadonlySet<number> = new Set([403, 404, 409]);
 const changedSchema = lenient(changedRowsAnswer);
 
 export const withSelection = (command: Command): Command =>
+  withNarrowing(command.argument('[id]').option('--batch <id>', 'the tasks of this batch'));
+
+export const withNarrowing = (command: Command): Command =>
   command
-    .argument('[id]')
-    .option('--batch <id>', 'those of this batch')
-    .option('--queue <name>', 'those of this queue')
-    .option('--label <pairs>', 'those with these labels, as comma-separated name=value pairs', somePairs);
+    .option('--queue <name>', 'the tasks of this queue')
+    .option('--label <pairs>', 'the tasks with these labels, as comma-separated name=value pairs', somePairs);
 
 /** @throws CliError unless the user has named either one task or many. */
 export function checkSelection(id: string | undefined, { batch, queue, label }: Selection): void {

@@ -80,20 +80,23 @@ export async function submitWholeTasks(from: string, flags: SubmitFlags, session
   if (flags.wait === true) await awaitBatch(id, session);
 }
 
-export function addResults(task: Command, context: Context): void {
-  task
-    .command('results')
-    .description("print the rows of a batch with their outcomes, in the input's order; exit 4 if some are missing")
-    .requiredOption('--batch <id>', 'the --id of `task submit --from`')
+export const withResultFlags = (command: Command): Command =>
+  command
     .addOption(new Option('--state <state>', 'only rows in this state').choices([...taskStates, 'missing']))
-    .option('--bom', 'begin with a byte-order mark, by which Excel knows UTF-8')
+    .option('--bom', 'begin with a byte-order mark, by which Excel knows UTF-8');
+
+export function addResults(task: Command, context: Context): void {
+  withResultFlags(task.command('results').requiredOption('--batch <id>', 'the --id of `task submit --from`'))
+    .description("print the rows of a batch with their outcomes, in the input's order; exit 4 if some are missing")
     .addHelpText('after', example('quorate task results --batch spring -o csv'))
-    .action(async (flags: ResultFlags, command: Command) => {
-      // No other command knows this format.
-      const isCsv = keyword(command.optsWithGlobals<GlobalFlags>().output ?? context.env['QUORATE_OUTPUT'] ?? '') === 'csv';
-      if (isCsv) task.parent?.setOptionValue('output', 'table');
-      const session = openSession(command, context);
-      const { printResults } = await import('../batch/results.ts');
-      await printResults(flags, isCsv ? 'csv' : session.printer.format, session);
-    });
+    .action((flags: ResultFlags, command: Command) => showResults(flags, command, context));
+}
+
+export async function showResults(flags: ResultFlags, command: Command, context: Context): Promise<void> {
+  // No other command knows this format.
+  const isCsv = keyword(command.optsWithGlobals<GlobalFlags>().output ?? context.env['QUORATE_OUTPUT'] ?? '') === 'csv';
+  if (isCsv) command.parent?.parent?.setOptionValue('output', 'table');
+  const session = openSession(command, context);
+  const { printResults } = await import('../batch/results.ts');
+  await printResults(flags, isCsv ? 'csv' : session.printer.format, session);
 }

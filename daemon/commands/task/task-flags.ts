@@ -29,18 +29,26 @@ export const attemptTimeout = durationFrom('100ms', '365d');
 /** Adds the flags that describe a task, for `task submit` and `schedule set`. */
 export const withTaskFlags = (command: Command): Command =>
   command
-    .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
-    .option('--race <capabilities>', 'give it to one agent of each, such as claude,codex; the first success wins', list)
-    .option('--swarm <swarm>', 'swarm whose agents may take it')
+    .optionsGroup('The task:')
     .option('--payload <json>', 'JSON as text, @file, or - for stdin')
     .option('--title <text>', 'a line about it for people')
     .option('--queue <name>', 'its queue (default: that of the first rule that fits, or default)')
     .option('--labels <pairs>', 'comma-separated name=value pairs, by which rules choose the queue', pairs)
+    .optionsGroup('Who runs it:')
+    .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
+    .option('--swarm <swarm>', 'swarm whose agents may take it')
+    .option('--race <capabilities>', 'give it to one agent of each, such as claude,codex; the first success wins', list)
+    .optionsGroup('When it starts:')
     .option(
       '--priority <n>',
       "0 to 9, highest first; an overtaken task gains by its queue's --aging (default: the queue's, or 0)",
       wholeNumber(0, 9),
     )
+    .addOption(new Option('--approval <by>', 'start only after `quorate approve`').choices(['person', 'vote']))
+    .option('--key <key>', 'of the tasks of a queue with this key, one runs at a time')
+    .option('--in-order', 'also wait for all older tasks with its key')
+    .option('--delay <duration>', 'wait this long before the first attempt', durationFrom('0', '365d'))
+    .optionsGroup('Retries and limits:')
     .option('--max-attempts <n>', "failed attempts until the task is dead (default: the queue's, or 3)", wholeNumber(1, 1000))
     .option('--backoff <times>', "delay between attempts: first, factor, maximum (default: the queue's, or 1s,2,1m)", backoff)
     .option(
@@ -54,11 +62,12 @@ export const withTaskFlags = (command: Command): Command =>
       attemptTimeout,
     )
     .option('--deadline <duration>', 'expire the task this long after its submission', durationFrom('1ms', '365d'))
-    .option('--delay <duration>', 'wait this long before the first attempt', durationFrom('0', '365d'))
-    .addOption(new Option('--approval <by>', 'start only after `quorate approve`').choices(['person', 'vote']))
-    .option('--budget <amounts>', 'at this usage, such as usd=5, the task and its children wait for a person', amounts(Number))
-    .option('--key <key>', 'of the tasks of a queue with this key, one runs at a time')
-    .option('--in-order', 'also wait for all older tasks with its key')
+    .option(
+      '--budget <amounts>',
+      'limit for all attempts of the task and its descendants, such as usd=5; at the limit, further attempts and steps wait for `quorate task budget`',
+      amounts(Number),
+    )
+    .optionsGroup('Tracing:')
     .option('--correlation <id>', 'stays with the task and its events; `task list` finds it')
     .option('--traceparent <header>', 'W3C trace context: the span under which its trace hangs')
     .option('--baggage <header>', 'W3C baggage, as name=value,name=value, which its agent and its spans get');

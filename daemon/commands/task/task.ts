@@ -52,22 +52,10 @@ function addChanges(task: Command, context: Context): void {
         ? cancelMany(flags, openSession(command, context))
         : onTask(context, 'changes', cancelTask)(id, flags, command));
     });
-  withSelection(task.command('retry').description('requeue a dead task, or the failed ones of a batch, queue or label'))
-    .option('--state <list>', 'of many, those in these states: dead, expired, cancelled (default: dead,expired)', someOf(failedStates))
+  withRetryFlags(withSelection(task.command('retry').description('requeue a dead task, or the failed ones of a batch, queue or label')))
     .option('--from <step>', 'of one task: forget this step and all later ones')
     .addHelpText('after', example('quorate task retry --batch spring'))
-    .action(
-      async (
-        id: string | undefined,
-        flags: Selection & { readonly state?: readonly FailedState[]; readonly from?: string },
-        command: Command,
-      ) => {
-        checkSelection(id, flags);
-        if (id === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task');
-        if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
-        else await onTask(context, 'changes', retryTask)(id, flags, command);
-      },
-    );
+    .action((id: string | undefined, flags: RetryFlags, command: Command) => retryTasks(id, flags, command, context));
   task
     .command('rerun')
     .description('submit a copy of an ended task with a new id, also from the history')
@@ -77,6 +65,23 @@ function addChanges(task: Command, context: Context): void {
     .option('--wait', 'wait for the result; exit 1 if the task fails')
     .addHelpText('after', example('quorate task rerun fix-7'))
     .action(onTask(context, 'changes', rerunTask));
+}
+
+interface RetryFlags extends Selection {
+  readonly state?: readonly FailedState[];
+  readonly from?: string;
+}
+
+/** Adds the flags that `task retry` and `batch retry` share. */
+export const withRetryFlags = (command: Command): Command =>
+  command.option('--state <list>', 'the tasks in these states: dead, expired, cancelled (default: dead,expired)', someOf(failedStates));
+
+/** Retries the task with this id, or else the tasks that the flags select. */
+export async function retryTasks(id: string | undefined, flags: RetryFlags, command: Command, context: Context): Promise<void> {
+  checkSelection(id, flags);
+  if (id === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task');
+  if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
+  else await onTask(context, 'changes', retryTask)(id, flags, command);
 }
 
 async function cancelTask(id: string, { http, printer }: Session): Promise<void> {
@@ -155,17 +160,27 @@ function addGraphCommands(task: Command, context: Context): void {
 }
 
 function addSubmit(task: Command, context: Context): void {
-  const submit = task
-    .command('submit')
+  withSubmitFlags(task.command('submit'))
     .description('submit a task, or many with --from')
     .addHelpText('after', example(`quorate task submit resize --requires gpu --payload '{"width":800}' --wait`))
     .argument('[type]')
+    .action((type: string | undefined, flags: SubmitFlags, command: Command) => submitTasks(type, flags, openSession(command, context)));
+}
+
+/** Adds the flags that `task submit` and `batch submit` share. */
+export function withSubmitFlags(submit: Command): Command {
+  submit
+    .optionsGroup('Submission:')
+    .option('--id <id>', 'id of the task, or with --from of the batch; submitting the same again changes nothing')
+    .option('--wait', 'wait for the result; exit 1 if the task fails')
+    .option('--wait-for-room <duration>', 'if the queue is full, wait this long for room', durationFrom('1ms', '1m'))
+    .optionsGroup('Many tasks from a file:')
     .option(
       '--from <file>',
       'with a type, payloads as rows of CSV, lines of text, or JSON; without, whole tasks in JSON or YAML; - for stdin',
-    )
-    .option('--id <id>', 'id of the task, or with --from of the batch; submitting the same again changes nothing');
+    );
   withTaskFlags(withInputFlags(submit))
+    .optionsGroup('When it starts:')
     .addOption(
       new Option('--at <time>', 'start at this time, such as 22:00 or 2027-03-04T22:00+01:00')
         .argParser((text) => startTime(text))
@@ -173,26 +188,24 @@ function addSubmit(task: Command, context: Context): void {
     )
     .option('--after <ids>', 'comma-separated tasks that must succeed first; its agent gets their results', list)
     .addOption(
-      new Option('--after-failure <rule>', 'if one of them fails (default: wait for its retry)').choices(['wait', 'cancel', 'run']),
-    )
-    .option('--wait-for-room <duration>', 'if the queue is full, wait this long for room', durationFrom('1ms', '1m'))
-    .option('--wait', 'wait for the result; exit 1 if the task fails');
-  formerly(submit, { 'lease-ms': 'lease', 'deadline-ms': 'deadline', 'delay-ms': 'delay' }).action(
-    async (type: string | undefined, flags: SubmitFlags, command: Command) => {
-      const session = openSession(command, context);
-      const after = flags.after && (await Promise.all(flags.after.map((short) => wholeTaskId(short, session))));
-      if (flags.from !== undefined)
-        return await (type === undefined
-          ? submitWholeTasks(flags.from, flags, session)
-          : submitPayloads(type, flags.from, { ...flags, after }, session));
-      if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
-      if ((flags.format ?? flags.delimiter ?? flags.headerLine) !== undefined)
-        throw usageError('--format, --delimiter and --header-line need --from');
-      const { id = await idAfter(after, session), wait: _wait, waitForRoom: _room, at: startAt, ...fields } = flags;
-      const body = { type, ...(await taskFieldsOf(fields, context)), id, after, startAt };
-      return await submitOne(body, flags, session);
-    },
-  );
+      new Option('--after-failure <rule>', 'if a task of --after fails (default: wait for its retry)').choices(['wait', 'cancel', 'run']),
+    );
+  return formerly(submit, { 'lease-ms': 'lease', 'deadline-ms': 'deadline', 'delay-ms': 'delay' });
+}
+
+/** Submits one task, or those of the file of `--from`. */
+export async function submitTasks(type: string | undefined, flags: SubmitFlags, session: Session): Promise<void> {
+  const after = flags.after && (await Promise.all(flags.after.map((short) => wholeTaskId(short, session))));
+  if (flags.from !== undefined)
+    return await (type === undefined
+      ? submitWholeTasks(flags.from, flags, session)
+      : submitPayloads(type, flags.from, { ...flags, after }, session));
+  if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
+  if ((flags.format ?? flags.delimiter ?? flags.headerLine) !== undefined)
+    throw usageError('--format, --delimiter and --header-line need --from');
+  const { id = await idAfter(after, session), wait: _wait, waitForRoom: _room, at: startAt, ...fields } = flags;
+  const body = { type, ...(await taskFieldsOf(fields, session.context)), id, after, startAt };
+  return await submitOne(body, flags, session);
 }
 
 async function submitOne(

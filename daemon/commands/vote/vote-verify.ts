@@ -29,7 +29,9 @@ import { evidenceHead, evidenceRow, evidenceSchema, expiryText } from './vote-te
 /** `vote verify`: works offline. */
 export function addVerify(vote: Command, context: Context): void {
   aboutCertificate(vote.command('verify').description('check a certificate offline; exit 0 if it is valid, 7 if not'))
+    .optionsGroup('Whom to trust:')
     .option('--genesis <file>', "the cluster's genesis.json, from a source you trust (default: that of the context in use)")
+    .optionsGroup('What the certificate must say:')
     .option('--approves <kind subject...>', 'reject it unless it approves exactly this, with this --payload, and has not expired')
     .addOption(
       new Option('--repository <url>', 'for a vote of `agent run --vote`: --approves takes one commit of this repository').conflicts([
@@ -43,10 +45,13 @@ export function addVerify(vote: Command, context: Context): void {
     .option('--subject <subject>', 'reject any other subject')
     .option('--payload <text>', 'reject any other payload: text, @file, or - for stdin')
     .option('--option <option>', 'reject any other result, for example approve')
+    .optionsGroup('Whom to trust:')
     .option('--chain <file>', 'chain of epochs since the founding, written by `quorate vote epoch FILE`')
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
     .option('--promoted <file>', 'genesis of the cluster that `dr promote` made from that of --genesis; its recovery keys must have signed')
+    .optionsGroup('What the certificate must say:')
     .option('--at-present', 'reject it if it has expired; with --chain also if it is older than the last epoch but one')
+    .optionsGroup('Whom to trust:')
     .option('--allow-no-fault-tolerance', 'accept clusters of fewer than 4 members, which tolerate no Byzantine node')
     .addHelpText(
       'after',

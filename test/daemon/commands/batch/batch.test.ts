@@ -82,6 +82,18 @@ describe('batches and their history @slow', () => {
       expect((await quorate(`history --batch ${id} --state dead`)).out).to.contain('dead (retried)');
     });
 
+  it('are submitted, read, retried and cancelled by the verbs of `batch` too', async () => {
+    await quorate('batch submit look - --id verbs --wait', 'good\nbad');
+    await quorate('batch submit idle --from - --id unwanted', 'one\ntwo');
+
+    expect((await quorate('batch results verbs --state dead -o csv')).out).to.match(/^payload,state,.*\nbad,dead,.*\n$/);
+    expect(await json('batch results --batch verbs')).to.deep.equal(await json('task results --batch verbs'));
+    expect(await json('batch retry verbs')).to.deep.equal({ retried: 1, refused: 0 });
+    expect(await json('batch cancel unwanted')).to.deep.equal({ cancelled: 2, refused: 0 });
+    for (const line of ['batch submit rows.csv', 'batch cancel --queue default', 'batch retry verbs --batch unwanted'])
+      expect((await quorate(line)).err, line).to.match(/name one (file|batch)/);
+  });
+
   it('leave out of a retry the archived rows that have saved steps', async () => {
     await forgetful('stepped');
     await quorate('task submit nap --from - --id stepped --queue stepped --wait', 'bad');
