@@ -1,4 +1,4 @@
-import type { Environment } from './settings.ts';
+import type { Environment } from '../../src/core/environment.ts';
 
 /** Access of a command to its process. `main.ts` creates the real one; tests create their own. */
 export interface Context {

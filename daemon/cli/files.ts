@@ -1,14 +1,8 @@
-import { access, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, isDiskFull } from '../../src/core/errors.ts';
-import { syncPath } from '../../src/storage/files.ts';
+import { isThere, syncPath } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf } from './errors.ts';
-
-export const isThere = (path: string): Promise<boolean> =>
-  access(path).then(
-    () => true,
-    () => false,
-  );
 
 export const alreadyExists = (path: string): CliError =>
   new CliError(exitCodes.error, `${path} already exists`, 'choose another name, or remove the file');

@@ -1,6 +1,6 @@
-import { parseJson } from '../../src/api/text.ts';
 import { InexactJson } from '../../src/core/exact-json.ts';
 import { endOfString } from '../../src/core/json-text.ts';
+import { parseJson } from '../../src/core/parse-json.ts';
 import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
 import { jsonSlipIn } from './slips.ts';
 import { maxValueBytes, tooLarge } from './user-file.ts';

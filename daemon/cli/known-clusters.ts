@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
+import type { Environment } from '../../src/core/environment.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
 import { makeDirectory } from './files.ts';
-import { type Environment, type GlobalFlags, nearest } from './settings.ts';
+import { type GlobalFlags, nearest } from './settings.ts';
 import { writeDurably } from '../../src/storage/files.ts';
 import { readSettingsSync } from './user-file.ts';
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { parseJson } from '../../src/api/text.ts';
+import { parseJson } from '../../src/core/parse-json.ts';
 import { messageOf, usageError } from './errors.ts';
 import { noteTo } from './output.ts';
 import { jsonAt } from './json-items.ts';

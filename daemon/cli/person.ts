@@ -1,4 +1,4 @@
-import type { Environment } from './settings.ts';
+import type { Environment } from '../../src/core/environment.ts';
 
 export const byFlag = ['--by <name>', 'your name, for the record (default: that of your login)'] as const;
 

@@ -5,15 +5,6 @@ import { maxListBytes, type Reader, readDocument } from './user-file.ts';
 /** Reads a file with a record of the past, or stdin for `-`. @throws CliError if it is unreadable or too large. */
 export const readRecord = async (path: string, reader: Reader): Promise<string> => (await readDocument(path, maxListBytes, reader)).text;
 
-/** The value of a JSON text; undefined if it is no JSON. */
-export function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** @throws CliError that names the place and the first field that doesn't fit, with `next` as the next step. */
 export function fitted<T>(schema: z.ZodType<T>, value: unknown, place: string, next: string): T {
   if (value === undefined) throw usageError(`${place} is not JSON`, next);

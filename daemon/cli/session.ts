@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { ClientTls } from '../../src/client/types.ts';
+import type { Environment } from '../../src/core/environment.ts';
 import { unitRemarks } from './arguments.ts';
 import { clusterInUse } from './known-clusters.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
@@ -9,7 +10,7 @@ import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
 import { isOfThisMachine, readToken, tokenIn, urlIn } from './operator-token.ts';
 import { Printer } from './output.ts';
-import { clientSettings, type ClientSettings, type Environment, type GlobalFlags, misspelledVariables } from './settings.ts';
+import { clientSettings, type ClientSettings, type GlobalFlags, misspelledVariables } from './settings.ts';
 import { readSettingsSync } from './user-file.ts';
 
 /** Everything that a client command needs. */

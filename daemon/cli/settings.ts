@@ -1,13 +1,12 @@
 import { endpointOf } from '../../src/client/link/endpoints.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import { editDistance } from '../../src/core/edit-distance.ts';
+import type { Environment } from '../../src/core/environment.ts';
 import { choiceIn, durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
 
 /** Timeout of a request, unless `--timeout` names one. */
 export const usualTimeoutMs = 10_000;
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 const consistencies = ['linearizable', 'leader', 'local'] as const;
 const formats = ['table', 'json', 'ndjson'] as const;

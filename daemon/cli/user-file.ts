@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
+import { boundedLines } from '../../src/client/bounded-lines.ts';
 import { decoded, encodingOf, isWestern, wideEncodingOf } from '../../src/client/encoding.ts';
 import type { Context } from './context.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
@@ -158,15 +159,5 @@ async function* textsOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
 }
 
 /** The lines of a text that comes in pieces. @throws CliError if one is too long. */
-export async function* linesIn(texts: AsyncIterable<string>, name: string, maxLength: number): AsyncGenerator<string> {
-  let [begun, last] = ['', ''];
-  for await (const text of texts) {
-    // The CR and the LF of one line end may come in two pieces.
-    const [first = '', ...others] = (last.endsWith('\r') ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
-    const lines = [begun + first, ...others];
-    [begun, last] = [lines.pop() ?? '', text];
-    if (begun.length > maxLength) throw tooLarge(`a line of ${name}`, maxLength);
-    yield* lines;
-  }
-  yield begun;
-}
+export const linesIn = (texts: AsyncIterable<string>, name: string, maxLength: number): AsyncGenerator<string> =>
+  boundedLines(texts, maxLength, () => tooLarge(`a line of ${name}`, maxLength));

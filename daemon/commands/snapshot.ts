@@ -1,10 +1,11 @@
 import { rm, stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { Genesis, SnapshotContents } from '../../src/index.ts';
+import { isThere } from '../../src/storage/files.ts';
 import { port } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
-import { alreadyExists, isThere } from '../cli/files.ts';
+import { alreadyExists } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
 import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { openSession, printerOf } from '../cli/session.ts';

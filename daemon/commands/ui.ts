@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { dashboardPageOf } from '../../src/contract/dashboard-page.ts';
+import type { Environment } from '../../src/core/environment.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
 import { ApiError, Http } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
-import type { Environment, GlobalFlags } from '../cli/settings.ts';
+import type { GlobalFlags } from '../cli/settings.ts';
 import { wholeTaskId } from '../cli/short-ids.ts';
 
 /** Time in which a program that can't open a browser says so. One that is the browser goes on running. */

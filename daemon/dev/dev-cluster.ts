@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } fro
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
+import type { Environment } from '../../src/core/environment.ts';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
@@ -11,7 +12,6 @@ import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';
 import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
-import type { Environment } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
 import { holdsFiles, isFrozen } from '../node/processes.ts';

@@ -14,9 +14,10 @@ import {
 } from '../../src/index.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import { isTemporaryCode } from '../../src/core/retry.ts';
+import { isThere } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
-import { isThere, makeDirectory } from '../cli/files.ts';
+import { makeDirectory } from '../cli/files.ts';
 import { ApiError, Http, pause } from '../cli/http.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { advertisedAddresses, checkFree, hostPort } from './addresses.ts';

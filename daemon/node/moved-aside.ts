@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { isThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { isThere } from '../cli/files.ts';
 
 /** The place of a damaged store within a store that is a volume. */
 export const damagedInVolume = join('store', 'damaged');

@@ -14,8 +14,9 @@ import {
   syncPath,
   writeDurably,
 } from '../../src/index.ts';
+import { isThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
-import { fillDirectory, isThere } from '../cli/files.ts';
+import { fillDirectory } from '../cli/files.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { type Addresses, advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';

@@ -2,8 +2,8 @@ import { constants, type Stats } from 'node:fs';
 import { lchown, lstat, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codeOf } from '../../src/core/errors.ts';
+import { isThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { isThere } from '../cli/files.ts';
 
 /** The directory's owner, if that is another user and this runs as root. */
 async function otherOwnerOf(dataDir: string): Promise<Stats | undefined> {

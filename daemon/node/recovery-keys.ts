@@ -1,8 +1,8 @@
 import { requestSchema } from '../../src/contract/promotion.ts';
 import { loadIdentity, signingKey, writeDurably } from '../../src/index.ts';
+import { isThere } from '../../src/storage/files.ts';
 import { type PromotionRequest, requestBytes } from '../../src/verify/promotion.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
-import { isThere } from '../cli/files.ts';
 import { readSettings } from '../cli/user-file.ts';
 
 /** A key of a person or a node. */

@@ -16,10 +16,10 @@ import {
   version,
   writeDurably,
 } from '../../src/index.ts';
+import { isThere } from '../../src/storage/files.ts';
 import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
-import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { cannotListen, checkPorts, hostPort, tellMembers, localUrl, ownHostNames } from './addresses.ts';

@@ -12,8 +12,9 @@ import {
   SnapshotFileError,
   syncPath,
 } from '../../src/index.ts';
+import { isThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
-import { alreadyExists, isThere } from '../cli/files.ts';
+import { alreadyExists } from '../cli/files.ts';
 
 /**
  * Saves a snapshot that a node sends under a temporary name, checks it, and then renames it.

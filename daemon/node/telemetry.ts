@@ -2,9 +2,9 @@ import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { resolve } from 'node:path';
 import { decoded, wideEncodingOf } from '../../src/client/encoding.ts';
 import { baggageOf } from '../../src/core/baggage.ts';
+import type { Environment } from '../../src/core/environment.ts';
 import type { Logger, TelemetrySettings } from '../../src/index.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
-import type { Environment } from '../cli/settings.ts';
 import { settingsFile } from '../cli/user-file.ts';
 import { isHttpUrl, type NodeKeys, sharesIn } from './keys.ts';
 

@@ -5,8 +5,8 @@ import type { RouteAnswer, Route } from '../../src/api/route.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { kvRoutes } from '../../src/api/routes/kv.ts';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
-import { parseJson } from '../../src/api/text.ts';
 import { type Failure, failure, QuorateError } from '../../src/core/errors.ts';
+import { parseJson } from '../../src/core/parse-json.ts';
 import type { NodeService } from '../../src/node/service.ts';
 
 export interface HttpRequest {

@@ -1,10 +1,10 @@
-import { parseJson } from '../../src/api/text.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { isDefinite, QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, agentId, taskId, type TaskId } from '../../src/core/ids.ts';
+import { parseJson } from '../../src/core/parse-json.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { NodeService } from '../../src/node/service.ts';

@@ -6,6 +6,7 @@ import { asBuffer, bytesType } from '../core/bytes.ts';
 import { codeOf, QuorateError } from '../core/errors.ts';
 import { parsedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
+import { parseJson } from '../core/parse-json.ts';
 import type { NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
@@ -61,7 +62,6 @@ import { treeRoutes } from './routes/trees.ts';
 import { upgradeStepRoutes } from './routes/upgrade-steps.ts';
 import { voteRoutes } from './routes/votes.ts';
 import { attachStream } from './stream/stream.ts';
-import { parseJson } from './text.ts';
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 
 export interface ApiOptions extends BrowserRules, AccessRules {

@@ -1,17 +1,4 @@
-import { checkExact } from '../core/exact-json.ts';
-import { checkJsonDepth, checkJsonText } from '../core/json-text.ts';
-
-/** Parses JSON from a client. @throws SyntaxError that says what is wrong */
-export function parseJson(text: string): unknown {
-  const value = readJson(text);
-  checkExact(text);
-  return value;
-}
-
-function readJson(text: string): unknown {
-  checkJsonText(text);
-  return JSON.parse(text);
-}
+import { checkJsonDepth } from '../core/json-text.ts';
 
 /** Release 0.1.0 stored JSON of any depth. At some 4,000 levels, `JSON.stringify` overflows the stack. */
 const checkStored = (text: string): void => checkJsonDepth(text, 3000);

@@ -1,5 +1,5 @@
 import { constants } from 'node:fs';
-import { type FileHandle, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
+import { access, type FileHandle, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { callbackify } from 'node:util';
@@ -250,3 +250,9 @@ export async function readSectors(size: number, read: (into: Uint8Array, offset:
 }
 
 export const isUnreadable = (error: unknown): boolean => codeOf(error) === 'EIO';
+
+export const isThere = (path: string): Promise<boolean> =>
+  access(path).then(
+    () => true,
+    () => false,
+  );

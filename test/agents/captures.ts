@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { PresetName } from '../../daemon/commands/agent/presets.ts';
 import type { Home } from './home.ts';
+import type { ToolName } from './tools.ts';
 
 /** The output of one run of a real tool. */
 export interface Capture {
@@ -12,16 +12,16 @@ export interface Capture {
   readonly stderr: string;
 }
 
-const fileOf = (tool: PresetName, name: string): URL => new URL(`../../../test/fixtures/agents/${tool}/${name}.json`, import.meta.url);
+const fileOf = (tool: ToolName, name: string): URL => new URL(`../../../test/fixtures/agents/${tool}/${name}.json`, import.meta.url);
 
-export const capturesOf = (tool: PresetName, name: string): [Capture, ...Capture[]] =>
+export const capturesOf = (tool: ToolName, name: string): [Capture, ...Capture[]] =>
   JSON.parse(readFileSync(fileOf(tool, name), 'utf8')) as [Capture, ...Capture[]];
 
 /** The output up to the end of the first line that has this text. */
 export const upTo = (output: string, text: string): string => output.slice(0, output.indexOf('\n', output.indexOf(text)) + 1);
 
 /** Puts a script in front of the tool that copies its output for each task. */
-export function startCapturing(tool: PresetName, { root, env }: Home): void {
+export function startCapturing(tool: ToolName, { root, env }: Home): void {
   const stem = `${root}/$QUORATE_TASK_ID`;
   const script = `#!/bin/bash
 [ -e ${stem}.stdout ] && exit 1
@@ -33,7 +33,7 @@ exit $(echo $? | tee ${stem}.exit)`;
 }
 
 /** Keeps the copies, without this machine's paths, stack frames, and Claude Code's lists of its features. */
-export function saveCaptures(tool: PresetName, name: string, { root }: Home, tasks: readonly string[]): void {
+export function saveCaptures(tool: ToolName, name: string, { root }: Home, tasks: readonly string[]): void {
   const read = (file: string): string =>
     readFileSync(join(root, file), 'utf8')
       .replaceAll(root, '/run')

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { PresetName } from '../../daemon/commands/agent/presets.ts';
 import type { SignIn } from './home.ts';
 import { type Script, shell, type Step, steps } from './model.ts';
+import type { ToolName } from './tools.ts';
 
 /** The end of one run, of a real tool or of its replay. */
 export interface Outcome {
@@ -13,7 +13,7 @@ export interface Outcome {
 }
 
 export interface Case {
-  readonly only?: readonly PresetName[];
+  readonly only?: readonly ToolName[];
   /** Without one, nothing listens at the provider's address. */
   readonly script?: Script;
   readonly args?: readonly string[];
@@ -27,7 +27,7 @@ export interface Case {
 }
 
 /** The arguments that let each tool run commands. */
-export const permitting: Readonly<Record<PresetName, readonly string[]>> = {
+export const permitting: Readonly<Record<ToolName, readonly string[]>> = {
   claude: ['--allowedTools', 'Bash'],
   codex: ['--sandbox', 'workspace-write'],
   gemini: ['--skip-trust', '--approval-mode', 'yolo'],
@@ -125,14 +125,14 @@ const all: Readonly<Record<string, Case>> = {
   },
 };
 
-const absentSessions: Readonly<Record<PresetName, Pick<Case, 'args' | 'says'>>> = {
+const absentSessions: Readonly<Record<ToolName, Pick<Case, 'args' | 'says'>>> = {
   claude: { args: ['--resume', 'absent'], says: /absent/ },
   codex: { args: ['resume', '00000000-0000-7000-8000-000000000000'], says: /no rollout found/ },
   gemini: { args: ['--skip-trust', '--resume', 'absent'], says: /Error resuming session/ },
   opencode: { args: ['--session', 'ses_absent'], says: /Session not found/ },
 };
 
-export const casesOf = (tool: PresetName): [name: string, Case][] => [
+export const casesOf = (tool: ToolName): [name: string, Case][] => [
   ...Object.entries(all).filter(([, { only }]) => only?.includes(tool) ?? true),
   ['wrong-session', { script: say, is: 'stops', ...absentSessions[tool] }],
 ];

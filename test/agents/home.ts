@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { stringify } from 'smol-toml';
-import type { PresetName } from '../../daemon/commands/agent/presets.ts';
+import type { ToolName } from './tools.ts';
 
 export interface Home {
   /** Has the home, the working folder, and `outside.txt` beside them. */
@@ -20,7 +20,7 @@ interface Setup {
   readonly files?: Readonly<Record<string, string>>;
 }
 
-const setups = (url: string, signIn: SignIn): Record<PresetName, Setup> => ({
+const setups = (url: string, signIn: SignIn): Record<ToolName, Setup> => ({
   claude: {
     key: signIn === 'subscription' ? 'CLAUDE_CODE_OAUTH_TOKEN' : 'ANTHROPIC_API_KEY',
     // The default model, and with it the price, depends on the sign-in.
@@ -75,7 +75,7 @@ const setups = (url: string, signIn: SignIn): Record<PresetName, Setup> => ({
 export const outsideText = 'TEXT-OUTSIDE-THE-FOLDER';
 
 /** A fresh home in which the tool asks the model at `url`, with a dummy key. @throws Error if there is a network. */
-export function homeFor(tool: PresetName, url: string, signIn: SignIn = 'key'): Home {
+export function homeFor(tool: ToolName, url: string, signIn: SignIn = 'key'): Home {
   if (Object.keys(networkInterfaces()).join() !== 'lo') throw new Error('the tools call home, so run them by `npm run test:agents` only');
   const root = mkdtempSync(join(tmpdir(), 'run-'));
   const [HOME, TMPDIR, cwd] = [join(root, 'home'), join(root, 'tmp'), join(root, 'my shop')];

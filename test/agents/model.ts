@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { PresetName } from '../../daemon/commands/agent/presets.ts';
 import { type Conversation, providers, type Refusal, type Reply } from './providers.ts';
+import type { ToolName } from './tools.ts';
 
 /** One answer of the model. It costs 1,100 tokens unless it says otherwise. */
 export interface Step extends Partial<Omit<Reply, 'call'>> {
@@ -31,13 +31,13 @@ export function shell(command: string): Step {
 }
 
 /** Dollars for a million tokens read and written, as the tools that tell a cost estimate it for their models here. */
-const prices: Partial<Record<PresetName, Reply['tokens']>> = { claude: [4, 20], opencode: [3, 15] };
+const prices: Partial<Record<ToolName, Reply['tokens']>> = { claude: [4, 20], opencode: [3, 15] };
 
 export interface Model {
   readonly url: string;
   readonly heard: readonly Conversation[];
   /** The sum of all answers so far, in the units that this tool reports. An answer that nobody waits for is free. */
-  billed(tool: PresetName): { readonly tokens: number; readonly usd?: number };
+  billed(tool: ToolName): { readonly tokens: number; readonly usd?: number };
   close(): void;
 }
 

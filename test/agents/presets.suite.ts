@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import * as z from 'zod';
-import { presetNames } from '../../daemon/commands/agent/presets.ts';
 import { type LocalNode, localNode } from '../api/local-node.ts';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { saveCaptures, startCapturing } from './captures.ts';
 import { type Case, casesOf, done, expectOutcome, type Outcome, permitting } from './cases.ts';
 import { type Home, homeFor, outsideText } from './home.ts';
 import { type Model, shell, startModel, steps } from './model.ts';
+import { toolNames } from './tools.ts';
 import { WorkerProcess } from './worker-process.ts';
 
 const isRewriting = process.env['REWRITE'] === '1';
@@ -24,7 +24,7 @@ const taskSchema = z.object({
 });
 const agentSchema = z.object({ status: z.unknown(), rest: z.object({ until: z.string() }).optional() });
 
-for (const tool of presetNames)
+for (const tool of toolNames)
   describe(`preset ${tool}`, () => {
     let node: LocalNode;
     let model: Model;

@@ -3,20 +3,20 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import { presetNames } from '../../daemon/commands/agent/presets.ts';
 import { type LocalNode, localNode } from '../api/local-node.ts';
 import { run } from '../daemon/run.ts';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { done, permitting } from './cases.ts';
 import { type Home, homeFor } from './home.ts';
 import { type Model, shell, startModel, type Step } from './model.ts';
+import { toolNames } from './tools.ts';
 import { WorkerProcess } from './worker-process.ts';
 
 const first: Step = { ...shell('printf %s-%s first result'), tokens: [3000, 70] };
 const endless = shell('touch started; tail -f /dev/null');
 const last = [shell('touch finished'), done];
 
-for (const tool of presetNames)
+for (const tool of toolNames)
   describe(`resuming ${tool}`, () => {
     let node: LocalNode;
     let model: Model;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { checkVoting } from '../../daemon/commands/agent/change/approval.ts';
+import { checkVoting } from '../../src/executor/change/approval.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../src/client/index.ts';
 import type { ChangeAnswer } from '../../src/contract/reviews.ts';
 import { taskId } from '../../src/core/ids.ts';

@@ -2,15 +2,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { type PresetName, presetNames, promptOf } from '../../daemon/commands/agent/presets.ts';
+import { promptOf } from '../../src/executor/drivers/prompt.ts';
 import { capturesOf, upTo } from '../agents/captures.ts';
+import { type ToolName, toolNames } from '../agents/tools.ts';
 import { run, runWith } from '../daemon/run.ts';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
-const success = (name: PresetName): string => capturesOf(name, 'ok')[0].stdout;
+const success = (name: ToolName): string => capturesOf(name, 'ok')[0].stdout;
 
-const argsOf: Readonly<Record<PresetName, string>> = {
+const argsOf: Readonly<Record<ToolName, string>> = {
   claude: '-p --output-format stream-json --verbose --input-format stream-json --include-partial-messages --model small',
   codex: 'exec --json --skip-git-repo-check --model small -',
   gemini: '--output-format stream-json --model small',
@@ -36,7 +37,7 @@ describe('agent run --preset', () => {
     node = await localNode();
     at = ['--endpoints', node.base];
     folder = mkdtempSync(join(tmpdir(), 'quorate-presets-'));
-    for (const name of presetNames) writeFileSync(join(folder, name), standIn, { mode: 0o755 });
+    for (const name of toolNames) writeFileSync(join(folder, name), standIn, { mode: 0o755 });
   });
   afterEach(() => stopWorker());
   after(async () => {
@@ -61,7 +62,7 @@ describe('agent run --preset', () => {
     writeFileSync(join(folder, id), `cat ${id}.out${String(rest)}\n`);
     await post(`${node.base}/v1/tasks`, { id, type: id, payload: 'Fix it.', maxAttempts: 1, ...task });
   }
-  async function submitCaptured(id: string, name: PresetName, title: string): Promise<void> {
+  async function submitCaptured(id: string, name: ToolName, title: string): Promise<void> {
     const [{ exit, stdout, stderr }] = capturesOf(name, title);
     writeFileSync(join(folder, `${id}.err`), stderr);
     await submit(id, stdout, { rest: `; cat ${id}.err >&2; exit ${exit}` });
@@ -69,7 +70,7 @@ describe('agent run --preset', () => {
   const ended = async (id: string) => (await json(`${node.base}/v1/tasks/${id}?wait=9s`)) ?? {};
   const kept = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
-  for (const name of presetNames) {
+  for (const name of toolNames) {
     it(`${name}: the payload is the prompt and no argument, the answer is the result, and usage and errors are read`, async () => {
       const payload = `--dangerously-skip-permissions $(touch ${folder}/ran) "; exit 3`;
       startWorker('--preset', name, '--', '--model', 'small');

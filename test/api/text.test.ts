@@ -1,6 +1,7 @@
 import { expect } from 'chai';
-import { parseJson, shownJson } from '../../src/api/text.ts';
+import { shownJson } from '../../src/api/text.ts';
 import { watchedJsonOf } from '../../src/core/exact-json.ts';
+import { parseJson } from '../../src/core/parse-json.ts';
 
 describe('api: JSON', () => {
   const whole = [String.raw`"\ud83d\ude00"`, String.raw`"\\ud83d"`, String.raw`"\\\ud83d\uDE00\n"`, String.raw`{"\ud83d\ude00":"\u0041"}`];

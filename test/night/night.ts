@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import type { PresetName } from '../../daemon/commands/agent/presets.ts';
 import { createClient, type QuorateClient } from '../../src/client/index.ts';
 import { type Model, startModel } from '../agents/model.ts';
+import type { ToolName } from '../agents/tools.ts';
 import { WorkerProcess } from '../agents/worker-process.ts';
-import { Shop } from '../daemon/commands/agent/change/shop.ts';
+import { Shop } from '../executor/shop.ts';
 import { type DevCluster, inProcess, type Outcome, untilSlowly } from '../end-to-end/dev-cluster.ts';
 import { type Fate, Plot } from './plot.ts';
 import { commentOf, pathOf, projectFiles, projectFlags, promptOf, type Wish, wishes } from './project.ts';
@@ -13,7 +13,7 @@ import { commentOf, pathOf, projectFiles, projectFlags, promptOf, type Wish, wis
 interface Role {
   readonly id: string;
   readonly clone: 'first' | 'second';
-  readonly tool: PresetName;
+  readonly tool: ToolName;
   readonly account: string;
   readonly fate?: Fate;
 }
@@ -28,7 +28,7 @@ const roles: readonly Role[] = [
 ];
 
 interface Installed {
-  readonly preset: PresetName;
+  readonly preset: ToolName;
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
 }
@@ -36,7 +36,7 @@ interface Installed {
 export interface NightOptions {
   readonly cluster: DevCluster;
   /** Sets up the tool, or its stand-in, for the model at this address. */
-  readonly install: (tool: PresetName, url: string, shop: Shop) => Installed;
+  readonly install: (tool: ToolName, url: string, shop: Shop) => Installed;
   /** The time from the account's limit to its reset. */
   readonly limitMs: number;
   readonly say: (text: string) => void;

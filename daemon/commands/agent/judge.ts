@@ -2,10 +2,10 @@ import type * as z from 'zod';
 import { voteQuestion } from '../../../src/contract/answers/agents.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { BoundedMap } from '../../../src/core/bounded-map.ts';
+import type { Environment } from '../../../src/core/environment.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
-import type { Environment } from '../../cli/settings.ts';
-import { Subprocess } from './subprocess.ts';
+import { Subprocess } from '../../../src/executor/process/subprocess.ts';
 
 export interface JudgeOptions {
   /** Shell command for each vote. */

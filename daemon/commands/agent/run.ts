@@ -1,8 +1,16 @@
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
-import { type Command, InvalidArgumentError, Option } from 'commander';
 import { basename } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { Environment } from '../../../src/core/environment.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
+import type { Driver } from '../../../src/executor/drivers/driver.ts';
+import { isInstalled, presetDriver } from '../../../src/executor/drivers/preset-driver.ts';
+import type { PresetChoice } from '../../../src/executor/drivers/preset-run.ts';
+import { type PresetName, presetNames, presets } from '../../../src/executor/drivers/presets.ts';
+import { presetUnits } from '../../../src/executor/drivers/run-cost.ts';
+import { shellDriver } from '../../../src/executor/drivers/shell.ts';
+import { type Format, formats, resultKinds, type ResultRules } from '../../../src/executor/execution/result.ts';
 import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { amount } from '../../cli/amounts.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
@@ -10,15 +18,9 @@ import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
-import type { Environment } from '../../cli/settings.ts';
-import { prepareChanges } from './change/changes.ts';
-import { changeChoiceOf, type ChangeFlags, withChangeFlags } from './change/flags.ts';
+import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
 import { Judge } from './judge.ts';
-import { checkInstalled, type PresetChoice } from './preset-run.ts';
-import { type PresetName, presetNames } from './presets.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
-import { type Format, formats, resultKinds, type ResultRules } from './result.ts';
-import { presetUnits } from './run-cost.ts';
 import { runCommands } from './worker.ts';
 
 interface RunFlags extends RegisterFlags, ChangeFlags {
@@ -65,21 +67,26 @@ function attemptBudget(text: string): PresetChoice['budget'] {
 }
 
 /** @throws CliError for flags that don't fit together, or a tool that is not installed. */
-function execOf({ exec, preset: name, budget, judge, stdin, unavailableExit = [] }: RunFlags, args: readonly string[], env: Environment) {
+function driverOf(
+  { exec, preset: name, budget, judge, stdin, unavailableExit = [] }: RunFlags,
+  args: readonly string[],
+  env: Environment,
+): Driver | undefined {
   if (name === undefined) {
     if (exec === undefined && judge === undefined) throw usageError('no command is given', 'set --exec, --preset or --judge');
     if (args.length > 0) throw usageError(`${args.join(' ')} is for the tool of a --preset`, 'put the whole command of --exec in quotes');
     if (budget !== undefined)
       throw usageError('--budget needs --preset', 'give the queue a budget: quorate queue set NAME --budget usd=20');
-    return exec === undefined ? undefined : { command: exec, stdin, unavailableExits: unavailableExit };
+    return exec === undefined ? undefined : shellDriver({ command: exec, stdin, unavailableExits: unavailableExit });
   }
-  if (budget !== undefined && (name === 'codex' || name === 'gemini'))
+  if (budget !== undefined && presets[name].reportsUsage === 'at-end')
     throw usageError(
       `${name} reports its usage only when it ends, so --budget can't stop it`,
       'give the task an --attempt-timeout, and its queue a budget',
     );
-  checkInstalled(name, env);
-  return { name, args, budget: budget ?? {} };
+  if (!isInstalled(name, env))
+    throw usageError(`there is no program ${name} on the PATH`, 'install it and sign in, or run another one with --exec');
+  return presetDriver({ name, args, budget: budget ?? {} });
 }
 
 export function addRun(agent: Command, context: Context): void {
@@ -88,8 +95,27 @@ export function addRun(agent: Command, context: Context): void {
     .description("run a worker: claim tasks and run a command or a coding agent for each, or cast a node's ballots")
     .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
     .argument('[args...]', 'after --: more arguments for the tool of --preset')
+    .optionsGroup('The agent:')
     .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree)');
   withRegistration(run)
+    .optionsGroup('Which tasks it takes:')
+    .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
+    .option(
+      '--queues <names>',
+      'take only tasks of these comma-separated queues (default: all)',
+      namesThat(isName, `must match ${namePattern.source}`),
+    )
+    .option(
+      '--concurrency <n>',
+      'tasks at once (default 4; 1 with --preset, whose runs share this folder without --worktree)',
+      wholeNumber(1, 256),
+    )
+    .option(
+      '--grace <duration>',
+      'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
+      durationFrom('0s', '7d'),
+    )
+    .optionsGroup('What it runs for a task:')
     .option(
       '--exec <command>',
       'shell command to run for each task: payload on stdin, result on stdout, QUORATE_FENCE and others as variables',
@@ -98,12 +124,6 @@ export function addRun(agent: Command, context: Context): void {
       new Option('--preset <tool>', 'coding agent to start for each task: the payload is its prompt, its answer the result')
         .choices(presetNames)
         .conflicts(['exec', 'stdin', 'unavailableExit']),
-    )
-    .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
-    .option(
-      '--queues <names>',
-      'take only tasks of these comma-separated queues (default: all)',
-      namesThat(isName, `must match ${namePattern.source}`),
     )
     .addOption(
       new Option('--stdin <format>', 'text hands a payload that is a text to the command as it is (default: json)').choices(formats),
@@ -119,26 +139,21 @@ export function addRun(agent: Command, context: Context): void {
       'exit codes, such as 75, that give the task back without an attempt and let the agent and its account rest',
       wholeNumbers(1, 255),
     )
-    .option(
-      '--grace <duration>',
-      'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
-      durationFrom('0s', '7d'),
-    )
     .option('--allow-spawn', 'let commands submit tasks with `quorate step spawn`')
-    .option('--budget <amounts>', 'stop claude or opencode when one attempt has used this much, such as usd=2,tokens=1M', attemptBudget)
-    .option('--judge <command>', 'shell command to run for each vote of a capability opinion:KIND: vote on stdin, choice on stdout')
+    .option(
+      '--budget <amounts>',
+      'stop the tool and fail the task for good once all its runs together have used this much, such as usd=2,tokens=1M (claude and opencode)',
+      attemptBudget,
+    )
     .addOption(
       new Option('--result <kind>', 'if the output is over 256 KiB: all fails the task, tail keeps the end')
         .choices(resultKinds)
         .default('all'),
-    )
-    .option(
-      '--concurrency <n>',
-      'tasks at once (default 4; 1 with --preset, whose runs share this folder without --worktree)',
-      wholeNumber(1, 256),
     );
   withChangeFlags(run)
     .addOption(new Option('--race <capabilities>').hideHelp().argParser(misplacedRace))
+    .optionsGroup('Votes:')
+    .option('--judge <command>', 'shell command to run for each vote of a capability opinion:KIND: vote on stdin, choice on stdout')
     .option(...operatorFlag)
     .action((args: readonly string[], flags: RunFlags, command: Command) => runAgent(args, flags, command, context));
 }
@@ -160,18 +175,18 @@ function defaultIdOf({ preset, worktree, account, capabilities, types, queues, s
 
 async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
   const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs, allowSpawn: maySpawn = false } = flags;
-  const choice = changeChoiceOf(flags);
+  const worktree = changeOptionsOf(flags);
   const { id = defaultIdOf(flags) } = flags;
   if (id === undefined) throw usageError('the agent has no id', 'set --id');
   // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
   const { settings, printer } = openSession(command, context);
   const { http } = openOperatorSession(command, context);
-  const exec = execOf(flags, args, context.env);
+  const driver = driverOf(flags, args, context.env);
   if (opinion !== undefined && settings.endpoints.length > 1)
     throw usageError('--judge casts the ballots of one node', 'name one endpoint');
   if (opinion !== undefined && capabilities.length === 0)
     throw usageError('--judge has no kind of votes', 'set --capabilities opinion:KIND');
-  if (choice !== undefined && exec === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
+  if (worktree !== undefined && driver === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
   const log = (text: string): void => printer.note(text);
   // Hides the tokens from the commands that the worker runs.
   const {
@@ -183,13 +198,10 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   } = context.env;
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
-  const changes = choice && (await prepareChanges(choice, flags.exec, env, log));
   // `--race` names tools as capabilities.
-  const all = changes === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
+  const all = worktree === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
   const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };
-  // The output of a change is only its summary, which is no reason to fail it.
-  const rules: ResultRules =
-    changes === undefined ? { format: flags.stdout, kind: flags.result } : { format: flags.stdout ?? 'text', kind: 'tail' };
-  await forPeople(runCommands({ settings, agent, exec, changes, rules, maySpawn, types, graceMs, judge, env, log }, context));
+  const rules = { format: flags.stdout, kind: flags.result };
+  await forPeople(runCommands({ settings, agent, driver, worktree, rules, maySpawn, types, graceMs, judge, env, log }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -1,26 +1,28 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { anySignal } from '../../../src/core/any-signal.ts';
 import { type AgentRegistration, createClient, createWorker, QuorateError, type TaskHandler } from '../../../src/client/index.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
+import type { Environment } from '../../../src/core/environment.ts';
+import { checkVoting } from '../../../src/executor/change/approval.ts';
+import { checkStateVersion } from '../../../src/executor/change/changes.ts';
+import type { ChangeOptions } from '../../../src/executor/change/options.ts';
+import type { Driver } from '../../../src/executor/drivers/driver.ts';
+import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
+import type { ResultRules } from '../../../src/executor/execution/result.ts';
+import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
+import { createExecutor } from '../../../src/executor/executor.ts';
+import { SetupError } from '../../../src/executor/setup-error.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
-import type { ClientSettings, Environment } from '../../cli/settings.ts';
-import { attemptHandler, workInFolder } from './attempts.ts';
-import { checkVoting } from './change/approval.ts';
-import { type ChangeSetting, checkStateVersion, workInWorktree } from './change/changes.ts';
-import { presetPerformer } from './conversation.ts';
-import { JobRunner } from './job-runner.ts';
-import { type ShellChoice, shellPerformer, WorkerBrokenError } from './job.ts';
+import type { ClientSettings } from '../../cli/settings.ts';
 import type { Judge } from './judge.ts';
-import type { PresetChoice } from './preset-run.ts';
-import type { ResultRules } from './result.ts';
 
 export interface CommandWorkerOptions {
   readonly settings: ClientSettings;
   readonly agent: AgentRegistration;
   /** Shell command or coding agent for each task. Without it, the worker claims no tasks. */
-  readonly exec: ShellChoice | PresetChoice | undefined;
+  readonly driver: Driver | undefined;
   /** Set with `--worktree`. */
-  readonly changes: ChangeSetting | undefined;
+  readonly worktree: ChangeOptions | undefined;
   readonly rules: ResultRules;
   readonly maySpawn: boolean;
   /** It claims only tasks of these types. Undefined: of all. */
@@ -50,7 +52,7 @@ const leaveMs = 3_000;
  * @throws CliError if no task can succeed here until a person acts.
  */
 export async function runCommands(options: CommandWorkerOptions, { interrupt: stop, stopSlowly }: Context): Promise<void> {
-  const { settings, agent, exec, changes, rules, maySpawn, types = ['*'], graceMs, judge, env, log } = options;
+  const { settings, agent, driver, worktree, rules, maySpawn, types = ['*'], graceMs, judge, env, log } = options;
   const hurry = stopSlowly(graceMs);
   const { endpoints, token, tls, givenTimeoutMs } = settings;
   const client = createClient({ endpoints, token, tls, timeoutMs: givenTimeoutMs });
@@ -65,29 +67,20 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     },
     onHeard: () => log(`agent ${agent.id}: the cluster answers again`),
   });
-  if (exec !== undefined) {
-    const performer = 'command' in exec ? shellPerformer(exec) : presetPerformer(exec, { client, env, log });
-    const jobs = new JobRunner({ rules, maySpawn, stop, hurry, log });
-    const work =
-      changes === undefined ? workInFolder(process.cwd(), performer, jobs) : workInWorktree({ ...changes, client, performer, jobs, stop });
-    const attempt = attemptHandler({ work, env, log });
-    const handler: TaskHandler = (task, context) =>
-      attempt(task, context).catch((error: unknown) => {
-        const next = "no task has lost an attempt; fix the tool's sign-in, credit or arguments, and start the worker again";
-        if (error instanceof WorkerBrokenError) refused.abort(new CliError(exitCodes.error, `the worker stops: ${error.message}`, next));
-        throw error;
-      });
-    for (const type of types) worker.onTask(type, handler);
-  }
   worker.onSeat(({ isHolder, fence }) =>
     log(`agent ${agent.id} ${isHolder ? 'holds' : "doesn't hold"} the seat of group ${agent.group}${isHolder ? `, fence ${fence}` : ''}`),
   );
   const start = async (): Promise<void> => {
-    if (changes !== undefined) await checkStateVersion(client, stop);
-    if (changes?.choice.vote === true) await checkVoting(client, stop);
+    if (worktree !== undefined) await checkStateVersion(client, stop);
+    if (worktree?.vote === true) await checkVoting(client, stop);
     await worker.start(stop);
   };
   try {
+    if (driver !== undefined) {
+      const executor = await createExecutor({ client, driver, folder: process.cwd(), worktree, rules, maySpawn, env, stop, hurry, log });
+      const handler = watched(executor, refused, { stop, hurry, log });
+      for (const type of types) worker.onTask(type, handler);
+    }
     if (!(await hasStarted(start, stop, log))) return;
     log(`agent ${agent.id} registered, generation ${worker.generation}`);
     const end = anySignal(stop, refused.signal);
@@ -96,10 +89,36 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     await worker.drain({ deadlineMs: graceMs, signal: hurry });
     if (hurry.aborted) throw interrupted();
     if (!stop.aborted) refused.signal.throwIfAborted();
+  } catch (error) {
+    throw error instanceof SetupError ? new CliError(exitCodes.error, error.message, error.next) : error;
   } finally {
     judge?.stop();
     client.close();
   }
+}
+
+/** Aborts `refused` if the worker is broken, and tells the user if a stop waits for running tasks. */
+function watched(
+  handler: TaskHandler,
+  refused: AbortController,
+  { stop, hurry, log }: Pick<ExecutorHost, 'stop' | 'hurry' | 'log'>,
+): TaskHandler {
+  let running = 0;
+  stop.addEventListener('abort', () => {
+    if (running > 0 && !hurry.aborted) log('stopping: running tasks have the time of --grace; a second signal stops them at once');
+  });
+  return async (task, context) => {
+    running++;
+    try {
+      return await handler(task, context);
+    } catch (error) {
+      const next = "no task has lost an attempt; fix the tool's sign-in, credit or arguments, and start the worker again";
+      if (error instanceof WorkerBrokenError) refused.abort(new CliError(exitCodes.error, `the worker stops: ${error.message}`, next));
+      throw error;
+    } finally {
+      running--;
+    }
+  };
 }
 
 /**

@@ -1,11 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { checkHistory, type HistoryVerdict } from '../../../sim/linearizability/values.ts';
+import { jsonIn } from '../../../src/core/parse-json.ts';
 import { seconds } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { type Printer, tableText } from '../../cli/output.ts';
-import { jsonIn, readRecord } from '../../cli/record-file.ts';
+import { readRecord } from '../../cli/record-file.ts';
 import { printerOf } from '../../cli/session.ts';
 import { historyIn, type Lined } from './history-file.ts';
 

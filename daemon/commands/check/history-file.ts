@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { flawOf, type HistoryOperation } from '../../../sim/linearizability/values.ts';
+import { jsonIn } from '../../../src/core/parse-json.ts';
 import { usageError } from '../../cli/errors.ts';
 import { jsonItems } from '../../cli/json-items.ts';
-import { fitted, jsonIn } from '../../cli/record-file.ts';
+import { fitted } from '../../cli/record-file.ts';
 import { jsonSlipIn } from '../../cli/slips.ts';
 
 /** An operation with the line of the file on which it begins. */

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { readFile, stat, statfs } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import type { Environment } from '../../../src/core/environment.ts';
 import { codeOf } from '../../../src/core/errors.ts';
 import { CliError, messageOf } from '../../cli/errors.ts';
 import { urlFile } from '../../cli/operator-token.ts';
-import type { Environment } from '../../cli/settings.ts';
 import { checkFree, hostPort } from '../../node/addresses.ts';
 import { type NodeSettings, nodeSettings } from '../../node/config.ts';
 import { readGenesis } from '../../node/genesis.ts';

@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
+import { isThere } from '../../../src/storage/files.ts';
 import type { PromotionRequest } from '../../../src/verify/promotion.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
-import { alreadyExists, isThere } from '../../cli/files.ts';
+import { alreadyExists } from '../../cli/files.ts';
 import { openSession, printerOf } from '../../cli/session.ts';
 import { addCheck } from './check.ts';
 import { addDrill } from './drill.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'smol-toml';
-import { jsonIn } from '../../cli/record-file.ts';
+import { jsonIn } from '../../../src/core/parse-json.ts';
 import { jsonSlipIn } from '../../cli/slips.ts';
 import * as z from 'zod';
 

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { realpath, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
+import type { Environment } from '../../../src/core/environment.ts';
 import { codeOf } from '../../../src/core/errors.ts';
 import { toolsNamed } from '../../../src/mcp/tools.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { makeDirectory } from '../../cli/files.ts';
 import type { Session } from '../../cli/session.ts';
-import type { Environment } from '../../cli/settings.ts';
 import { settingsFile, textIn } from '../../cli/user-file.ts';
 import { authorizations, bridgeVariables, type Entry, withJson, withToml } from './client-files.ts';
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import type { Environment } from '../../cli/settings.ts';
+import type { Environment } from '../../../src/core/environment.ts';
 
 /**
  * True if the Claude Code that runs this hook has one prompt to answer, as `claude -p` and a preset do. It then waits

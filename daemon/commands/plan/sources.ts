@@ -3,10 +3,11 @@ import { type HttpAnswer, secureFetch } from '../../../src/client/link/secure-fe
 import { memberAnswer } from '../../../src/contract/answers/members.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
+import { jsonIn } from '../../../src/core/parse-json.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import { noteTo } from '../../cli/output.ts';
-import { jsonIn, readRecord } from '../../cli/record-file.ts';
+import { readRecord } from '../../cli/record-file.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import { bytesWithin, type Reader } from '../../cli/user-file.ts';
 import type { Observations } from './forecast.ts';

@@ -5,7 +5,7 @@ import { codeOf } from '../../../src/core/errors.ts';
 import { stepLimits } from '../../../src/core/steps.ts';
 import type { Context } from '../../cli/context.ts';
 import { noteTo } from '../../cli/output.ts';
-import type { StepEnd } from './step-link.ts';
+import type { StepEnd } from '../../../src/executor/steps/step-link.ts';
 
 export interface StepCommand {
   /** A program with its arguments, which no shell interprets. */

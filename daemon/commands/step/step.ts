@@ -12,7 +12,7 @@ import { noteTo } from '../../cli/output.ts';
 import { jsonOf, textOf, wordsOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { runStepCommand, stdoutOfValue, type StepCommand } from './step-command.ts';
-import { childSchema, replySchema, type StepCall, StepLink } from './step-link.ts';
+import { childSchema, replySchema, type StepCall, StepLink } from '../../../src/executor/steps/step-link.ts';
 
 /** `step`. */
 export function addStepCommands(program: Command, context: Context): void {

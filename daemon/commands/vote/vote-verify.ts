@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { commitSchema } from '../../../src/contract/change.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { jsonIn } from '../../../src/core/parse-json.ts';
 import {
   type CertificateDocument,
   decisionText,
@@ -19,7 +20,6 @@ import { example } from '../../cli/example.ts';
 import { devDirectory } from '../../cli/known-clusters.ts';
 import { noteTo, visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
-import { jsonIn } from '../../cli/record-file.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { jsonSlipIn } from '../../cli/slips.ts';
 import { readSettings } from '../../cli/user-file.ts';

@@ -77,7 +77,7 @@ export class CellCall {
   /** The same as JSON of a known form. Never rejects with a `QuorateError`. */
   async outcome<T>(cell: number, schema: z.ZodType<T>, changes?: Partial<Sending>): Promise<CellOutcome<T>> {
     try {
-      const parsed = schema.safeParse(jsonIn(await this.at(cell, changes)));
+      const parsed = schema.safeParse(jsonOfAnswer(await this.at(cell, changes)));
       return parsed.success ? { cell, value: parsed.data } : { cell, why: failure('internal', `cell ${cell} gave an unknown answer`) };
     } catch (error) {
       if (error instanceof QuorateError) return { cell, why: error.failure };
@@ -109,7 +109,7 @@ const definedIn = (query: Sending['query']): Record<string, string> =>
 const problemSchema = z.looseObject({ code: z.custom<FailureCode>(), detail: z.string() });
 
 /** The JSON of an answer. @throws QuorateError for the refusal of a voter that a learner has asked. */
-export function jsonIn({ status = 200, body }: RouteAnswer): unknown {
+export function jsonOfAnswer({ status = 200, body }: RouteAnswer): unknown {
   const json: unknown = typeof body === 'string' ? JSON.parse(body) : body;
   if (status < 400) return json;
   const { code, detail } = problemSchema.parse(json);

@@ -8,7 +8,7 @@ import { apartFailure } from '../../state/cells.ts';
 import { operatorId } from '../../state/tokens.ts';
 import { parsePart, type RouteAnswer } from '../route.ts';
 import { checkPayload } from '../submitting.ts';
-import { type CellCall, type CellOutcome, isOutage, jsonIn, valuesIn, type Way } from './cell-call.ts';
+import { type CellCall, type CellOutcome, isOutage, jsonOfAnswer, valuesIn, type Way } from './cell-call.ts';
 import { withSums } from './listings.ts';
 
 const object = z.looseObject({});
@@ -112,7 +112,7 @@ export const creatingToken: Way = async (call: CellCall): Promise<RouteAnswer> =
   const answer = await call.at(call.own.number);
   // An operator's token counts in no other cell. After an error, no one would know the new administrator.
   if (call.context.by === operatorId) return answer;
-  const { id, token, ...rights } = createdToken.parse(jsonIn(answer));
+  const { id, token, ...rights } = createdToken.parse(jsonOfAnswer(answer));
   const copy = { method: 'PUT', path: `/v1/tokens/${id}`, body: { ...rights, hash: hashOf(token).toString('hex') } } as const;
   for (const cell of cellsFrom(call.own.number, call.own.of).slice(1)) {
     const outcome = await call.outcome(cell, object, copy);

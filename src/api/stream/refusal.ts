@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { type Failure, failure } from '../../core/errors.ts';
+import { parseJson } from '../../core/parse-json.ts';
 import {
   type Command,
   type CommandOf,
@@ -15,7 +16,6 @@ import { protoRule } from '../../state/input-rules.ts';
 import { digestsOfReleases } from '../../state/legacy.ts';
 import { submissionOf } from '../../state/submission.ts';
 import type { Caller } from '../callers.ts';
-import { parseJson } from '../text.ts';
 
 const refuse = (detail: string): Failure => failure('invalid_argument', detail);
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { Environment } from '../../../daemon/cli/settings.ts';
 import { mergedKeys } from '../../../daemon/node/config.ts';
 import { readTelemetry } from '../../../daemon/node/telemetry.ts';
+import type { Environment } from '../../../src/core/environment.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 
 const read = async (env: Environment, flags: Record<string, string> = {}, logger = silentLogger) =>

@@ -5,8 +5,9 @@ import { defaultTimeouts } from '../../../../sim/plan/plan.ts';
 import { type Incident, scenarioFrom } from '../../../../sim/what-if/incident.ts';
 import { memberAnswer } from '../../../../src/contract/answers/members.ts';
 import { pickFields } from '../../../../src/contract/lenient.ts';
+import { jsonIn } from '../../../../src/core/parse-json.ts';
 import { usageError } from '../../../cli/errors.ts';
-import { fitted, jsonIn } from '../../../cli/record-file.ts';
+import { fitted } from '../../../cli/record-file.ts';
 import { historySchema, type SplitAnswer } from '../../partition/answers.ts';
 
 const help = 'write the record with `quorate debug bundle incident.json`';

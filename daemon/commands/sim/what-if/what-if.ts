@@ -13,10 +13,10 @@ import {
   usualPlan,
 } from '../../../../sim/what-if/cluster.ts';
 import { NeverWhole, type Writes } from '../../../../sim/what-if/trial.ts';
+import { isThere } from '../../../../src/storage/files.ts';
 import { durationText } from '../../../cli/arguments.ts';
 import type { Context } from '../../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../../cli/errors.ts';
-import { isThere } from '../../../cli/files.ts';
 import type { Printer } from '../../../cli/output.ts';
 import { readRecord } from '../../../cli/record-file.ts';
 import { chosen } from '../runs.ts';

@@ -1,0 +1,174 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../../client/answers.ts';
+import { FatalTaskError, WorkerUnavailableError } from '../../client/index.ts';
+import { shortenedText } from '../../client/worker/outcome.ts';
+import type { Change } from '../../contract/change.ts';
+import type { Driver, Workspace } from '../drivers/driver.ts';
+import { plainTextOf } from '../drivers/prompt.ts';
+import type { Execution } from '../execution/execution.ts';
+import { changedPaths, sizeOf } from '../git/diff.ts';
+import { branchOf, branchRef, saveRef } from '../git/refs.ts';
+import type { Repository } from '../git/repository.ts';
+import { openVote } from './approval.ts';
+import type { ChangeWorkspace } from './change-workspace.ts';
+import { checkCommit } from './check.ts';
+import { type CommandEnd, reasonOf } from './flag-command.ts';
+import { handIn } from './hand-in.ts';
+import { checkFeedback, commitMessage, earlierWorkText } from './messages.ts';
+import type { ChangeOptions } from './options.ts';
+import { type ChangeProgress, ProgressKeeper } from './progress.ts';
+import { stepOf } from './run-step.ts';
+
+export interface ChangeParts {
+  readonly options: ChangeOptions;
+  readonly repository: Repository;
+  readonly driver: Driver;
+}
+
+/** The value of a check's step. Its fence names the branch, so a run that repeats the end makes no second one. */
+interface Verdict extends CommandEnd {
+  /** The worker that ends the task may have another `--check`. */
+  readonly command: string | undefined;
+  readonly commit: string;
+  readonly round: number;
+  readonly fence: number;
+}
+
+/** The first turn, and three in which a failed check goes back to the tool. `task retry` grants as many again. */
+const roundsOfTry = 4;
+/** The summary is in the checkpoint, the commit and the result. The task's output has all of it. */
+const maxSummaryLength = 16_384;
+
+/**
+ * One run of a task in its worktree. It begins in the phase that the checkpoint names.
+ *
+ *     working ⇄ checking → a branch, or a dead task
+ */
+export class ChangeRun {
+  readonly #parts: ChangeParts;
+  readonly #execution: Execution;
+  readonly #workspace: ChangeWorkspace;
+  readonly #keeper: ProgressKeeper;
+  #verdict: Verdict | undefined;
+
+  constructor(parts: ChangeParts, execution: Execution, workspace: ChangeWorkspace, progress: ChangeProgress) {
+    [this.#parts, this.#execution, this.#workspace] = [parts, execution, workspace];
+    const ref = saveRef(workspace.origin.worktree, execution.context.fence);
+    this.#keeper = new ProgressKeeper({ execution, snapshots: workspace.snapshots, remote: parts.repository.target, ref }, progress);
+  }
+
+  /** Returns the task's result. */
+  async carryOut(): Promise<unknown> {
+    try {
+      await this.#keeper.save();
+      return await this.#rounds();
+    } catch (thrown) {
+      // The error of a tool that was stopped doesn't say why.
+      const error: unknown = this.#execution.ended.reason ?? thrown;
+      await this.#leave(error).catch(this.#noteUnsaved);
+      throw error;
+    }
+  }
+
+  async #rounds(): Promise<unknown> {
+    for (;;) {
+      const { phase, round } = this.#keeper.progress;
+      const summary = phase.is === 'working' ? await this.#work(phase.request) : phase.summary;
+      const verdict = (this.#verdict = await this.#check());
+      if (verdict.failure === undefined) return await this.#finish(summary, verdict);
+      this.#execution.note(`the check has failed: ${verdict.failure}`);
+      const isLast = round % roundsOfTry === 0;
+      // A retry by hand also grants another `--budget`.
+      if (isLast) this.#execution.checkpoint.amend({ spent: undefined });
+      await this.#keeper.becomeWorking(checkFeedback(verdict));
+      if (isLast) throw new FatalTaskError(`the check still fails after ${roundsOfTry - 1} rounds of mending: ${reasonOf(verdict)}`);
+    }
+  }
+
+  /** Gives the tool its turn, and returns its summary. */
+  async #work(request: string | undefined): Promise<string> {
+    const { options, repository, driver } = this.#parts;
+    const { stop } = this.#execution.host;
+    const { origin } = this.#workspace;
+    const workspace = await this.#workspaceFor(request);
+    const { round, commit } = this.#keeper.progress;
+    const earlierWork = earlierWorkText(origin.commit, await changedPaths(repository.git, origin.commit, commit));
+    const save = (): Promise<void> => this.#keeper.save().catch(this.#noteUnsaved);
+    const timer = setTimeout(() => void save().then(() => timer.refresh()), options.saveEveryMs).unref();
+    // After the grace, the time may be too short for a push.
+    const onStop = (): void => void save();
+    stop.addEventListener('abort', onStop);
+    const answer = await driver.takeTurn(this.#execution, { workspace, round, request, earlierWork }).finally(() => {
+      clearTimeout(timer);
+      stop.removeEventListener('abort', onStop);
+    });
+    // A command that was killed may still exit with 0.
+    this.#execution.ended.throwIfAborted();
+    const summary = shortenedText(plainTextOf(answer ?? '').trim(), maxSummaryLength);
+    await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary));
+    return summary;
+  }
+
+  async #workspaceFor(request: string | undefined): Promise<Workspace> {
+    const { place, worktree } = this.#workspace;
+    const { round } = this.#keeper.progress;
+    const file = join(worktree.lock.scratch, 'feedback.txt');
+    if (request !== undefined) await writeFile(file, `${request.trimEnd()}\n`);
+    const env = { ...place.env, QUORATE_ROUND: `${round}`, QUORATE_FEEDBACK_FILE: request && file };
+    return { ...place, env, saveFiles: () => this.#keeper.save() };
+  }
+
+  #check(): Promise<Verdict> {
+    const { options, repository } = this.#parts;
+    const { snapshots, runCommand, origin } = this.#workspace;
+    const { round, commit } = this.#keeper.progress;
+    return stepOf(this.#execution, `check-${round}-${commit.slice(0, 12)}`, async () => {
+      if (options.check !== undefined) this.#execution.note(`check ${round}: ${options.check}`);
+      const end = await checkCommit({ options, git: repository.git, snapshots, runCommand }, origin.commit, commit);
+      return { command: options.check, commit, round, fence: this.#execution.context.fence, ...end };
+    });
+  }
+
+  async #finish(summary: string, verdict: Verdict): Promise<unknown> {
+    const { repository, options } = this.#parts;
+    const { origin, worktree } = this.#workspace;
+    const { note, ended } = this.#execution;
+    ended.throwIfAborted();
+    await repository.publish(verdict.commit, branchRef(origin.worktree, verdict.fence));
+    const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch: branchOf(origin.worktree, verdict.fence) };
+    // Without a changed file the commit is the base, which no judge is shown.
+    const vote = options.vote && change.files > 0 ? await openVote(this.#execution, change) : undefined;
+    await handIn(this.#execution, repository.git, { ...change, vote }, verdict);
+    const { branch, base, commit, files, added, removed } = change;
+    note(files === 0 ? `no file has changed, so ${branch} is the base` : `${branch} has the change`);
+    await this.#workspace.keepSession();
+    await worktree.remove().catch((error: unknown) => note(`the worktree stays: ${messageOf(error)}`));
+    return { summary, branch, base, commit, files, added, removed, vote };
+  }
+
+  /** Saves the work of a run that has not succeeded. It may be the task's last, so it shows its diff. */
+  async #leave(error: unknown): Promise<void> {
+    await this.#workspace.keepSession();
+    await this.#keeper.save();
+    if (this.#execution.context.signal.aborted || error instanceof WorkerUnavailableError) return;
+    const { git } = this.#parts.repository;
+    const [{ commit }, last] = [this.#keeper.progress, this.#verdict];
+    const verdict = last !== undefined && (await changedPaths(git, last.commit, commit)).length === 0 ? last : undefined;
+    await handIn(this.#execution, git, await this.#changeOf(verdict?.commit ?? commit, verdict), verdict);
+  }
+
+  async #changeOf(commit: string, verdict: Verdict | undefined): Promise<Change> {
+    const { repository } = this.#parts;
+    const { worktree, commit: base } = this.#workspace.origin;
+    const check =
+      verdict?.command === undefined
+        ? undefined
+        : { command: verdict.command, passed: verdict.failure === undefined, rounds: verdict.round };
+    return { repository: repository.name, worktree, base, commit, ...(await sizeOf(repository.git, base, commit)), check };
+  }
+
+  readonly #noteUnsaved = (error: unknown): void => {
+    if (error !== this.#execution.context.signal.reason) this.#execution.note(`a save has failed: ${messageOf(error)}`);
+  };
+}

@@ -1,0 +1,33 @@
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type Change, changeFiles } from '../../contract/change.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { isTemporary } from '../../core/retry.ts';
+import { isThere } from '../../storage/files.ts';
+import type { Execution } from '../execution/execution.ts';
+import { patchOf } from '../git/diff.ts';
+import type { Git } from '../git/git.ts';
+import type { CommandEnd } from './flag-command.ts';
+
+/** Attaches the files of a change. If its queue keeps none, the task still ends, because git has the work. */
+export async function handIn({ context, note }: Execution, git: Git, change: Change, check: CommandEnd | undefined): Promise<void> {
+  const patch = await patchOf(git, change.base, change.commit);
+  const inGit = `only git has it, in ${change.branch ?? change.commit}`;
+  if (patch === undefined) note(`the diff is over 8 MiB, so ${inGit}`);
+  const log = [check?.output.trimEnd(), check?.failure].filter(Boolean).join('\n');
+  try {
+    if (patch !== undefined) await context.attach(changeFiles.patch, patch);
+    if (log !== '') await context.attach(changeFiles.check, `${log}\n`);
+    // Last, because readers take it as the sign that the others are there.
+    await context.attach(changeFiles.facts, JSON.stringify(change));
+  } catch (error) {
+    if (!(error instanceof QuorateError) || isTemporary(error) || context.signal.aborted) throw error;
+    note(`the diff is not attached, so ${inGit}: ${error.message}`);
+  }
+}
+
+/** A command's own attachment must not replace what reviewers take for the worker's. So it gets another name. */
+export async function renameLookalikes({ filesFolder }: Execution): Promise<void> {
+  for (const name of Object.values(changeFiles))
+    if (await isThere(join(filesFolder, name))) await rename(join(filesFolder, name), join(filesFolder, `own-${name}`));
+}

@@ -1,0 +1,35 @@
+import { once } from 'node:events';
+import { messageOf } from '../../client/answers.ts';
+import type { AfterJson } from '../../client/worker/step-context.ts';
+import { isDiskFull } from '../../core/errors.ts';
+import type { Execution } from '../execution/execution.ts';
+import { unavailable } from '../execution/unavailable.ts';
+import { GitError } from '../git/git.ts';
+import { RemoteDownError } from '../git/remote.ts';
+
+/**
+ * Awaits a call of the run's context. One that pauses the run never settles, and the pause waits for the run. So this
+ * throws then, and the run can save its work and leave its worktree.
+ */
+export async function unlessPaused<Value>({ paused, ended }: Execution, call: () => Promise<Value>): Promise<Value> {
+  ended.throwIfAborted();
+  const settled = new AbortController();
+  const pausing = once(paused, 'abort', { signal: settled.signal }).then(() => Promise.reject(new Error(messageOf(paused.reason))));
+  return await Promise.race([call(), pausing]).finally(() => settled.abort());
+}
+
+export const stepOf = <Value>(execution: Execution, name: string, make: () => Promise<Value>): Promise<AfterJson<Value>> =>
+  unlessPaused(execution, () =>
+    execution.context.step(name, () => make().catch((error: unknown) => Promise.reject(errorOfAttempt(execution, error)))),
+  );
+
+const noRoom = /No space left on device|Disk quota exceeded|Out of diskspace/;
+
+/** Gives the task back without an attempt if the remote or the disk is at fault, or if git was killed. */
+export function errorOfAttempt({ task }: Execution, error: unknown): unknown {
+  const isMachines = error instanceof GitError ? typeof error.exit === 'string' || noRoom.test(error.message) : isDiskFull(error);
+  if (isMachines || error instanceof RemoteDownError) return unavailable(task, messageOf(error));
+  // The frames are this program's, and say nothing about the task.
+  if (error instanceof Error) delete error.stack;
+  return error;
+}

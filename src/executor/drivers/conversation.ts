@@ -1,0 +1,170 @@
+import { hostname } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
+import * as z from 'zod';
+import { messageOf } from '../../client/answers.ts';
+import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../client/index.ts';
+import { isName, namePattern } from '../../core/ids.ts';
+import type { Execution } from '../execution/execution.ts';
+import type { Turn } from './driver.ts';
+import { budgetError, type PresetChoice, PresetRun, type PresetRunParts } from './preset-run.ts';
+import { presets } from './presets.ts';
+import { asMessage, promptOf } from './prompt.ts';
+import { type Counted, countedSchema, type Spent, spentSchema } from './run-cost.ts';
+import type { runTaskCommand } from './task-command.ts';
+
+const sessionSchema = z.object({
+  /** A name never begins with `-`, so it is never a flag. */
+  id: z.string().regex(namePattern),
+  tool: z.string(),
+  machine: z.string(),
+  folder: z.string(),
+  round: z.number(),
+  /**
+   * `opened`: the model has not answered yet, so the tool may not have stored the prompt. `failed`: it has cost an
+   * attempt since its last answer. `abandoned`: it has cost two.
+   */
+  stage: z.enum(['opened', 'begun', 'failed', 'abandoned']),
+  counted: countedSchema,
+});
+type Session = z.infer<typeof sessionSchema>;
+
+/** An `opened` session that fails again counts as refused, and is replaced at once. */
+const afterFailure = { opened: 'opened', begun: 'failed', failed: 'abandoned', abandoned: 'abandoned' } as const;
+
+const goOn = 'Your work on the task was interrupted. Check what is done, finish the rest, and then give your whole final answer.';
+const begunEarlier = 'An earlier session began this task. This folder may have some of its work, so look at that first.';
+
+export interface ConversationParts extends Pick<PresetRunParts, 'env' | 'reserves' | 'timers'> {
+  /** The sessions that the user's own arguments continue from task to task. */
+  readonly usersSessions: Map<string, Counted>;
+  readonly runCommand: typeof runTaskCommand;
+}
+
+/**
+ * One attempt's part of a task's conversation with a coding tool. It continues the checkpoint's session if it can, and
+ * otherwise opens a new one. The checkpoint is saved with each report of usage, so the next run knows what is counted.
+ */
+export class Conversation {
+  readonly #choice: PresetChoice;
+  readonly #execution: Execution;
+  readonly #parts: ConversationParts;
+  /** The user's own arguments choose the session. */
+  readonly #isUsersSession: boolean;
+  /** Those that this attempt has not been charged yet. */
+  #reserves: Usage;
+  #saving: Promise<void> | undefined;
+
+  constructor(choice: PresetChoice, execution: Execution, parts: ConversationParts) {
+    [this.#choice, this.#execution, this.#parts, this.#reserves] = [choice, execution, parts, parts.reserves];
+    this.#isUsersSession = choice.args.some((each) => presets[choice.name].resuming.test(each));
+  }
+
+  /** Returns the tool's answer. */
+  async take(turn: Turn): Promise<unknown> {
+    try {
+      return await this.#answer(turn);
+    } catch (error) {
+      this.#onFailure(error);
+      throw error;
+    } finally {
+      await this.#saving;
+    }
+  }
+
+  async #answer(turn: Turn): Promise<unknown> {
+    const session = this.#session;
+    if (session === undefined) return await this.#follow(this.#runFor(turn), turn);
+    let obstacle = this.#obstacleTo(session, turn);
+    if (obstacle === undefined) {
+      const run = this.#runFor(turn, session);
+      this.#execution.note(`${session.tool} resumes session ${session.id}`);
+      try {
+        return await this.#follow(run, turn);
+      } catch (error) {
+        if (this.#execution.ended.aborted || error instanceof FatalTaskError || !run.hasRefused) throw error;
+        obstacle = `can't be resumed: ${messageOf(error)}`;
+      }
+    }
+    this.#execution.note(`a new session begins, because session ${session.id} ${obstacle}`);
+    return await this.#follow(this.#runFor({ ...turn, earlierWork: turn.earlierWork ?? begunEarlier }), turn);
+  }
+
+  #obstacleTo({ tool, machine, folder, stage }: Session, { workspace }: Turn): string | undefined {
+    if (tool !== this.#choice.name) return `belongs to ${tool}`;
+    if (machine !== hostname()) return `is on the machine ${machine}`;
+    if (folder !== workspace.folder) return `belongs to the folder ${folder}`;
+    return stage === 'abandoned' ? 'has failed' : undefined;
+  }
+
+  /** @throws FatalTaskError if nothing is left of `--budget`. */
+  #runFor(turn: Turn, resumed?: Session): PresetRun {
+    const { request, earlierWork, workspace } = turn;
+    const spent = this.#spent;
+    const overBudget = budgetError(this.#choice, spent);
+    if (overBudget !== undefined) throw overBudget;
+    const stage = resumed?.stage ?? 'opened';
+    const paragraphs = stage === 'opened' ? [promptOf(this.#execution.task), earlierWork, request] : [request ?? goOn];
+    const { env, timers, usersSessions } = this.#parts;
+    const run: PresetRun = new PresetRun(this.#choice, this.#execution, {
+      env,
+      timers,
+      spent,
+      folder: workspace.folder,
+      message: asMessage(paragraphs.filter((each) => each !== undefined).join('\n\n')),
+      session: resumed?.id,
+      sessions: new Map(resumed === undefined ? usersSessions : [[resumed.id, resumed.counted]]),
+      reserves: this.#reserves,
+      onProgress: () => this.#onProgress(run, turn, stage),
+    });
+    return run;
+  }
+
+  async #follow(run: PresetRun, { workspace }: Turn): Promise<unknown> {
+    try {
+      const answer = await this.#parts.runCommand(run, this.#execution, workspace);
+      this.#execution.checkpoint.amend({ session: this.#session && { ...this.#session, stage: 'begun' } });
+      return answer;
+    } finally {
+      run.close();
+      const { reserved, counted } = run.cost;
+      this.#reserves = Object.fromEntries(Object.entries(this.#reserves).filter(([unit]) => !(unit in reserved)));
+      if (this.#isUsersSession && run.session !== undefined) this.#parts.usersSessions.set(run.session, counted);
+    }
+  }
+
+  #onProgress({ session: id, cost, hasBegun, hasAnswered }: PresetRun, { round, workspace }: Turn, stageAtStart: Session['stage']): void {
+    const [{ checkpoint }, { folder }] = [this.#execution, workspace];
+    const stage = stageAtStart === 'opened' && hasBegun ? 'begun' : stageAtStart;
+    const session =
+      id === undefined || !isName(id) || this.#isUsersSession
+        ? this.#session
+        : { id, tool: this.#choice.name, machine: hostname(), folder, round, stage, counted: cost.counted };
+    const { spent } = cost;
+    if (isDeepStrictEqual([session, spent], [this.#session, this.#spent])) return;
+    // If the task's budget is used up, a save ends the attempt. That must not cost an answer which is paid for.
+    if (hasAnswered) checkpoint.amend({ session, spent });
+    else this.#save(session, spent);
+  }
+
+  #onFailure(error: unknown): void {
+    const [session, spent] = [this.#session, this.#spent];
+    // Only a person retries a dead task, and so grants another `--budget`.
+    if (error instanceof FatalTaskError) return this.#save(session, { ...spent, amounts: {} });
+    if (session === undefined) return undefined;
+    if (this.#execution.ended.aborted || error instanceof WorkerUnavailableError) return this.#save(session, spent);
+    return this.#save({ ...session, stage: afterFailure[session.stage] }, spent);
+  }
+
+  #save(session: Session | undefined, spent: Spent): void {
+    // It fails only if the attempt is over, which also stops the tool.
+    this.#saving = this.#execution.checkpoint.save({ session, spent }).catch(() => {});
+  }
+
+  get #session(): Session | undefined {
+    return this.#isUsersSession ? undefined : this.#execution.checkpoint.read('session', sessionSchema);
+  }
+
+  get #spent(): Spent {
+    return this.#execution.checkpoint.read('spent', spentSchema) ?? { amounts: {}, unpriced: 0 };
+  }
+}

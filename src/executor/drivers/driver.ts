@@ -1,0 +1,37 @@
+import type { Environment } from '../../core/environment.ts';
+import type { Execution } from '../execution/execution.ts';
+import type { SubprocessOptions } from '../process/subprocess.ts';
+
+/** The part of an executor that does a task's work: a shell command or a coding tool. One driver serves all tasks. */
+export interface Driver {
+  /** The user's shell command, if the driver runs one. A worktree must have the files that it names. */
+  readonly script?: string;
+  /**
+   * Returns the answer to one request. The turns of an execution never overlap.
+   *
+   * @throws WorkerUnavailableError if the task is not at fault, and should keep its attempt.
+   */
+  takeTurn(execution: Execution, turn: Turn): Promise<unknown>;
+}
+
+/** One request to a driver. An execution has several turns if a check fails. */
+export interface Turn {
+  readonly workspace: Workspace;
+  /** From 1. A turn that was interrupted is taken again with the same number. */
+  readonly round: number;
+  /** The output of a failed check or the words of a reviewer, as a message that follows the task's prompt. */
+  readonly request?: string | undefined;
+  /** A message about the work that the folder has already, for a tool that doesn't remember it. */
+  readonly earlierWork?: string | undefined;
+}
+
+/** The folder in which a driver works. Only a worktree has more than its path. */
+export interface Workspace extends Pick<SubprocessOptions, 'onStart'> {
+  readonly folder: string;
+  /** Variables that replace those of the worker and the task. */
+  readonly env?: Environment;
+  /** Set if no process may outlast the command that has started it. */
+  readonly leftovers?: 'end';
+  /** Makes the folder's files durable. It is called before a command's step is saved. */
+  readonly saveFiles?: () => Promise<void>;
+}

@@ -1,0 +1,56 @@
+import { accessSync, constants } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { messageOf } from '../../client/answers.ts';
+import type { QuorateClient, Usage } from '../../client/index.ts';
+import type { Environment } from '../../core/environment.ts';
+import { systemTimers } from '../../core/system-time.ts';
+import type { Execution } from '../execution/execution.ts';
+import { Conversation } from './conversation.ts';
+import type { Driver } from './driver.ts';
+import type { PresetChoice } from './preset-run.ts';
+import type { PresetName } from './presets.ts';
+import type { Counted } from './run-cost.ts';
+import { runTaskCommand } from './task-command.ts';
+
+/** Runs a coding tool for each turn. The turns of a task continue one session of the tool. */
+export function presetDriver(choice: PresetChoice): Driver {
+  const usersSessions = new Map<string, Counted>();
+  const conversations = new WeakMap<Execution, Conversation>();
+  const open = async (execution: Execution): Promise<Conversation> => {
+    const [{ client, env, logOnce }, { queue }] = [execution.host, execution.task];
+    const reserves = await reservesOf(client, queue).catch((error: unknown) => {
+      logOnce('reserves', `queue ${queue} can't be read, so only what ${choice.name} reports counts for budgets: ${messageOf(error)}`);
+      return {};
+    });
+    return new Conversation(choice, execution, { env, reserves, usersSessions, timers: systemTimers, runCommand: runTaskCommand });
+  };
+  return {
+    async takeTurn(execution, turn) {
+      const conversation = conversations.get(execution) ?? (await open(execution));
+      conversations.set(execution, conversation);
+      return await conversation.take(turn);
+    },
+  };
+}
+
+/** The reserve of each unit in the budget of a queue. @throws QuorateError */
+async function reservesOf(client: QuorateClient, queue: string): Promise<Usage> {
+  const { budget = {} } = await client.queues.get(queue, { consistency: 'local', timeoutMs: 2000 });
+  return Object.fromEntries(
+    Object.entries(budget).flatMap(([unit, part]) =>
+      typeof part === 'object' && typeof part?.reserve === 'number' ? [[unit, part.reserve]] : [],
+    ),
+  );
+}
+
+export function isInstalled(name: PresetName, env: Environment): boolean {
+  const isIn = (folder: string): boolean => {
+    try {
+      accessSync(join(folder, name), constants.X_OK);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  return (env['PATH'] ?? '').split(delimiter).some(isIn);
+}

@@ -1,0 +1,37 @@
+import type { Format } from '../execution/result.ts';
+import { unavailable } from '../execution/unavailable.ts';
+import { type Exit, ExitError } from '../process/exit-error.ts';
+import type { Driver } from './driver.ts';
+import { plainTextOf } from './prompt.ts';
+import { runTaskCommand, type TaskCommand } from './task-command.ts';
+
+export interface ShellOptions {
+  readonly command: string;
+  readonly stdin?: Format | undefined;
+  /** Exit codes by which the command says that no task could succeed for now. */
+  readonly unavailableExits?: readonly number[] | undefined;
+}
+
+/** Runs a shell command for each turn. The payload is on its stdin, and its stdout is the answer. */
+export const shellDriver = ({ command, stdin, unavailableExits = [] }: ShellOptions): Driver => ({
+  script: command,
+  takeTurn(execution, { workspace }) {
+    const { task, context } = execution;
+    const errorOf = (ended: Exit): Error => {
+      const error = new ExitError(ended, task.id);
+      return unavailableExits.some((code) => code === ended.exit) ? unavailable(task, error.message, { scope: 'account' }) : error;
+    };
+    const shell: TaskCommand = {
+      command,
+      stdin: stdin === 'text' ? plainTextOf(task.payload ?? '') : JSON.stringify(task.payload),
+      leftovers: 'stay',
+      onStdout: (text) => context.output(text),
+      errorOf,
+      outputOf(ended) {
+        if (ended.exit === 0) return ended.stdout;
+        throw errorOf(ended);
+      },
+    };
+    return runTaskCommand(shell, execution, workspace);
+  },
+});

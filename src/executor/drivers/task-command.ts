@@ -1,0 +1,128 @@
+import { existsSync } from 'node:fs';
+import { messageOf } from '../../client/answers.ts';
+import { isCancelled } from '../../client/worker/task-runner.ts';
+import type { Environment } from '../../core/environment.ts';
+import type { Execution } from '../execution/execution.ts';
+import { hasEndedWithWorker } from '../execution/host.ts';
+import { resultOfOutput } from '../execution/result.ts';
+import { TaskFiles } from '../execution/task-files.ts';
+import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
+import { type Exit, ExitError } from '../process/exit-error.ts';
+import { type Printed, Subprocess, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
+import { CommandSteps } from '../steps/command-steps.ts';
+import { withStepSocket } from '../steps/step-socket.ts';
+import type { Workspace } from './driver.ts';
+
+/** The process that a driver starts for a turn, and how its output is read. */
+export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'> {
+  /** Variables that replace those of the worker and the task. */
+  readonly env?: Environment;
+  /** Aborts if the command is to be killed. */
+  readonly stop?: AbortSignal;
+  /** If the task is cancelled, the command gets this signal before it is killed. */
+  readonly cancelSignal?: NodeJS.Signals | undefined;
+  /** The fate of the processes that a successful command leaves behind. */
+  readonly leftovers: 'stay' | 'end';
+  onStdout(text: string): void;
+  onStderr?(text: string): void;
+  /** The error for an exit of the command or of one of its steps, if it is not always an `ExitError`. */
+  errorOf?(ended: Exit): Error;
+  /** The bytes that become the result. @throws Error if the attempt has failed. */
+  outputOf(ended: SubprocessResult): Printed;
+}
+
+/**
+ * Runs a command with the task's files and steps, and returns its result. A command that doesn't succeed ends only when
+ * all its processes have. Each command reports its own totals to `task.usage`, and the execution adds them up.
+ */
+export async function runTaskCommand(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
+  const files = new TaskFiles(execution.task);
+  try {
+    return await runWithSteps(command, execution, workspace, files);
+  } finally {
+    const flaw = files.close();
+    execution.carryOver();
+    if (flaw !== undefined) execution.host.log(`task ${execution.task.id}: its usage file is ignored: ${flaw}`);
+  }
+}
+
+function runWithSteps(command: TaskCommand, execution: Execution, workspace: Workspace, files: TaskFiles): Promise<unknown> {
+  const { task, context, checkpoint, spend, host, stepValues: values } = execution;
+  let subprocess: Subprocess | undefined;
+  const errorOf = (exit: Exit['exit']): Error => {
+    const ended = { exit, stderr: subprocess?.stderr };
+    if (hasEndedWithWorker(host, ended)) return new WorkerBrokenError('the worker stops');
+    return command.errorOf?.(ended) ?? new ExitError(ended, task.id);
+  };
+  const steps = new CommandSteps({
+    context,
+    checkpoint,
+    values,
+    spend,
+    errorOf,
+    maySpawn: host.maySpawn,
+    saveFiles: workspace.saveFiles,
+    readUsage: () => files.readUsage(),
+  });
+  return withStepSocket(
+    (link) => steps.serve(link),
+    (path) => {
+      execution.ended.throwIfAborted();
+      subprocess = new Subprocess({
+        command: command.command,
+        stdin: command.stdin,
+        env: { ...execution.env, ...files.env, ...workspace.env, ...command.env, QUORATE_STEP_SOCKET: path, QUORATE_STEP_KEY: undefined },
+        cwd: workspace.folder,
+        onStart: workspace.onStart,
+        onStdout: (text) => command.onStdout(text),
+        onStderr(text) {
+          context.output(text);
+          command.onStderr?.(text);
+        },
+      });
+      return supervise(subprocess, command, execution, workspace);
+    },
+  );
+}
+
+async function supervise(
+  subprocess: Subprocess,
+  command: TaskCommand,
+  execution: Execution,
+  { folder, leftovers }: Workspace,
+): Promise<unknown> {
+  const { task, context, note, host } = execution;
+  const kill = (): void => subprocess.kill(isCancelled(context.signal) ? command.cancelSignal : undefined);
+  const killNow = (): void => subprocess.killNow();
+  for (const each of [execution.ended, command.stop]) each?.addEventListener('abort', kill, { once: true });
+  host.hurry.addEventListener('abort', killNow);
+  try {
+    const ended = await subprocess.result.catch((error: unknown) => {
+      // A task's variable with a NUL would fail at every worker.
+      if (error instanceof TypeError) throw error;
+      throw unavailable(task, `no command can start: ${existsSync(folder) ? messageOf(error) : `the folder ${folder} is gone`}`);
+    });
+    if (command.stop?.aborted !== true && hasEndedWithWorker(host, ended)) throw new WorkerBrokenError('the worker stops');
+    const value = valueOf(command.outputOf(ended), execution);
+    if ((leftovers ?? command.leftovers) === 'end') subprocess.kill();
+    else if (ended.isCut) note('it left processes that still had its output open, and what they print is lost');
+    return value;
+  } catch (error) {
+    // Children in the background would run beside the next attempt.
+    subprocess.kill();
+    throw error;
+  } finally {
+    await subprocess.gone().finally(() => host.hurry.removeEventListener('abort', killNow));
+  }
+}
+
+function valueOf(printed: Printed, { host, note }: Execution): unknown {
+  const { value, change, loss } = resultOfOutput(printed, host.rules);
+  if (loss !== undefined) note(loss);
+  if (change !== undefined)
+    host.logOnce(
+      'guess',
+      `warning: a result differs from its output: ${change}. --stdout text keeps it as printed, --stdout json demands JSON`,
+    );
+  return value;
+}

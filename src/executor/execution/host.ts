@@ -1,0 +1,27 @@
+import { constants } from 'node:os';
+import type { QuorateClient } from '../../client/index.ts';
+import type { Environment } from '../../core/environment.ts';
+import type { Exit } from '../process/exit-error.ts';
+import type { ResultRules } from './result.ts';
+
+/** The worker that an executor runs in, as all its executions see it. */
+export interface ExecutorHost {
+  readonly client: QuorateClient;
+  /** The variables that commands inherit. */
+  readonly env: Environment;
+  readonly rules: ResultRules;
+  /** Commands may submit children. */
+  readonly maySpawn: boolean;
+  /** Aborted once the worker is told to stop. */
+  readonly stop: AbortSignal;
+  /** Aborted once the worker is told to stop at once. */
+  readonly hurry: AbortSignal;
+  /** Prints one line for people. */
+  readonly log: (text: string) => void;
+  /** Prints only the first line about each topic. */
+  readonly logOnce: (topic: string, text: string) => void;
+}
+
+/** A service manager sends SIGTERM to the worker and its commands together. */
+export const hasEndedWithWorker = ({ stop, hurry }: ExecutorHost, { exit }: Exit): boolean =>
+  hurry.aborted ? exit !== 0 : stop.aborted && (exit === 'SIGTERM' || exit === 128 + constants.signals.SIGTERM);

@@ -1,0 +1,83 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { messageOf } from '../../client/answers.ts';
+import { decoded, encodingOf } from '../../client/encoding.ts';
+import type { WorkerTask } from '../../client/index.ts';
+import type { Environment } from '../../core/environment.ts';
+import { unavailable } from './unavailable.ts';
+
+/** Time between two looks at the usage of a running command. */
+const lookMs = 1000;
+/** Far more than four units need. */
+const maxUsageBytes = 4096;
+
+const usageSchema = z.record(z.string(), z.number());
+
+/**
+ * The files that the command of one attempt shares with its worker: the results of the task's predecessors, which may
+ * be too long for a variable, and its usage. A plain task needs no disk, because neither file exists unless it is used.
+ */
+export class TaskFiles {
+  /** Variables for the command. They hide those that the worker has itself. */
+  readonly env: Environment;
+  readonly #task: WorkerTask;
+  readonly #afterFile: string | undefined;
+  readonly #usageFile: string;
+  readonly #timer: NodeJS.Timeout;
+
+  /** @throws WorkerUnavailableError if the folder for temporary files is full or gone. */
+  constructor(task: WorkerTask) {
+    const stem = join(tmpdir(), `quorate-task-${randomUUID()}`);
+    this.#task = task;
+    this.#usageFile = `${stem}-usage.json`;
+    this.#afterFile = task.after.length === 0 ? undefined : `${stem}-after.json`;
+    if (this.#afterFile !== undefined) this.#writeAfter(this.#afterFile);
+    this.env = {
+      QUORATE_QUEUE: task.queue,
+      QUORATE_CORRELATION: task.correlation,
+      TRACEPARENT: task.traceparent,
+      BAGGAGE: task.baggage,
+      QUORATE_AFTER_FILE: this.#afterFile,
+      QUORATE_USAGE_FILE: this.#usageFile,
+    };
+    // A file that is half written is read again the next time.
+    this.#timer = setInterval(() => this.readUsage(), lookMs).unref();
+  }
+
+  /** Reports the last usage and removes the files. Returns why the usage was ignored, if it was. */
+  close(): string | undefined {
+    clearInterval(this.#timer);
+    const flaw = this.readUsage();
+    for (const file of [this.#usageFile, this.#afterFile])
+      if (file !== undefined && existsSync(file)) rmSync(file, { force: true, recursive: true });
+    return flaw;
+  }
+
+  #writeAfter(file: string): void {
+    try {
+      writeFileSync(file, JSON.stringify(this.#task.after), { flag: 'wx', mode: 0o600 });
+    } catch (error) {
+      if (existsSync(file)) rmSync(file);
+      throw unavailable(this.#task, `no file can be written in ${tmpdir()}: ${messageOf(error)}`);
+    }
+  }
+
+  /** Reports the usage that the file has now. Returns why it was ignored, if it was. */
+  readUsage(): string | undefined {
+    try {
+      const file = statSync(this.#usageFile, { throwIfNoEntry: false });
+      if (file === undefined) return undefined;
+      if (!file.isFile() || file.size > maxUsageBytes) return `it must be a file of at most ${maxUsageBytes} bytes`;
+      const bytes = readFileSync(this.#usageFile);
+      const { data } = usageSchema.safeParse(JSON.parse(decoded(bytes, encodingOf(bytes)) ?? 'null'));
+      if (data === undefined) return 'it must be JSON such as {"usd": 0.12}';
+      this.#task.usage(data);
+      return undefined;
+    } catch (error) {
+      return messageOf(error);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+import type { Environment } from '../../core/environment.ts';
+import { runBounded } from '../process/bounded-run.ts';
+import type { Printed } from '../process/subprocess.ts';
+
+/** Time for one call. A remote may never answer. */
+const timeoutMs = 600_000;
+
+/** Overrides of the user's settings: a call runs no hook, starts nothing in the background, and sees all files. */
+const settings = [
+  'core.hooksPath=/dev/null',
+  'core.fsmonitor=false',
+  'gc.auto=0',
+  'maintenance.auto=false',
+  'submodule.recurse=false',
+  'core.sparseCheckout=false',
+  'core.splitIndex=false',
+  'core.ignoreStat=false',
+  'core.safecrlf=false',
+  // A checkpoint may name only a commit that is on the disk. Git knows this from 2.36.
+  'core.fsync=objects,reference',
+].flatMap((each) => ['-c', each]);
+
+/** Hides the variables that would lead git from a worktree to the user's checkout. Git sets them for its hooks. */
+export const noGitPlace: Environment = {
+  GIT_DIR: undefined,
+  GIT_WORK_TREE: undefined,
+  GIT_INDEX_FILE: undefined,
+  GIT_COMMON_DIR: undefined,
+};
+
+export const withoutCredentials = (text: string): string => text.replaceAll(/(?<=:\/\/)[^\s/]*@/g, '');
+
+export class GitError extends Error {
+  /** Undefined if it has timed out. */
+  readonly exit: number | string | undefined;
+
+  constructor(message: string, exit: GitError['exit']) {
+    super(withoutCredentials(message));
+    this.exit = exit;
+  }
+}
+
+/** The program `git` in one folder. No shell reads its arguments, and it has no terminal at which to ask. */
+export class Git {
+  readonly #cwd: string;
+  readonly #env: Environment;
+
+  constructor(cwd: string, env: Environment) {
+    this.#cwd = cwd;
+    this.#env = { ...env, LC_ALL: 'C', GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', GIT_LITERAL_PATHSPECS: undefined };
+  }
+
+  in(cwd: string, env: Environment = {}): Git {
+    return new Git(cwd, { ...this.#env, ...env });
+  }
+
+  /** @throws GitError unless it exits with 0. */
+  async printed(args: readonly string[], stdin = ''): Promise<Printed> {
+    const command = ['git', ...settings, ...args];
+    // A cache of credentials or a shared connection of ssh is meant to stay.
+    const ended = await runBounded({ command, stdin, env: this.#env, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
+    if (ended?.exit === 0) return ended.stdout;
+    const why = ended === undefined ? 'it has timed out' : ended.stderr.bytes.toString().trim() || `exit ${ended.exit}`;
+    throw new GitError(`git ${args[0]}: ${why}`, ended?.exit);
+  }
+
+  /** Its output without the last line break. */
+  async run(args: readonly string[], stdin?: string): Promise<string> {
+    return (await this.printed(args, stdin)).bytes.toString().replace(/\n$/, '');
+  }
+
+  async lines(args: readonly string[]): Promise<string[]> {
+    return (await this.run(args)).split('\n').filter((line) => line !== '');
+  }
+
+  /** The paths that git neither tracks nor ignores. That of a nested repository ends with a slash. */
+  async untracked(): Promise<string[]> {
+    return (await this.run(['ls-files', '-z', '--others', '--exclude-standard'])).split('\0').slice(0, -1);
+  }
+
+  /** For a question that git may answer with an exit code: undefined then. */
+  async ask(args: readonly string[]): Promise<string | undefined> {
+    try {
+      return await this.run(args);
+    } catch (error) {
+      if (error instanceof GitError && typeof error.exit === 'number') return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,31 @@
+import { readdir, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { messageOf } from '../../client/answers.ts';
+import { dayMs } from '../../state/bounds.ts';
+import { isThere } from '../../storage/files.ts';
+import type { Repository } from './repository.ts';
+import { Worktree } from './worktree.ts';
+
+/** Time after its last run for which a worktree stays. Its record then stays for a revision, as long as the history. */
+const [folderMs, recordMs] = [7 * dayMs, 30 * dayMs];
+
+/** Removes the worktrees of tasks that have not succeeded and not come back, and old records. */
+export async function sweep(repository: Repository, nowMs: number, log: (text: string) => void): Promise<void> {
+  for (const slug of await readdir(repository.recordsFolder).catch((): string[] => [])) {
+    const worktree = new Worktree(repository, slug, { task: '', fence: 0 });
+    await removeIfOld(worktree, nowMs).catch((error: unknown) => log(`the old worktree ${worktree.folder} stays: ${messageOf(error)}`));
+  }
+}
+
+async function removeIfOld(worktree: Worktree, nowMs: number): Promise<void> {
+  const { folder, recordFile, lock } = worktree;
+  if (!(await isThere(recordFile))) return;
+  const [hasFolder, { mtimeMs }] = [await isThere(folder), await stat(recordFile)];
+  if (nowMs - mtimeMs < (hasFolder ? folderMs : recordMs) || !(await lock.take())) return;
+  try {
+    await worktree.remove();
+    if (!hasFolder) await rm(dirname(recordFile), { recursive: true });
+  } finally {
+    await lock.release();
+  }
+}

@@ -1,0 +1,84 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { commitSchema } from '../../contract/change.ts';
+import { jsonIn } from '../../core/parse-json.ts';
+import { isThere, readIfThere, writeDurably } from '../../storage/files.ts';
+import { saveRef } from './refs.ts';
+import { removeFolder } from './remove-folder.ts';
+import type { Repository } from './repository.ts';
+import { WorktreeSnapshots } from './snapshots.ts';
+import { type LockHolder, WorktreeLock } from './worktree-lock.ts';
+
+const recordSchema = z.object({
+  /** The last run that worked in the folder. Absent while that is made or removed, and has no work to lose. */
+  user: z.object({ task: z.string(), fence: z.number(), base: commitSchema }).optional(),
+  /** The tool's session, for a revision. It outlasts the folder. */
+  session: z.unknown().optional(),
+});
+type WorktreeRecord = z.infer<typeof recordSchema>;
+
+/**
+ * The folder `../REPO.work/SLUG`, and this machine's record of it. A folder without a record is never touched, and one
+ * with work is removed only after a commit of its files. All changes need the lock.
+ */
+export class Worktree {
+  readonly folder: string;
+  readonly lock: WorktreeLock;
+  readonly #repository: Repository;
+  readonly #slug: string;
+
+  constructor(repository: Repository, slug: string, holder: LockHolder) {
+    this.#repository = repository;
+    this.#slug = slug;
+    this.folder = join(repository.workFolder, slug);
+    this.lock = new WorktreeLock(join(repository.recordsFolder, slug, 'locks'), holder);
+  }
+
+  get recordFile(): string {
+    return join(this.#repository.recordsFolder, this.#slug, 'record.json');
+  }
+
+  /** It has no `user` if a person has deleted the folder. */
+  async record(): Promise<WorktreeRecord | undefined> {
+    const record = recordSchema.safeParse(jsonIn((await readIfThere(this.recordFile)) ?? '')).data;
+    return record === undefined || (await isThere(this.folder)) ? record : { session: record.session };
+  }
+
+  async update(changes: WorktreeRecord): Promise<void> {
+    this.lock.confirm();
+    await writeDurably(this.recordFile, JSON.stringify({ ...(await this.record()), ...changes }));
+  }
+
+  snapshots(base: string, fence: number): WorktreeSnapshots {
+    const index = join(this.lock.scratch, 'index');
+    return new WorktreeSnapshots({ repository: this.#repository, folder: this.folder, index, base, ref: saveRef(this.#slug, fence) });
+  }
+
+  /** Replaces the folder by a checkout of the base. It is on no branch, so a commit of the tool moves none. */
+  async create(base: string): Promise<void> {
+    const { git, exclusively } = this.#repository;
+    await this.remove();
+    await exclusively(() => git.run(['worktree', 'add', '--quiet', '--detach', '--no-checkout', this.folder, base]));
+    await git.in(this.folder).run(['read-tree', '--reset', '-u', base]);
+  }
+
+  /** Removes the lock on the worktree's index that a killed `git` of the tool has left. */
+  async unlockIndex(): Promise<void> {
+    const own = await this.#repository.git.ask(['rev-parse', '--resolve-git-dir', join(this.folder, '.git')]);
+    if (own !== undefined) await rm(join(own, 'index.lock'), { force: true });
+  }
+
+  async remove(): Promise<void> {
+    const { git, exclusively } = this.#repository;
+    const record = await this.record();
+    if (record === undefined && (await isThere(this.folder)))
+      throw new Error(`${this.folder} exists, and no worker of this repository has made it; move it away`);
+    if (record?.user !== undefined) await this.snapshots(record.user.base, record.user.fence).save();
+    await this.update({ user: undefined });
+    if (record === undefined) return;
+    await removeFolder(this.folder);
+    // Not `prune`, which would also forget a worktree of the user on a disk that is unplugged.
+    await exclusively(() => git.ask(['worktree', 'remove', '--force', '--force', this.folder]));
+  }
+}

@@ -1,0 +1,138 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Readable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
+import type { Environment } from '../../core/environment.ts';
+import { newMark, ProcessFamily, withMark } from './process-family.ts';
+import { Watchdog } from './watchdog.ts';
+
+export interface SubprocessOptions {
+  /** A shell command, or a program with its arguments, which no shell interprets. */
+  readonly command: string | readonly string[];
+  readonly stdin: string;
+  readonly env: Environment;
+  readonly cwd?: string;
+  /** Called before the command begins. If it throws, the command never does. */
+  readonly onStart?: ((family: ProcessFamily) => void) | undefined;
+  /** Called with the text as it arrives. */
+  readonly onStdout?: (text: string) => void;
+  readonly onStderr?: (text: string) => void;
+}
+
+/** The end of what a command has printed. */
+export interface Printed {
+  readonly bytes: Buffer;
+  /** Length of all that came before. */
+  readonly droppedBytes: number;
+}
+
+export interface SubprocessResult {
+  /** Its exit code, or the signal that ended it. */
+  readonly exit: number | NodeJS.Signals;
+  readonly stdout: Printed;
+  readonly stderr: Printed;
+  /** Processes that the command left behind kept its output open, and what they still print is lost. */
+  readonly isCut: boolean;
+}
+
+/** Limit of the output that is kept in memory. */
+const maxStdoutBytes = 8 * 1024 * 1024;
+/** Bytes of stderr that go into the log of the cluster. */
+const maxStderrBytes = 2_048;
+/** Time between the end of the command and that of its output. */
+const cutMs = 2_000;
+
+const watchdog = new Watchdog();
+
+/** Runs a command in its own session. Until `gone` has resolved, none of its descendants outlives this process. */
+export class Subprocess {
+  /** Rejects if the command can't start. */
+  readonly result: Promise<SubprocessResult>;
+  #stderr: (() => Printed) | undefined;
+  #family: ProcessFamily | undefined;
+  #ending: Promise<void> | undefined;
+
+  constructor(options: SubprocessOptions) {
+    this.result = this.#run(options);
+  }
+
+  async #run({ command, stdin, env, cwd, onStart, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
+    const mark = newMark();
+    const [program = '', ...args] = withMark(mark, typeof command === 'string' ? ['sh', '-c', command] : command);
+    const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
+    if (child.pid !== undefined) {
+      const family = new ProcessFamily(child.pid, mark);
+      try {
+        onStart?.(family);
+      } catch (error) {
+        child.kill('SIGKILL');
+        throw error;
+      }
+      watchdog.watch((this.#family = family));
+    }
+    const stdout = collect(child.stdout, maxStdoutBytes, onStdout);
+    const stderr = (this.#stderr = collect(child.stderr, maxStderrBytes, onStderr));
+    // A command that doesn't read stdin may close it early.
+    child.stdin?.on('error', () => {});
+    child.stdin?.end(`\n${stdin}`);
+    let isCut = false;
+    child.once('exit', () => {
+      // A process that the command left in the background may keep the output open without end.
+      const cut = setTimeout(() => {
+        isCut = true;
+        child.stdout?.destroy();
+        child.stderr?.destroy();
+      }, cutMs);
+      child.once('close', () => clearTimeout(cut));
+    });
+    return await new Promise((resolve, reject) => {
+      child.once('error', reject);
+      child.once('close', (code, signal) => resolve({ exit: signal ?? code ?? 1, stdout: stdout(), stderr: stderr(), isCut }));
+    });
+  }
+
+  /** The end of its stderr so far. */
+  get stderr(): Printed | undefined {
+    return this.#stderr?.();
+  }
+
+  /** Sends SIGTERM to the command and its descendants, and SIGKILL after 2 s. `first` comes before both. */
+  kill(first?: NodeJS.Signals): void {
+    this.#ending ??= first === undefined ? this.#family?.terminate() : this.#family?.interrupt(first);
+  }
+
+  /** Sends SIGKILL to the command and its descendants at once. */
+  killNow(): void {
+    this.#ending = this.#family?.kill();
+  }
+
+  /** Resolves when the command has ended and, after a kill, its descendants too. Otherwise they are left to run. */
+  async gone(): Promise<void> {
+    if (this.#family === undefined) return;
+    await this.result;
+    await this.#ending;
+    watchdog.forget(this.#family);
+    this.#family = undefined;
+  }
+}
+
+/** Passes on the text of a stream. Returns a function that gives its last `maxBytes`. */
+function collect(stream: Readable | null, maxBytes: number, onText?: (text: string) => void): () => Printed {
+  // A chunk may end within a character.
+  const decoder = new StringDecoder();
+  let chunks: Buffer[] = [];
+  let [totalBytes, droppedBytes] = [0, 0];
+  const end = (): Printed => {
+    let bytes = Buffer.concat(chunks).subarray(-maxBytes);
+    // Skips the continuation bytes of a character that was cut.
+    if (bytes.length < totalBytes) bytes = bytes.subarray(bytes.findIndex((byte, at) => at === 3 || byte >> 6 !== 0b10));
+    [chunks, droppedBytes] = [[bytes], totalBytes - bytes.length];
+    return { bytes, droppedBytes };
+  };
+  stream?.on('data', (chunk: Buffer) => {
+    chunks.push(chunk);
+    totalBytes += chunk.length;
+    if (totalBytes - droppedBytes > 2 * maxBytes) end();
+    onText?.(decoder.write(chunk));
+  });
+  return end;
+}

@@ -1,0 +1,77 @@
+import { expect } from 'chai';
+import type { Counted } from '../../../src/executor/drivers/run-cost.ts';
+import { troubleOf } from '../../../src/executor/drivers/trouble.ts';
+import { type Capture, capturesOf, upTo } from '../../agents/captures.ts';
+import { casesOf, expectOutcome } from '../../agents/cases.ts';
+import { type ToolName, toolNames } from '../../agents/tools.ts';
+import { ReplayedTask } from './replayed-task.ts';
+
+const replay = (name: ToolName, capture: Capture) => new ReplayedTask({ name }).attempt([capture]);
+
+for (const name of toolNames)
+  describe(`agent run: the captured output of ${name}`, () => {
+    for (const [title, each] of casesOf(name))
+      it(`${title}: ${each.is}`, async () => {
+        const usersSessions = new Map<string, Counted>();
+
+        for (const capture of capturesOf(name, title))
+          expectOutcome(await new ReplayedTask({ name, ...each }).attempt([capture], { usersSessions }), each);
+      });
+
+    it('keeps its answer if the tool hangs afterwards', async () => {
+      expect(await replay(name, { ...capturesOf(name, 'ok')[0], exit: undefined })).to.deep.equal({
+        is: 'answered',
+        text: 'All done.',
+        tokens: 2200,
+      });
+    });
+
+    for (const [title, scope] of [
+      ['limit', 'account'],
+      ['down', 'agent'],
+      ['unreachable', 'agent'],
+    ] as const)
+      it(`${title}: the ${scope} rests`, async () => {
+        const task = new ReplayedTask({ name });
+
+        await task.attempt(capturesOf(name, title));
+
+        expect(task.error).to.have.property('scope', scope);
+      });
+
+    it('blames the task for a crash, but not for a tool that is missing', async () => {
+      const outcomes = await Promise.all([1, 127].map((exit) => replay(name, { exit, stdout: '', stderr: 'oops' })));
+
+      expect(outcomes.map(({ is }) => is)).to.deep.equal(['failed', 'rests']);
+    });
+  });
+
+describe('agent run: the output of gemini as one JSON value', () => {
+  for (const [title, each] of casesOf('gemini').filter(([name]) => ['ok', 'limit', 'loop', 'signed-out'].includes(name)))
+    it(`${title}: ${each.is}`, async () => expectOutcome(await replay('gemini', capturesOf('gemini', `plain-${title}`)[0]), each));
+});
+
+describe('agent run: the end of a usage limit', () => {
+  it("is awaited if Claude Code ends right after its provider's rejection", async () => {
+    const stdout = upTo(capturesOf('claude', 'limit')[0].stdout, 'rate_limit_event');
+
+    expect(await replay('claude', { exit: 1, stdout, stderr: '' })).to.include({ is: 'rests' });
+  });
+
+  for (const [words, seconds] of [
+    ['Try again at 11:30 PM.', 31 * 60],
+    ['Try again at Jan 2nd, 2027 12:05 AM.', 66 * 60],
+    ['Try again in 2 hours 5 minutes.', 125 * 60],
+    ['Your quota will reset after 1h2m3s.', 3723],
+    ['Please retry in 7.5s.', 7.5],
+    ['You have hit your usage limit.', 15 * 60],
+    ["This request would exceed your account's rate limit.", 15 * 60],
+    ['Try again later.', undefined],
+  ] as const)
+    it(`is read from "${words}"`, () => {
+      expect(troubleOf(words, 429, new Date(2027, 0, 1, 23).getTime())).to.include({
+        fault: 'passing',
+        retryAfterMs: seconds && 1000 * seconds,
+      });
+    });
+});
