@@ -574,9 +574,12 @@ class Client:
         """Yields the rows of a batch in their order. One that the history lacks has the state `missing`."""
         return self._items(_path("batches", batch, "/rows"), state=state)
 
-    def retry_batch(self, id: str, *, states: Sequence[str] | None = None) -> Record:
-        """Requeues the dead and expired rows, or those in `states`. Returns `changed` and `refused`."""
-        return self._change_rows(_path("batches", id, "/retry"), states=states)
+    def retry_batch(self, id: str, *, states: Sequence[str] | None = None, from_step: str | None = None) -> Record:
+        """Requeues the dead and expired rows, or those in `states`. Returns `changed` and `refused`.
+
+        With `from_step`, these rows and the waiting rows forget that step and all later steps.
+        """
+        return self._change_rows(_path("batches", id, "/retry"), states=states, **{"from": from_step})
 
     def cancel_batch(self, id: str) -> Record:
         return self._change_rows(_path("batches", id, "/cancel"))

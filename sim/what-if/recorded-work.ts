@@ -76,6 +76,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'SteerBatch',
   'CancelTask',
   'RetryTask',
+  'RewindTask',
   'PurgeTask',
   'OpenGate',
   'PutTaskBudget',

@@ -113,7 +113,7 @@ export type CheckedAnswers = [
   Agree<Drift<Pick<Answer<typeof statusAnswer>, keyof ClusterStatus>, ClusterStatus>, '.members.labels' | '.members.spare'>,
   Agree<Drift<Answer<typeof batchAnswer>, BatchRecord>>,
   Agree<Drift<Answer<typeof rowAnswer>, RowRecord>, '.change'>,
-  Agree<Drift<Answer<typeof changedRowsAnswer>, ChangedRows>, '.cursor'>,
+  Agree<Drift<Answer<typeof changedRowsAnswer>, ChangedRows>, '.cursor' | '.withStep'>,
   Agree<Drift<Answer<typeof taskHistoryAnswer>, TaskPast>, `.ends${Drift<Answer<typeof taskAnswer>, TaskRecord>}`>,
   Agree<Drift<Answer<typeof keyAnswer>, KeyRecord>>,
   Agree<Drift<Answer<typeof sessionAnswer>, SessionRecord>>,

@@ -164,4 +164,7 @@ export const versionWith = {
   lastNodeDelivers: 6,
   /** `apply` writes the records of the history. A task keeps its last start, and the usage of earlier attempts. */
   history: 6,
+
+  /** A row keeps its steps when it returns from the history, and its cost covers its descendants and its retries. */
+  wholeRows: 7,
 } as const;

@@ -4,6 +4,7 @@ import type { AgentId } from '../core/ids.ts';
 import { putTaskBudget } from './commands/put-task-budget.ts';
 import { reviewChange } from './commands/review-change.ts';
 import { reviveRows } from './commands/revive-rows.ts';
+import { rewindTask } from './commands/rewind-task.ts';
 import { saveCheckpoint } from './commands/save-checkpoint.ts';
 import { saveStep } from './commands/save-step.ts';
 import { signalTask } from './commands/signal-task.ts';
@@ -154,6 +155,7 @@ const types = [
   submitTasks,
   submitRows,
   reviveRows,
+  rewindTask,
   steerBatch,
   putQueue,
   deleteQueue,

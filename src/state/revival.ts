@@ -1,8 +1,10 @@
 import { passedOn } from '../tasks/passing.ts';
 import { rowOf } from '../tasks/rows.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
-import type { FailedState } from '../tasks/task.ts';
+import { type FailedState, firstIndexOf } from '../tasks/task.ts';
+import { costOfRow } from '../tasks/usage.ts';
 import type { CommandOf } from './commands.ts';
+import type { RowProgress } from './row-progress.ts';
 import { optionsOf } from './submission.ts';
 import { termsOf } from './task-maker.ts';
 
@@ -15,3 +17,11 @@ export function revivalOf(ended: StoredTask, was: FailedState): Revival {
   const end = { row: rowOf(task) ?? 0, was, createdIndex: task.createdIndex, endedTs: task.endedTs ?? 0 };
   return { ...end, ...termsOf(task), task: id, options: { ...optionsOf(extras), batch: extras.batch } };
 }
+
+/** A race brings no logbook, because it gets new runners. */
+export const progressOfRow = (ended: StoredTask): RowProgress => ({
+  firstIndex: firstIndexOf(ended),
+  logbook: ended.extras?.race === undefined ? ended.extras?.logbook : undefined,
+  charged: ended.extras?.charged,
+  otherUsage: costOfRow(ended),
+});

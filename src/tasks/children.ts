@@ -2,15 +2,17 @@ import { stepLimits } from '../core/steps.ts';
 import { amended, type SpawnedChild } from './logbook.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskMachine } from './task-machine.ts';
-import { owningBatchOf, type Dismissal, isTerminal, logbookOf, type ParentLink, type Task } from './task.ts';
+import { byCreation, firstIndexOf, owningBatchOf, type Dismissal, isTerminal, logbookOf, type ParentLink, type Task } from './task.ts';
 
 // How the ends of parents and children reach each other.
 
 type Tables = Pick<TaskMachine, 'tasks'>;
 
-/** Undefined if the parent was removed. */
-export const parentOf = ({ tasks }: Tables, child: Task): StoredTask | undefined =>
-  child.extras?.parent && tasks.predecessor(child, child.extras.parent.id);
+/** Undefined if the parent was removed. A later task may have its id, but a row that has returned is the same task. */
+export function parentOf({ tasks }: Tables, child: Task): StoredTask | undefined {
+  const parent = child.extras?.parent && tasks.record(child.extras.parent.id);
+  return parent !== undefined && (firstIndexOf(parent) - child.createdIndex || byCreation(parent, child)) < 0 ? parent : undefined;
+}
 
 /** The tie of a new child that is not detached. */
 export const linkTo = ({ tasks }: Tables, parent: Task): ParentLink => ({

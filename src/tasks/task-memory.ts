@@ -41,6 +41,7 @@ function extrasMemory({ queue, extras }: StoredTask): number {
   if (parent !== undefined) bytes += extrasBytes;
   if (race !== undefined) bytes += 2 * fieldBytes * race.length;
   if (budget !== undefined) bytes += 2 * fieldBytes * Object.keys(budget).length;
+  bytes += fieldBytes * (extras.otherUsage?.size ?? 0);
   // Each may be in `waitsFor`, too.
   for (const before of after) bytes += 3 * itemBytes + before.length;
   for (const { name, sha256 } of files) bytes += fieldBytes + name.length + sha256.length;

@@ -101,6 +101,10 @@ export interface TaskExtras extends TaskOptions {
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
   /** Usage of its earlier attempts or of its runners, since the last retry by hand. `spentBy` adds the newest. */
   readonly spent?: Amounts | undefined;
+  /** The usage of a row that `spentBy` leaves out: that of its descendants, and its own before a retry by hand. */
+  readonly otherUsage?: Amounts | undefined;
+  /** The `createdIndex` that a row had before it first returned from the history. */
+  readonly firstIndex?: LogIndex | undefined;
   /** The uploads of its running attempt, oldest first. */
   readonly files?: readonly AttemptFile[] | undefined;
   /** How often an agent was lost while it ran the task. */
@@ -225,6 +229,9 @@ export function backoffMs(task: TaskId, attempt: number, backoff: Backoff): numb
 }
 
 export const logbookOf = ({ extras }: Pick<Task, 'extras'>): Logbook => extras?.logbook ?? emptyLogbook;
+
+/** The index of the task's submission. The keys of its steps contain this index, so no retry changes it. */
+export const firstIndexOf = ({ extras, createdIndex }: Task): LogIndex => extras?.firstIndex ?? createdIndex;
 
 /** The batch that pays for the task and can pause it: its own, or that of an ancestor. */
 export const owningBatchOf = ({ extras }: Pick<Task, 'extras'>): string | undefined => extras?.batch ?? extras?.parent?.batch;

@@ -38,17 +38,25 @@ export function recordUsage(machine: TaskMachine, task: StoredTask, report: Usag
   const costOf = (unit: string): number => amountOf(machine, amounts, unit) - amountOf(machine, before, unit);
   charge(machine, task, ({ unit }) => costOf(unit));
   chargePayer(machine, task, costOf);
-  if (task.extras?.parent !== undefined) chargeRaces(machine, task, before, amounts);
+  if (task.extras?.parent !== undefined) chargeAncestors(machine, task, before, amounts);
 }
 
-/** A race shows the usage of all its descendants, also what its losers report after its end. */
-function chargeRaces(machine: TaskMachine, task: StoredTask, before: Amounts, now: Amounts): void {
-  for (const race of withAncestors(machine, task)) {
-    if (race.extras?.race === undefined || now.size === 0) continue;
-    const growth = new Map([...now].map(([unit, amount]) => [unit, amount - (before.get(unit) ?? 0)]));
-    machine.tasks.move(race, { extras: { ...race.extras, spent: sumOf(race.extras.spent, growth) } });
+/** A race and a row show the usage of all their descendants, also what those report after their ancestor's end. */
+function chargeAncestors(machine: TaskMachine, task: StoredTask, before: Amounts, now: Amounts): void {
+  const growth = new Map([...now].map(([unit, amount]) => [unit, amount - (before.get(unit) ?? 0)]));
+  for (const ancestor of now.size === 0 ? [] : withAncestors(machine, task)) {
+    const { extras } = ancestor;
+    if (extras?.race !== undefined) machine.tasks.move(ancestor, { extras: { ...extras, spent: sumOf(extras.spent, growth) } });
+    else if (keepsWholeCost(machine, ancestor))
+      machine.tasks.move(ancestor, { extras: { ...extras, otherUsage: sumOf(extras?.otherUsage, growth) } });
   }
 }
+
+export const keepsWholeCost = ({ version }: Pick<TaskMachine, 'version'>, { extras }: Task): boolean =>
+  version >= versionWith.wholeRows && extras?.batch !== undefined;
+
+/** All that a row and its descendants have ever used. The usage of a batch is the sum over its rows. */
+export const costOfRow = (row: Pick<Task, 'extras'>): Amounts | undefined => sumOf(row.extras?.otherUsage, spentBy(row));
 
 function chargePayer({ tasks }: TaskMachine, task: StoredTask, costOf: (unit: string) => number): void {
   const payer = tasks.payerOf(task);

@@ -93,6 +93,7 @@ const ops: readonly Step['op'][] = [
   'EraseTasks',
   'SubmitRows',
   'ReviveRows',
+  'RewindTask',
   'SteerBatch',
   'PutMember',
   'PutJoinToken',
@@ -244,6 +245,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return rowsLike(submission({ task: taskId('b') }), step.bit ? (state.batches.get('b')?.submitted ?? 0) : 0, 2);
     case 'ReviveRows':
       return revival('b', 1 + step.task, 'dead', step.fenceOff);
+    case 'RewindTask':
+      return { op: step.op, task, from: 's0' };
     case 'SteerBatch':
       return { op: step.op, batch: taskId('b'), change: step.bit ? 'pause' : 'resume' };
     case 'SubmitTasks':
@@ -408,6 +411,7 @@ function commandOf(step: Step, state: ClusterState): Command {
     case 'CancelTask':
       return { op: step.op, task };
     case 'RetryTask':
+      return { op: step.op, task: state.tasks.dead.first?.id ?? taskOf(step) };
     case 'PurgeTask':
       return { op: step.op, task: taskOf(step) };
     case 'StartTask':

@@ -7,6 +7,7 @@ import type { Command, SessionCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { emptyLogbook } from '../../src/tasks/logbook.ts';
 import {
   commandChecksum,
   decodeEntry,
@@ -88,6 +89,15 @@ const commands: readonly Command[] = [
   { op: 'SubmitTasks', tasks: [submitted] },
   rowsLike(submitted, 5, 2),
   { op: 'ReviveRows', batch: taskId('b'), revivals: 1, rows: [{ ...submitted, row: 2, was: 'dead', createdIndex: 3, endedTs: 4 }] },
+  {
+    op: 'ReviveRows',
+    batch: taskId('b'),
+    revivals: 1,
+    rows: [{ ...submitted, row: 2, was: 'dead', createdIndex: 3, endedTs: 4 }],
+    progress: [{ firstIndex: 2, logbook: emptyLogbook, charged: new Map([['usd', 5]]), otherUsage: undefined }],
+    from: 'base',
+  },
+  { op: 'RewindTask', task: taskId('b-1'), from: 'base' },
   { op: 'SteerBatch', batch: taskId('b'), change: 'pause' },
   { op: 'PutQueue', queue: 'q', patch: '{"weight":2}', paused: true, who: 'kim', reason: undefined },
   { op: 'DeleteQueue', queue: 'q' },

@@ -18,6 +18,8 @@ export interface Selection {
   readonly queue?: string;
   readonly type?: string;
   readonly label?: Readonly<Record<string, string>>;
+  /** The step from which the rows of a batch are retried. */
+  readonly from?: string;
 }
 
 interface Change {
@@ -30,6 +32,8 @@ interface Change {
 interface Tally {
   changed: number;
   refused: number;
+  /** The rows that had saved the step of `--from`. */
+  withStep?: Record<'failed' | 'waiting' | 'running', number>;
   /** A denial if there is one, because it needs another token. */
   example?: { readonly id: string | undefined; readonly error: ApiError };
 }
@@ -80,17 +84,31 @@ export async function retryMany(selection: Selection, states: readonly FailedSta
 
 /** Returns how many it has changed. */
 async function changeMany(change: Change, selection: Selection, session: Session): Promise<number> {
-  const { batch } = selection;
-  const { changed, refused, example } = await (batch === undefined
-    ? changeListed(change, selection, session)
-    : changeRows(change, batch, selection, session));
+  const { batch, from } = selection;
+  const {
+    changed,
+    refused,
+    example,
+    withStep: stepCounts,
+  } = await (batch === undefined ? changeListed(change, selection, session) : changeRows(change, batch, selection, session));
   const { field, done } = words[change.verb];
   if (changed + refused === 0) await checkQueue(selection, session.http);
-  session.printer.value({ [field]: changed, refused }, () => `${done} ${count(changed, `${change.kind} task`)}`);
+  session.printer.value(
+    { [field]: changed, refused, withStep: stepCounts },
+    () => `${done} ${count(changed, `${change.kind} task`)}${stepText(from, stepCounts)}`,
+  );
   if (example === undefined) return changed;
   const { id, error } = example;
   const why = `${refused} of ${changed + refused} were rejected, such as ${id}: ${error.message}`;
   throw error.exitCode === exitCodes.denied ? new CliError(error.exitCode, why, error.next) : new CliError(exitCodes.error, why);
+}
+
+function stepText(step: string | undefined, counts: Tally['withStep']): string {
+  if (counts === undefined) return '';
+  const { failed, waiting, running } = counts;
+  if (failed + waiting + running === 0) return `; no row had saved a step ${step}`;
+  const kept = running === 0 ? '' : `; ${count(running, 'running task')} kept it`;
+  return `; ${failed} of them and ${count(waiting, 'waiting task')} forgot the step ${step}${kept}`;
 }
 
 function countRefusal(tally: Tally, id: string | undefined, error: ApiError): void {
@@ -98,15 +116,19 @@ function countRefusal(tally: Tally, id: string | undefined, error: ApiError): vo
   if (tally.example === undefined || error.exitCode === exitCodes.denied) tally.example = { id, error };
 }
 
-async function changeRows({ verb, states }: Change, batch: string, { queue, label }: Selection, { http }: Session): Promise<Tally> {
+async function changeRows({ verb, states }: Change, batch: string, { queue, label, from }: Selection, { http }: Session): Promise<Tally> {
   const tally: Tally = { changed: 0, refused: 0 };
   let cursor: string | undefined;
   do {
-    const body = { queue, labels: label, states: verb === 'retry' ? states : undefined, cursor };
+    const body = { queue, labels: label, states: verb === 'retry' ? states : undefined, from, cursor };
     const page = changedSchema.parse(
       await http.persistent('POST', batchPath(batch, `/${verb}`), { body, idempotencyKey: crypto.randomUUID() }),
     );
     tally.changed += page.changed;
+    if (page.withStep !== undefined) {
+      tally.withStep ??= { failed: 0, waiting: 0, running: 0 };
+      for (const kind of ['failed', 'waiting', 'running'] as const) tally.withStep[kind] += page.withStep[kind];
+    }
     for (const { id, code, detail } of page.refused) countRefusal(tally, id, new ApiError(code, detail, 0));
     cursor = page.cursor;
   } while (cursor !== undefined);

@@ -53,7 +53,6 @@ function addChanges(task: Command, context: Context): void {
         : onTask(context, 'changes', cancelTask)(id, flags, command));
     });
   withRetryFlags(withSelection(task.command('retry').description('requeue a dead task, or the failed ones of a batch, queue or label')))
-    .option('--from <step>', 'of one task: forget this step and all later ones')
     .addHelpText('after', example('quorate task retry --batch spring'))
     .action((id: string | undefined, flags: RetryFlags, command: Command) => retryTasks(id, flags, command, context));
   task
@@ -69,17 +68,18 @@ function addChanges(task: Command, context: Context): void {
 
 interface RetryFlags extends Selection {
   readonly state?: readonly FailedState[];
-  readonly from?: string;
 }
 
 /** Adds the flags that `task retry` and `batch retry` share. */
 export const withRetryFlags = (command: Command): Command =>
-  command.option('--state <list>', 'the tasks in these states: dead, expired, cancelled (default: dead,expired)', someOf(failedStates));
+  command
+    .option('--state <list>', 'the tasks in these states: dead, expired, cancelled (default: dead,expired)', someOf(failedStates))
+    .option('--from <step>', 'forget this step and all later steps; in a batch, the waiting rows forget them too');
 
 /** Retries the task with this id, or else the tasks that the flags select. */
 export async function retryTasks(id: string | undefined, flags: RetryFlags, command: Command, context: Context): Promise<void> {
   checkSelection(id, flags);
-  if (id === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task');
+  if ((id ?? flags.batch) === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task, or --batch');
   if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
   else await onTask(context, 'changes', retryTask)(id, flags, command);
 }

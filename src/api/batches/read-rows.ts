@@ -5,7 +5,7 @@ import type { HistoryRecord } from '../../tasks/history-records.ts';
 import { idOfRow, lastInGroup, rowGroup, rowOf } from '../../tasks/rows.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { durationMsOf, isFailure, type Task } from '../../tasks/task.ts';
-import { spentBy } from '../../tasks/usage.ts';
+import { costOfRow } from '../../tasks/usage.ts';
 import { changeOfRow } from '../changes/change-views.ts';
 import { gapsView } from '../history-views.ts';
 import type { ReadBounds } from '../past/task-records.ts';
@@ -127,7 +127,7 @@ export async function pageOfRows(
 
 function rowView(row: number, task: StoredTask): object {
   const { id, state, attempt: attempts } = task;
-  const spent = spentBy(task);
+  const spent = costOfRow(task);
   return {
     row,
     id,

@@ -22,7 +22,7 @@ import type { SingleCommand } from '../../state/commands.ts';
 import type { Holding } from '../../state/holding.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
-import { logbookOf, type Task } from '../../tasks/task.ts';
+import { firstIndexOf, logbookOf, type Task } from '../../tasks/task.ts';
 import { findTask } from '../find-task.ts';
 import { gapsView } from '../history-views.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
@@ -180,7 +180,7 @@ function childrenOf(node: NodeService, parent: Task, name: string, bodies: reado
     throw new QuorateError(
       failure('too_large', `step ${name} has ${bodies.length} children; the limit is ${stepLimits.childrenAtOnce}; use several spawns`),
     );
-  const key = stepKeyOf({ taskId: parent.id, createdIndex: parent.createdIndex, rewinds: logbookOf(parent).rewinds }, name);
+  const key = stepKeyOf({ taskId: parent.id, createdIndex: firstIndexOf(parent), rewinds: logbookOf(parent).rewinds }, name);
   return bodies.map((body, at) => {
     const id = body.id ?? childIdOf(parent.id, hash('sha256', `${key}/${at}`), node.cells);
     return submissionFor(node, { ...body, id }, undefined, `tasks.${at}.payload`);

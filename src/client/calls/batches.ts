@@ -41,7 +41,7 @@ export interface RowRecord {
   readonly attempts?: number;
   /** Of its last attempt. */
   readonly durationMs?: number;
-  /** Of all its attempts. */
+  /** Of all its attempts, retries and descendants. */
   readonly usage?: Usage;
 }
 
@@ -79,9 +79,14 @@ export const batchCalls = (via: Requester) => ({
   /** The rows in their order. @throws QuorateError `unavailable` after the last one, if the history has gaps. */
   results: (id: string, { state, ...options }: ReadOptions & { readonly state?: RowRecord['state'] } = {}): AsyncGenerator<RowRecord> =>
     via.list(pathOf(id, '/rows'), options, { state }),
-  /** Requeues the rows in these states, by default the dead and expired ones. */
-  retry: (id: string, { states, ...options }: CallOptions & { readonly states?: readonly FailedState[] } = {}): Promise<ChangedRows> =>
-    changeAll(via, pathOf(id, '/retry'), { states }, options),
+  /**
+   * Requeues the rows in these states, by default the dead and expired ones. With `from`, these rows and the waiting
+   * rows forget that step and all later steps.
+   */
+  retry: (
+    id: string,
+    { states, from, ...options }: CallOptions & { readonly states?: readonly FailedState[]; readonly from?: string } = {},
+  ): Promise<ChangedRows> => changeAll(via, pathOf(id, '/retry'), { states, from }, options),
   /** Cancels the unfinished rows, and stops a submission that is under way. */
   cancel: (id: string, options: CallOptions = {}): Promise<ChangedRows> => changeAll(via, pathOf(id, '/cancel'), {}, options),
   pause: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/pause'), {}, options),

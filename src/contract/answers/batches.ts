@@ -44,7 +44,7 @@ export const rowAnswer = named(
     error: text.optional(),
     attempts: count.optional(),
     durationMs: ms.optional().describe('of its last attempt'),
-    usage: usage.optional().describe('of all its attempts'),
+    usage: usage.optional().describe('of all its attempts, retries and descendants'),
     change: changeSummary.optional().describe('with changes=true, if it has ended with one'),
   }),
 );
@@ -59,6 +59,10 @@ export const submittedRowsAnswer = z.object({
 
 export const changedRowsAnswer = z.object({
   changed: count,
+  withStep: z
+    .object({ failed: count, waiting: count, running: count })
+    .optional()
+    .describe('with from: the rows that had saved the step. Failed and waiting rows have forgotten it; running rows keep it'),
   refused: z.array(refusalAnswer),
   cursor: text.optional().describe('repeat the request with it for the next rows; absent after the last'),
 });

@@ -3,7 +3,7 @@ import { inputBounds } from '../../state/bounds.ts';
 import { failedStates, maxTasksPerCommand, taskStates } from '../../tasks/task.ts';
 import { switched } from '../history.ts';
 import { requestParts } from './parts.ts';
-import { taskBody, taskLabelsBody } from './tasks.ts';
+import { retryBody, taskBody, taskLabelsBody } from './tasks.ts';
 
 const { name, taskName, whole, count, consistency, limit, cursor } = requestParts;
 
@@ -47,5 +47,7 @@ export const retryRowsBody = selection
   .extend({
     states: z.array(z.enum(failedStates)).min(1).max(3).default(['dead', 'expired']),
     row: whole(1, inputBounds.rows).optional().describe('only this one'),
+    from: retryBody.unwrap().shape.from.describe('the retried rows and the waiting rows forget this step and all later ones'),
   })
   .prefault({});
+export type RetryRowsRequest = z.infer<typeof retryRowsBody>;

@@ -7,7 +7,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
-import { defaultQueue, lastAttemptOf, type Task, timeoutTsOf, wasLost } from '../../tasks/task.ts';
+import { defaultQueue, firstIndexOf, lastAttemptOf, type Task, timeoutTsOf, wasLost } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Context } from '../context.ts';
@@ -426,7 +426,7 @@ export function claimed(
     deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
     mustBegin: wasLost(task) || task.attempt === lastAttemptOf(task) || queues.get(task.queue)?.settings.budget !== undefined,
   };
-  if (version >= versionWith.steps) Object.assign(handed, { steps: 0, createdIndex: task.createdIndex });
+  if (version >= versionWith.steps) Object.assign(handed, { steps: 0, createdIndex: firstIndexOf(task) });
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
   const { correlation, traceparent, attemptTimeoutMs, logbook } = task.extras;

@@ -10,6 +10,7 @@ import type { StoredTask } from '../../tasks/stored-task.ts';
 import { isFailure, logbookOf } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
+import { costOfRow, keepsWholeCost } from '../../tasks/usage.ts';
 import { command } from '../command.ts';
 import { name, since, taskName } from '../field.ts';
 import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, unknownQueue, unknownTask, wrongState } from '../machine.ts';
@@ -36,11 +37,8 @@ export const retryTask = command({
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
     const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
-    if (from !== undefined && stepNamed(logbookOf(task), from) === undefined)
-      return refused('not_found', `task ${id} has saved no step ${from}; quorate task steps lists them`);
-    // A race gets new runners.
-    const logbook = task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from) : undefined;
-    dismiss(machine, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
+    if (from !== undefined && stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
+    const logbook = forgetForRetry(machine, task, from);
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
       ...task.extras,
@@ -50,6 +48,7 @@ export const retryTask = command({
         task.extras.attemptTimeoutMs && Math.max(task.extras.attemptTimeoutMs, machine.queues.of(task).settings.task.attemptTimeoutMs ?? 0),
       usage: machine.version < versionWith.history ? task.extras.usage : undefined,
       spent: undefined,
+      otherUsage: keepsWholeCost(machine, task) ? costOfRow(task) : undefined,
       logbook,
       runners: undefined,
       attemptsBefore: task.extras.attemptsBefore && 0,
@@ -80,6 +79,17 @@ export const retryTask = command({
     return taskAccepted(task);
   },
 });
+
+export const unknownStep = (id: TaskId, step: string): CommandOutcome =>
+  refused('not_found', `task ${id} has saved no step ${step}; quorate task steps lists them`);
+
+/** Returns the logbook with which the task runs again, and dismisses the children of the steps that it forgets. */
+export function forgetForRetry(machine: Machine, task: StoredTask, from: string | undefined): Logbook | undefined {
+  // A race gets new runners.
+  const logbook = task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from) : undefined;
+  dismiss(machine, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
+  return logbook;
+}
 
 /** Without `from`, only a last step that has failed runs again, and with the same key. */
 function logbookForRetry(logbook: Logbook, from: string | undefined): Logbook {

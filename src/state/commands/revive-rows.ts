@@ -1,15 +1,19 @@
 import { defined } from '../../core/assert.ts';
+import { hasRoomForSteps, presentChildren, tellParent } from '../../tasks/children.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
+import { emptyLogbook, rewound, stepNamed } from '../../tasks/logbook.ts';
 import { StoredTask } from '../../tasks/stored-task.ts';
-import { failedStates } from '../../tasks/task.ts';
+import { failedStates, isTerminal, logbookOf } from '../../tasks/task.ts';
 import { readmit } from '../admission.ts';
 import { maxAfter, maxAfterInCommand } from '../bounds.ts';
 import { command } from '../command.ts';
-import { list, oneOf, taskName, whole } from '../field.ts';
-import { done, type Machine, refused } from '../machine.ts';
+import { list, name, oneOf, since, taskName, whole } from '../field.ts';
+import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
+import { type RowProgress, rowProgressField } from '../row-progress.ts';
 import { unknownBatch } from '../row-rules.ts';
-import { needsSteps } from '../steps.ts';
+import { needsSteps, taskSteps } from '../steps.ts';
 import { type Submission, taskFields } from '../work-fields.ts';
+import { forgetForRetry } from './retry-task.ts';
 
 export const maxRevivedRows = Math.floor(maxAfterInCommand / maxAfter);
 
@@ -24,36 +28,73 @@ export const reviveRows = command({
   op: 'ReviveRows',
   number: 85,
   since: 6,
-  fields: { batch: taskName, revivals: whole(0), rows: list(maxRevivedRows, rowFields) },
+  fields: {
+    batch: taskName,
+    revivals: whole(0),
+    rows: list(maxRevivedRows, rowFields),
+    /** One for each row. */
+    progress: since(7, rowProgressField),
+    /** The rows that have saved this step forget it, as with `RetryTask`. */
+    from: since(7, name()),
+  },
   growth: 'data',
   subject: ({ rows }) => ({ swarms: rows.map(({ swarm }) => swarm), tasks: rows.flatMap(({ options }) => options?.after ?? []) }),
   cell: ({ batch }) => ({ name: batch }),
   sender: 'member',
   streamScope: 'never',
-  steps: ({ rows }) => rows.length * needsSteps,
+  steps: ({ rows, progress = [] }) =>
+    progress.reduce((sum, { logbook }) => sum + (logbook?.children.length ?? 0) * taskSteps, rows.length * needsSteps),
   check: 'none',
   submissions: ({ rows }) => rows,
   audited: ({ rows }) => ({ taskIds: rows.map(({ task }) => task) }),
-  apply(machine, { batch: id, revivals, rows }) {
+  apply(machine, { batch: id, revivals, rows, progress = [], from }) {
     const batch = machine.batches.get(id);
     if (batch === undefined) return unknownBatch(id);
     if (batch.revivals !== revivals) return refused('version_mismatch', `another request retries rows of batch ${id}`);
     const areCounted = failedStates.every((state) => rows.filter(({ was }) => was === state).length <= batch.counts[state]);
     if (!areCounted || rows.some(({ row, options }) => row > batch.submitted || options?.batch !== id))
       return refused('wrong_state', `these are no failed rows of batch ${id}`);
-    const added = readmit(
-      machine,
-      rows.map((row) => ({ ...row, ...renewed(machine, row) })),
-    );
+    const added =
+      obstacleOf(machine, progress, from) ??
+      readmit(
+        machine,
+        rows.map((row) => ({ ...row, ...renewed(machine, row) })),
+      );
     if ('ok' in added) return added;
     for (const [at, { was, createdIndex, endedTs }] of rows.entries()) {
       const task = defined(added[at], 'each row has its task');
       machine.batches.onRevived(task, was);
       keepRetried(machine, new StoredTask(task, { ...task.shared, createdIndex, endedTs }));
+      if (progress[at] !== undefined) resume(machine, task, progress[at], from);
     }
     return done;
   },
 });
+
+function obstacleOf(machine: Machine, progress: readonly RowProgress[], from: string | undefined): CommandOutcome | undefined {
+  let length = 0;
+  for (const { logbook = emptyLogbook } of progress) {
+    const count = logbook.steps.findIndex((step) => step.name === from);
+    const { children, ends } = count < 0 ? logbook : rewound(logbook, count);
+    const ended = new Set(ends.map(({ id }) => id));
+    // The row would wait for this child forever.
+    const lost = children.find(({ id }) => !ended.has(id) && machine.tasks.get(id)?.extras?.parent === undefined);
+    if (lost !== undefined)
+      return refused('unknown_task', `its child ${lost.id} has ended after it, and was removed; retry it from the step ${lost.spawn}`);
+    length += logbook.length;
+  }
+  return length === 0 || hasRoomForSteps(machine, length)
+    ? undefined
+    : refused('overloaded', 'the steps of unfinished tasks fill the room they have');
+}
+
+/** Gives a row its progress back, and the ends of the children that have outlived it. */
+function resume(machine: Machine, row: StoredTask, progress: RowProgress, from: string | undefined): void {
+  machine.tasks.move(row, { extras: { ...row.extras, ...progress } });
+  const logbook = forgetForRetry(machine, row, from && stepNamed(logbookOf(row), from)?.name);
+  machine.tasks.move(row, { extras: { ...row.extras, logbook } });
+  for (const child of presentChildren(machine, row, logbookOf(row).children)) if (isTerminal(child.state)) tellParent(machine, child);
+}
 
 /** The task keeps its digest if that is remembered. As with `RetryTask`, a longer timeout of its queue counts. */
 function renewed({ tasks, queues }: Machine, { task, digest, queue = '', options }: Submission): Pick<Submission, 'digest' | 'options'> {

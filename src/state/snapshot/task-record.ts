@@ -204,6 +204,8 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
       extras.rowOffset ?? null,
       writeFamily(extras),
       extras.resets ?? null,
+      extras.otherUsage === undefined ? null : [...extras.otherUsage],
+      extras.firstIndex ?? null,
     ]),
   ];
 }
@@ -234,6 +236,8 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   rowOffset: fields.maybe(asNumber),
   ...fields.within(readFamily),
   resets: fields.maybe(asNumber),
+  otherUsage: fields.maybe(asAmounts),
+  firstIndex: fields.maybe(asNumber),
 });
 
 /** Null for a task without steps, parent, charges or runners. */

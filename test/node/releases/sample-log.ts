@@ -126,6 +126,13 @@ function addSteps(log: Writer): void {
     { op: 'SignalTask', task: held.task, name: 'packed', value: '"X1"' },
     { op: 'PutTaskBudget', task: held.task, budget: { usd: 1 } },
   );
+  log.add(work('rewound'));
+  const other = { ...assign(log, 'stepper', generation, ['rewound'])('rewound'), usage: undefined };
+  log.add(
+    { op: 'SaveStep', ...other, name: 'base', value: '1', error: undefined, ms: 0 },
+    { op: 'WaitTask', ...other, name: 'nap', kind: 'sleep', names: [], ms: dayMs },
+    { op: 'RewindTask', task: other.task, from: 'base' },
+  );
 }
 
 /** Leaves an account that rests. */

@@ -65,7 +65,7 @@ describe('batches and their history @slow', () => {
       const submit = () => quorate(`task submit look --from - --id ${id} --queue ${id} --wait`, 'zip,state\n00037,=NY\n00074,bad\n');
       const table = async () => {
         await archive();
-        return (await quorate(`task results --batch ${id} -o csv`)).out.replaceAll(/[\d.]+(?=,0\.25)/g, 'S').split('\n');
+        return (await quorate(`task results --batch ${id} -o csv`)).out.replaceAll(/[\d.]+(?=,0\.2?5)/g, 'S').split('\n');
       };
 
       expect(await submit()).to.include({ code: 1, out: `batch ${id}: 1 succeeded, 1 dead; cost usd=0.5\n` });
@@ -78,7 +78,7 @@ describe('batches and their history @slow', () => {
       expect((await json(`task get ${id}-2`)).archived === true).to.equal(id === 'archived');
       expect(await json(`task retry --batch ${id}`)).to.deep.equal({ retried: 1, refused: 0 });
       expect(await submit()).to.include({ code: 0, out: `batch ${id}: 2 succeeded; cost usd=0.75\n` });
-      expect((await table())[2]).to.equal('00074,bad,succeeded,fine,,1,S,0.25');
+      expect((await table())[2]).to.equal('00074,bad,succeeded,fine,,1,S,0.5');
       expect((await quorate(`history --batch ${id} --state dead`)).out).to.contain('dead (retried)');
     });
 
@@ -92,17 +92,6 @@ describe('batches and their history @slow', () => {
     expect(await json('batch cancel unwanted')).to.deep.equal({ cancelled: 2, refused: 0 });
     for (const line of ['batch submit rows.csv', 'batch cancel --queue default', 'batch retry verbs --batch unwanted'])
       expect((await quorate(line)).err, line).to.match(/name one (file|batch)/);
-  });
-
-  it('leave out of a retry the archived rows that have saved steps', async () => {
-    await forgetful('stepped');
-    await quorate('task submit nap --from - --id stepped --queue stepped --wait', 'bad');
-    await archive();
-
-    const { code, err } = await quorate('task retry --batch stepped');
-
-    expect([code, await statesOf('stepped')]).to.deep.equal([1, 'dead']);
-    expect(err).to.contain('its saved steps').and.to.contain('quorate task rerun stepped-1');
   });
 
   it('have the output of all runs of an attempt, and of no other attempt', async () => {

@@ -1,0 +1,39 @@
+import { amended, stepNamed } from '../../tasks/logbook.ts';
+import { passedOn } from '../../tasks/passing.ts';
+import { isWaiting, logbookOf } from '../../tasks/task.ts';
+import { become } from '../../tasks/transitions.ts';
+import { isBlocked } from '../../tasks/unblocking.ts';
+import { command } from '../command.ts';
+import { name, taskName } from '../field.ts';
+import { taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { forgetForRetry, unknownStep } from './retry-task.ts';
+
+/**
+ * A waiting task forgets the step `from`, all later steps and its open wait. It has all its attempts again, and any
+ * agent may take it. It keeps its turn, its deadline and its approval.
+ */
+export const rewindTask = command({
+  op: 'RewindTask',
+  number: 112,
+  since: 7,
+  fields: { task: taskName, from: name() },
+  growth: 'little',
+  subject: ({ task }) => ({ tasks: [task] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
+  apply(machine, { task: id, from }) {
+    const task = machine.tasks.record(id);
+    if (task === undefined) return unknownTask(id);
+    if (!isWaiting(task.state)) return wrongState(task);
+    if (stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
+    const kept = forgetForRetry(machine, task, from);
+    const logbook = kept && amended(kept, { wait: undefined });
+    const rewound = task.with({ extras: { ...task.extras, logbook, attemptsBefore: task.attempt, wokenTs: machine.ts } });
+    const state = task.state === 'blocked' && !isBlocked(machine, rewound) ? 'pending' : task.state;
+    become(machine, task, state, passedOn(rewound, undefined), 'rewound', from);
+    return taskAccepted(task);
+  },
+});
