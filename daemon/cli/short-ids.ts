@@ -6,7 +6,7 @@ import { CliError, exitCodes } from './errors.ts';
 import { ApiError, everyItem } from './http.ts';
 import { openSession, type Session } from './session.ts';
 
-// The beginning of an id stands for the id, if no other one begins so (docs/guide/work.md#files-and-values).
+// The beginning of an id stands for the id, if no other one begins so (docs/reference/input.md).
 
 const minLength = 4;
 /** Ids that a message names. */

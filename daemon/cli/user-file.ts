@@ -8,7 +8,7 @@ import type { Context } from './context.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
 import { noteTo } from './output.ts';
 
-// Reads every file that a user hands over, and stdin (docs/guide/work.md#files-and-values).
+// Reads every file that a user hands over, and stdin (docs/reference/input.md).
 
 const mebibyte = 2 ** 20;
 

@@ -1,4 +1,4 @@
-// Numbers with units, as people type them (docs/guide/work.md#files-and-values). Each function returns undefined for
+// Numbers with units, as people type them (docs/reference/input.md). Each function returns undefined for
 // any other text.
 
 const decimal = String.raw`(?:\d+(?:_\d{3})*(?:\.\d+)?|\.\d+)`;
