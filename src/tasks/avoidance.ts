@@ -36,7 +36,9 @@ export function waitsForOther(facts: RoundFacts, task: StoredTask, agent: Agent,
   if (!distrusts(task, agent)) return false;
   for (const id of takers()) {
     const other = facts.work.registry.get(id);
-    if (other !== undefined && (!hasLeft(task, other) || failuresOf(other) < failuresOf(agent)) && isAtWork(facts, other)) return true;
+    // An agent is no better because the task was passed to it: others are asked only while it can't work.
+    if (other !== undefined && (!task.excluded.includes(id) || failuresOf(other) < failuresOf(agent)) && isAtWork(facts, other))
+      return true;
   }
   return false;
 }

@@ -120,6 +120,27 @@ describe('tasks: a checkpoint with stay', () => {
     expect(leader.assign().map(({ agent }) => agent)).to.deep.equal(['other']);
   });
 
+  // Drill 94823 has found this history.
+  it('goes on for its last attempt during the limit, if it has failed at both agents', () => {
+    const leader = new BareLeader();
+    leader.register('other', { capabilities });
+    const task = leader.submit();
+    const failAt = (name: string): void => {
+      leader.assign([{ task, agent: agentId(name), generation: leader.state.registry.get(agentId(name))?.generation ?? 0 }]);
+      leader.apply({ op: 'SaveCheckpoint', ...held(leader, task), usage: undefined, value: '1', seq: 1, stay: name === 'a' });
+      leader.fail(task);
+      leader.ts += 60_000;
+      leader.apply({ op: 'Tick' });
+    };
+    leader.register('a', team);
+    for (const name of ['other', 'a']) failAt(name);
+    expect(leader.assign().map(({ agent }) => agent)).to.deep.equal(['a']);
+
+    rest(leader, task, { forMs: 5 * hourMs });
+
+    expect([leader.state.tasks.get(task)?.attempt, takers(leader)]).to.deep.equal([2, ['other']]);
+  });
+
   it('returns to a worker that has stopped and started again', () => {
     const { leader, task } = staying('b');
 
