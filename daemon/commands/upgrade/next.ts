@@ -130,8 +130,8 @@ const put = (http: Http, key: string, value: object, ifVersion?: number): Promis
   http.request('PUT', `/v1/kv/${key}`, { body: { value: JSON.stringify(value), ifVersion }, idempotencyKey: crypto.randomUUID() });
 
 /**
- * Has the node save the leader's state in place of its own, while one of `old` leads. `write` adds the entry that it
- * needs for that.
+ * Has the node save the leader's state in place of its own, while one of `old` leads. `write` adds an entry. The
+ * node needs one more whenever it starts over, and an idle cluster has none of its own.
  */
 async function takeOldState(session: Session, node: Seen, old: readonly Seen[], write: () => Promise<unknown>): Promise<void> {
   const { printer, context, settings } = session;
@@ -159,6 +159,7 @@ async function takeOldState(session: Session, node: Seen, old: readonly Seen[], 
         'it goes on meanwhile; run this again, with another node in --endpoints',
       );
     await pause(lookMs, context.interrupt);
+    await write();
   }
   return printer.note(`${node.name} has taken the state of a node with the previous release, and serves nothing until its restart.`);
 }

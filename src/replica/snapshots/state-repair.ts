@@ -84,9 +84,11 @@ export class StateRepair {
    * snapshot replaces only an older one. If the node is still running when a permit would end, it serves again.
    */
   goBack(from?: readonly string[]): boolean {
-    this.#back ??= { untilMs: this.#context.clock.monotonicMs() + permitMs, phase: 'taking' };
-    this.#back.from = from;
-    return this.#back.phase === 'saved';
+    const back = (this.#back ??= { untilMs: this.#context.clock.monotonicMs() + permitMs, phase: 'taking' });
+    back.from = from;
+    // At once, because the caller's entry may be applied before the next patrol.
+    if (back.phase === 'taking' && !this.#parts.snapshots.isInstalling) this.#followBack(back);
+    return back.phase === 'saved';
   }
 
   /** Called once per heartbeat interval. */

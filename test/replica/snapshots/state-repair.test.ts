@@ -5,10 +5,10 @@ import { defined } from '../../../src/core/assert.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../../src/wire/snapshot.ts';
 
-/** A cluster of three in which one node that doesn't lead has a wrong state, and begins to replace it. */
-function repairing(snapshotBytes = calmPlan.snapshotBytes) {
+/** A cluster of three without clients. `odd` is a node that doesn't lead. */
+function idle(auditMs: number, snapshotBytes = calmPlan.snapshotBytes) {
   const clients = { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 };
-  const world = new World({ seed: 1, plan: { ...calmPlan, nodes: 3, founders: 3, auditMs: 2000, snapshotBytes, clients } });
+  const world = new World({ seed: 1, plan: { ...calmPlan, nodes: 3, founders: 3, auditMs, snapshotBytes, clients } });
   let nowUs = 0;
   const passUntil = (isThere: () => boolean): void => {
     for (const endUs = nowUs + 10_000_000; nowUs < endUs && !isThere(); nowUs += 200) world.runUntil(nowUs);
@@ -18,6 +18,12 @@ function repairing(snapshotBytes = calmPlan.snapshotBytes) {
   passUntil(() => world.leader !== undefined);
   const odd = world.leader === 0 ? 1 : 0;
   world.trouble(Infinity);
+  return { world, odd, passUntil };
+}
+
+/** The same, but that node has a wrong state, and begins to replace it. */
+function repairing(snapshotBytes?: number) {
+  const { world, odd, passUntil } = idle(2000, snapshotBytes);
   world.machine(odd).corruptState();
   passUntil(() => world.replica(odd)?.requests.suspended !== undefined);
   return { world, odd, passUntil };
@@ -77,6 +83,19 @@ describe('node: a state that is being replaced @slow', () => {
       passUntil(() => world.replica(odd)?.requests.suspended === undefined);
       world.machine(odd).checkState();
     });
+
+  it('is saved for the way back in an idle cluster, however soon its one further entry comes', () => {
+    const { world, odd, passUntil } = idle(86_400_000);
+    passUntil(() => world.queue.nowUs > 5_000_000);
+    const put = { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined } as const;
+    const leader = defined(world.replica(world.leader ?? 0), 'a node leads');
+
+    world.replica(odd)?.repair.goBack();
+    leader.requests.submit(put, undefined, 5000, () => {});
+    passUntil(() => world.queue.nowUs > 6_000_000);
+
+    passUntil(() => world.replica(odd)?.repair.goBack() === true);
+  });
 
   it('keeps only a bounded part of the log in memory meanwhile', () => {
     const { world, odd } = overrun();
