@@ -532,10 +532,13 @@ class Client:
         """Ends the rest of an agent, and that of its whole account."""
         return self.request("POST", _path("agents", agent, "/wake"))
 
-    def submit_batch(self, id: str, type: str, payloads: Iterable[Any], **fields: Any) -> Record:
+    def submit_batch(
+        self, id: str, type: str, payloads: Iterable[Any], *, batch_budget: dict[str, float] | None = None, **fields: Any
+    ) -> Record:
         """Submits a task for each payload, and returns the batch. It waits while the queue is full.
 
         A repeat submits only what is missing, or raises `id_conflict` if earlier rows differ.
+        `batch_budget` is the limit for all rows together, and `budget` the limit for each row.
         """
         rows = list(payloads)
         sizes = [len(json.dumps(row, ensure_ascii=False, allow_nan=False).encode()) for row in rows]
@@ -544,6 +547,8 @@ class Client:
         is_table = all(isinstance(row, dict) for row in rows)
         columns = list(dict.fromkeys(str(name) for row in rows for name in row)) if is_table else []
         body = {"task": _fields(type=type, **fields), "columns": columns, "total": len(rows)}
+        if batch_budget is not None:
+            body["budget"] = batch_budget
         sent = 0
         while True:
             fitting = sum(size <= _MAX_BODY_BYTES // 2 for size in accumulate(sizes[sent : sent + 1000]))

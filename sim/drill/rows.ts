@@ -1,7 +1,8 @@
 import { agentId, taskId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
-import { type Revival, revivalOf } from '../../src/state/revival.ts';
+import { progressOfRow, type Revival, revivalOf } from '../../src/state/revival.ts';
+import type { RowProgress } from '../../src/state/row-progress.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
 import { failedStates } from '../../src/tasks/task.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
@@ -14,7 +15,7 @@ const agent = agentId('clerk');
 const [table, list] = [taskId('table'), taskId('list')];
 
 /** The failed rows as the history has them, by id. */
-type Failed = Map<string, Revival>;
+type Failed = Map<string, Revival & { readonly progress: RowProgress }>;
 
 /** The command that adds so many rows to the batch with the model's id. */
 export const rowsLike = (model: Submission, after: number, count: number, closings = 0): CommandOf<'SubmitRows'> => ({
@@ -40,12 +41,13 @@ export function drillRows(random: Random, steps: number): void {
   const repeatable: Command[] = [];
   bench.send({ ...registrationOf(agent), concurrency: 8, capabilities: ['job'] });
   bench.onAccepted = (command, events) => {
+    if (command.op === 'PutBatchBudget') books.find(({ id }) => id === command.batch)?.onBudget(command.budget['usd'] ?? Infinity);
     for (const book of books) book.take(events, command.op === 'RetryTask' || command.op === 'ReviveRows', state);
     if (command.op === 'SubmitRows' || command.op === 'ReviveRows') repeatable.push(command);
     for (const task of state.tasks) {
       const was = failedStates.find((each) => each === task.state);
       if (was === undefined) failed.delete(task.id);
-      else failed.set(task.id, revivalOf(task, was));
+      else failed.set(task.id, { ...revivalOf(task, was), progress: progressOfRow(task) });
     }
   };
   for (let step = 1; step <= steps; step++) {
@@ -60,8 +62,14 @@ function drawOrder(bench: Bench, failed: Failed): Command {
   const { batches, tasks, index } = bench.state;
   const batch = bench.pick([table, list]);
   const { submitted = 0, closings = 0, revivals = 0, isPaused = false } = batches.get(batch) ?? {};
-  const rows = [...failed.values()].filter(({ task }) => task.startsWith(batch) && tasks.get(task) === undefined);
-  if (rows.length > 0 && bench.oneIn(2)) return { op: 'ReviveRows', batch, revivals, rows: rows.slice(0, 1 + bench.below(2)) };
+  const rows = [...failed.values()]
+    .filter(({ task }) => task.startsWith(batch) && tasks.get(task) === undefined)
+    .slice(0, 1 + bench.below(2));
+  if (rows.length > 0 && bench.oneIn(2)) return { op: 'ReviveRows', batch, revivals, rows, progress: rows.map(({ progress }) => progress) };
+  const spent = (batches.get(batch)?.usage.get('usd') ?? 0) / 1e6;
+  const limit = batches.get(batch)?.budget?.limits['usd'];
+  if (limit === undefined ? bench.oneIn(4) : spent >= limit)
+    return { op: 'PutBatchBudget', batch, budget: { usd: spent + 1 + bench.below(15) } };
   if (isPaused || bench.oneIn(6)) return { op: 'SteerBatch', batch, change: isPaused ? 'resume' : bench.pick(['pause', 'close']) };
   if (tasks.live > 3) return { op: bench.pick(['CancelTask', 'RetryTask']), task: bench.pick([...tasks]).id };
   if (batch === table) return rowsLike(job(table, { type: 'row' }), submitted, 1 + bench.below(3), closings);

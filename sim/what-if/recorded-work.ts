@@ -77,6 +77,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'CancelTask',
   'RetryTask',
   'RewindTask',
+  'PutBatchBudget',
   'PurgeTask',
   'OpenGate',
   'PutTaskBudget',

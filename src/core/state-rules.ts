@@ -167,4 +167,6 @@ export const versionWith = {
 
   /** A row keeps its steps when it returns from the history, and its cost covers its descendants and its retries. */
   wholeRows: 7,
+  /** A batch counts its failed attempts. */
+  batchFailures: 7,
 } as const;

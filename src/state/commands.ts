@@ -1,6 +1,7 @@
 import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
+import { putBatchBudget } from './commands/put-batch-budget.ts';
 import { putTaskBudget } from './commands/put-task-budget.ts';
 import { reviewChange } from './commands/review-change.ts';
 import { reviveRows } from './commands/revive-rows.ts';
@@ -156,6 +157,7 @@ const types = [
   submitRows,
   reviveRows,
   rewindTask,
+  putBatchBudget,
   steerBatch,
   putQueue,
   deleteQueue,

@@ -1,6 +1,6 @@
 import { stepLimits, stepsCapability } from '../core/steps.ts';
 import { hasRoomForSteps } from '../tasks/children.ts';
-import { taskBudgetGate } from '../tasks/gates/task-budget.ts';
+import { isOverBudget } from '../tasks/gates/all.ts';
 import type { Logbook, SavedStep } from '../tasks/logbook.ts';
 import { ownNeedsOf, passedOn } from '../tasks/passing.ts';
 import { signatureOf, signatureWith } from '../tasks/signature.ts';
@@ -74,6 +74,8 @@ export function writeLogbook(machine: Machine, task: StoredTask, changes: TaskEx
 /** Records the usage, and tells the holder whether to go on. */
 export function savingAccepted(machine: Machine, task: StoredTask, usage: UsageReport | undefined): CommandOutcome {
   recordUsage(machine, task, usage, false);
-  const isOverBudget = taskBudgetGate.isClosed(machine, task, machine.ts);
-  return accepted({ kind: 'saved', next: task.state === 'cancelling' ? 'cancel' : isOverBudget ? 'release' : 'continue' });
+  return accepted({
+    kind: 'saved',
+    next: task.state === 'cancelling' ? 'cancel' : isOverBudget(machine, task, machine.ts) ? 'release' : 'continue',
+  });
 }

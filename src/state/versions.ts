@@ -34,7 +34,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks. `WakeAgent`, and `account` of `RegisterAgent`.
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
  *   `budget` and `race` of tasks.
- * - 7: `RewindTask`, and `progress` and `from` of `ReviveRows`.
+ * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
  */
 export const newestVersion = 7;
 

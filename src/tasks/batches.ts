@@ -1,4 +1,4 @@
-import type { LogIndex } from '../core/ids.ts';
+import type { LogIndex, TaskId } from '../core/ids.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
@@ -36,6 +36,22 @@ export interface BatchInput {
   readonly closings: number;
 }
 
+/** The limit on what all rows of a batch and their descendants may use. `gates/batch-budget.ts` enforces it. */
+export interface BatchBudget {
+  readonly limits: Readonly<Record<string, number>>;
+  /** The most that one attempt has used, in the units of `limits`. Undefined until an attempt has shown its cost. */
+  readonly peak: Amounts | undefined;
+}
+
+/** The failed and lost attempts of the rows and their descendants. */
+export interface BatchFailures {
+  readonly attempts: number;
+  /** The tasks that have failed last, oldest first. Their errors stay with them, and are erased with them. */
+  readonly lastTasks: readonly TaskId[];
+}
+
+const maxLastFailed = 32;
+
 /** A batch. Its size doesn't depend on its rows, and it outlasts them. It is replaced, and never changes. */
 export interface StoredBatch {
   readonly id: string;
@@ -49,6 +65,8 @@ export interface StoredBatch {
   readonly submitted: number;
   readonly counts: RowCounts;
   readonly usage: Amounts;
+  readonly budget: BatchBudget | undefined;
+  readonly failures: BatchFailures | undefined;
   readonly isPaused: boolean;
   /** How often it was cancelled. A submission that began before the last time adds no more rows. */
   readonly closings: number;
@@ -62,6 +80,13 @@ export interface StoredBatch {
 
 /** Limit of the units in the usage of a batch. Each attempt may name others. */
 const maxUnits = 16;
+
+/** The millionths of a unit, whatever its case. */
+export function amountIn(amounts: Amounts | undefined, unit: string): number {
+  let sum = 0;
+  for (const [name, amount] of amounts ?? []) if (name.toLowerCase() === unit.toLowerCase()) sum += amount;
+  return sum;
+}
 
 const isIdle = ({ counts }: StoredBatch): boolean => counts.waiting + counts.running === 0;
 
@@ -103,6 +128,12 @@ export class Batches {
     return id === undefined ? undefined : this.#all.get(id);
   }
 
+  /** The batch of which the task or one of its ancestors is a row. */
+  owning(task: Task): StoredBatch | undefined {
+    const batch = this.get(owningBatchOf(task));
+    return batch !== undefined && task.createdIndex >= batch.createdIndex ? batch : undefined;
+  }
+
   all(): Iterable<StoredBatch> {
     return this.#all.values();
   }
@@ -111,7 +142,7 @@ export class Batches {
     const before = this.#all.get(batch.id);
     if (before !== undefined && isIdle(before)) this.#idle.delete(before);
     if (isIdle(batch)) this.#idle.add(batch);
-    if (before === undefined || before.input !== batch.input)
+    if (before === undefined || before.input !== batch.input || before.failures !== batch.failures)
       this.#memory += memoryOf(batch) - (before === undefined ? 0 : memoryOf(before));
     this.#all.set(batch.id, batch);
   }
@@ -149,12 +180,29 @@ export class Batches {
 
   /** Adds what an attempt of a row, or of one of its descendants, has used between two of its reports. */
   onUsed(task: Task, before: Amounts, now: Amounts): void {
-    const batch = this.get(owningBatchOf(task));
-    if (batch === undefined || task.createdIndex < batch.createdIndex) return;
+    const batch = this.owning(task);
+    if (batch === undefined) return;
     const usage = new Map(batch.usage);
     for (const [unit, amount] of now)
       if (usage.has(unit) || usage.size < maxUnits) usage.set(unit, (usage.get(unit) ?? 0) + amount - (before.get(unit) ?? 0));
     this.put({ ...batch, usage });
+  }
+
+  /** Notes the whole usage of an attempt that has ended. */
+  onPriced(task: Task, used: Amounts | undefined): void {
+    const batch = this.owning(task);
+    if (batch?.budget === undefined) return;
+    const { limits, peak } = batch.budget;
+    const most = Object.keys(limits).map((unit) => [unit, Math.max(peak?.get(unit) ?? 0, amountIn(used, unit))] as const);
+    this.put({ ...batch, budget: { limits, peak: new Map(most) } });
+  }
+
+  onFailed(task: Task): void {
+    const batch = this.owning(task);
+    if (batch === undefined) return;
+    const { attempts = 0, lastTasks = [] } = batch.failures ?? {};
+    const others = lastTasks.filter((id) => id !== task.id).slice(1 - maxLastFailed);
+    this.put({ ...batch, failures: { attempts: attempts + 1, lastTasks: [...others, task.id] } });
   }
 
   #of(task: Task): StoredBatch | undefined {
@@ -171,7 +219,8 @@ export class Batches {
   }
 }
 
-const memoryOf = ({ input }: StoredBatch): number => (input?.columns ?? []).reduce((bytes, name) => bytes + 40 + name.length, 3000);
+const memoryOf = ({ input, failures }: StoredBatch): number =>
+  [...(input?.columns ?? []), ...(failures?.lastTasks ?? [])].reduce((bytes, name) => bytes + 40 + name.length, 3000);
 
 const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs }: Task): StoredBatch => ({
   id,
@@ -182,6 +231,8 @@ const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs }:
   submitted: 0,
   counts: { waiting: 0, running: 0, succeeded: 0, dead: 0, cancelled: 0, expired: 0 },
   usage: new Map(),
+  budget: undefined,
+  failures: undefined,
   isPaused: false,
   closings: 0,
   revivals: 0,

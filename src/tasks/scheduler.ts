@@ -6,6 +6,7 @@ import { isPassedOver, waitsForOther } from './avoidance.ts';
 import { type Assignment, Choices } from './choices.ts';
 import { roomAt } from './gates/agent.ts';
 import { closedGates, roomIn } from './gates/all.ts';
+import { roomInBudget } from './gates/batch-budget.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasOutage } from './gates/outage.ts';
 import { Heap } from './heap.ts';
@@ -20,7 +21,7 @@ import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
-import { byTurn, isSuspect, lastAttemptOf, type Task } from './task.ts';
+import { byTurn, isSuspect, lastAttemptOf, owningBatchOf, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, type RoundFacts, Workers } from './workers.ts';
 
@@ -118,6 +119,8 @@ class Round {
   readonly #lines = new Map<string, Line>();
   /** The keys that assignments in flight or of this round will take. */
   readonly #takenKeys = new Set<string>();
+  /** How many tasks of each batch with a budget they will start. */
+  readonly #budgetedStarts = new Map<string | undefined, number>();
   #coming: Map<string, number> | undefined;
   #skipped = 0;
   readonly #chosen: Choices;
@@ -196,6 +199,8 @@ class Round {
   #noteTaken(task: Task, agent: AgentId): void {
     if (task.extras?.key !== undefined) this.#takenKeys.add(keyOf(task));
     if (isSuspect(task)) this.#workers.onSuspect(agent);
+    const batch = this.#facts.work.batches.owning(task);
+    if (batch?.budget !== undefined) this.#budgetedStarts.set(batch.id, (this.#budgetedStarts.get(batch.id) ?? 0) + 1);
   }
 
   #nextIn({ rest }: Lane): StoredTask | undefined {
@@ -221,13 +226,16 @@ class Round {
     const { work, ts } = this.#facts;
     const { group } = lane;
     const hasKey = task.extras?.key !== undefined;
-    if (hasKey || isSuspect(task)) this.#comingIn(task.queue);
+    const affordableStarts = roomInBudget(work, task);
+    const isBudgeted = affordableStarts < Infinity;
+    if (hasKey || isSuspect(task) || isBudgeted) this.#comingIn(task.queue);
+    if (isBudgeted && affordableStarts <= (this.#budgetedStarts.get(owningBatchOf(task)) ?? 0)) return;
     if (hasKey && this.#takenKeys.has(keyOf(task))) {
       this.#facts.memory.lookups += lookupsPerSkip;
       if (++this.#skipped <= maxSkipped) this.#advance(line, lane);
       return;
     }
-    const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
+    const needsSlot = isBudgeted || hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
     // `mayAssign` of version 1 would reject the next ones.
     const isLast = lane.passedOver === maxPassedOver;
     const mayAvoid = !isLast || work.version < versionWith.leaderAvoidsAgents;
@@ -389,4 +397,6 @@ export function mayAssign(machine: GateTables & { readonly ts: number }, task: S
  * start before it allows the next.
  */
 export const assignableOf = (machine: GateTables & { readonly ts: number }, task: Task, agent: Agent): number =>
-  roomIn(machine, machine.queues.of(task), machine.ts) < Infinity ? 1 : roomAt(machine, agent, machine.ts, true);
+  roomIn(machine, machine.queues.of(task), machine.ts) < Infinity
+    ? 1
+    : Math.min(roomAt(machine, agent, machine.ts, true), roomInBudget(machine, task));

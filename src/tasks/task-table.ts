@@ -31,6 +31,7 @@ import {
   type JsonText,
   ordinalOf,
   otherTextOf,
+  owningBatchOf,
   type Task,
   type TaskState,
   taskStates,
@@ -103,6 +104,8 @@ export class TaskTable {
   readonly #suspects = new SteadyMap<AgentId, number>();
   /** How many predecessors they name. Agents without any are absent. */
   readonly #names = new SteadyMap<AgentId, number>();
+  /** How many tasks of each batch are held, with the descendants of its rows. Batches without any are absent. */
+  readonly #heldByBatch = new SteadyMap<string, number>();
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */
@@ -281,6 +284,10 @@ export class TaskTable {
   /** How many predecessors the tasks of this agent name. */
   namesAt(agent: AgentId): number {
     return this.#names.get(agent) ?? 0;
+  }
+
+  heldOf(batch: StoredBatch): number {
+    return this.#heldByBatch.get(batch.id) ?? 0;
   }
 
   /** All held tasks. A new leader restarts their leases. */
@@ -538,7 +545,7 @@ export class TaskTable {
       const held = this.#byAgent.get(agent);
       if (held === undefined) this.#byAgent.set(agent, new Set(run));
       else for (const each of run) held.add(each);
-      this.#countHeld(task, agent, 1);
+      this.#countHeld(run, agent, 1);
       if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, true);
     }
     if (isTerminal(task.state)) {
@@ -566,7 +573,7 @@ export class TaskTable {
       for (const each of run) held.delete(each);
       assert(held.size === left, 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
-      this.#countHeld(task, agent, -1);
+      this.#countHeld(run, agent, -1);
       if (task.extras?.key !== undefined && !staysHeld) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {
@@ -584,7 +591,10 @@ export class TaskTable {
     this.#liveErrorText += change * run.length * errorLength(run[0]);
   }
 
-  #countHeld(task: Task, agent: AgentId, change: 1 | -1): void {
+  #countHeld(run: Run, agent: AgentId, change: 1 | -1): void {
+    const [task] = run;
+    const batch = owningBatchOf(task);
+    if (batch !== undefined) addToCount(this.#heldByBatch, batch, change * run.length);
     if (isSuspect(task)) addToCount(this.#suspects, agent, change);
     if (task.extras?.after !== undefined) addToCount(this.#names, agent, change * task.extras.after.length);
   }

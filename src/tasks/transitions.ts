@@ -176,6 +176,8 @@ function endAttempt(
   const outcome = next === 'succeeded' ? 'success' : hasFailed && isBegun ? 'failure' : 'other';
   const ran = { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome } as const;
   const amounts = task.extras?.usage?.amounts;
+  if (next === 'succeeded' || (amounts?.size ?? 0) > 0) machine.batches.onPriced(task, amounts);
+  if (isBegun && (hasFailed || reason === 'not_retryable') && machine.version >= versionWith.batchFailures) machine.batches.onFailed(task);
   if (!isTerminal(next) && (isBegun || amounts !== undefined) && keepsOutcome(machine, task, hasFailed))
     keepAttempt(machine, task, task.agent, changes, reason ?? next);
   if (amounts === undefined || amounts.size === 0) return ran;

@@ -94,6 +94,7 @@ const ops: readonly Step['op'][] = [
   'SubmitRows',
   'ReviveRows',
   'RewindTask',
+  'PutBatchBudget',
   'SteerBatch',
   'PutMember',
   'PutJoinToken',
@@ -247,6 +248,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return revival('b', 1 + step.task, 'dead', step.fenceOff);
     case 'RewindTask':
       return { op: step.op, task, from: 's0' };
+    case 'PutBatchBudget':
+      return { op: step.op, batch: taskId('b'), budget: { usd: step.small } };
     case 'SteerBatch':
       return { op: step.op, batch: taskId('b'), change: step.bit ? 'pause' : 'resume' };
     case 'SubmitTasks':

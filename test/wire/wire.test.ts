@@ -98,6 +98,7 @@ const commands: readonly Command[] = [
     from: 'base',
   },
   { op: 'RewindTask', task: taskId('b-1'), from: 'base' },
+  { op: 'PutBatchBudget', batch: taskId('b'), budget: { usd: 0.5 } },
   { op: 'SteerBatch', batch: taskId('b'), change: 'pause' },
   { op: 'PutQueue', queue: 'q', patch: '{"weight":2}', paused: true, who: 'kim', reason: undefined },
   { op: 'DeleteQueue', queue: 'q' },

@@ -6,7 +6,7 @@ import { change, get } from '../data/request.ts';
 import { failuresIn, useTrend } from '../data/stats.ts';
 import { Action, Actions, PauseAction } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, GapNote, Heading, Loaded, Pager, Pill, Since } from '../parts/basics.tsx';
-import { BatchShares, BatchState, BatchTable } from '../parts/batch-table.tsx';
+import { BatchShares, BatchState, BatchTable, FailedAttempts } from '../parts/batch-table.tsx';
 import { Causes } from '../parts/causes.tsx';
 import { ChangeSize, CheckPill, promptIn } from '../parts/change.tsx';
 import { StateChips } from '../parts/filters.tsx';
@@ -103,10 +103,16 @@ function Summary({ batch }: { readonly batch: Batch }) {
     <>
       <section class="card wide">
         <BatchShares batch={batch} />
+        {batch.failedAttempts !== undefined && (
+          <p>
+            <FailedAttempts batch={batch} />
+          </p>
+        )}
         <Facts
           facts={{
             Ended: `${number(ended)} of ${counted(total, 'row')} · ${Math.floor((100 * ended) / Math.max(1, total))} %`,
             Cost: cost(usage),
+            Budget: batch.budget && cost(batch.budget),
             Submitted: date(Date.parse(createdAt)),
             'Not before': startAt && date(Date.parse(startAt)),
             Elapsed: endedAt === undefined ? <Since at={createdAt} /> : duration(Date.parse(endedAt) - Date.parse(createdAt)),

@@ -14,6 +14,15 @@ export const BatchShares = ({ batch: { counts, total, submitted } }: { readonly 
   <Shares counts={{ ...counts, failed: failuresIn(counts), waiting: counts.waiting + total - submitted }} />
 );
 
+/** Shows a fault that all rows meet, long before the first of them is dead. */
+export const FailedAttempts = ({ batch: { failedAttempts, commonestError } }: { readonly batch: Batch }) =>
+  failedAttempts === undefined ? null : (
+    <span class="value fault">
+      {counted(failedAttempts, 'failed attempt')}
+      {commonestError !== undefined && `, most often: ${commonestError.error}`}
+    </span>
+  );
+
 export const BatchTable = ({ items }: { readonly items: readonly Batch[] }) => (
   <Table
     heads={['Batch', 'State', 'Progress', 'Cost', 'Submitted']}
@@ -25,6 +34,7 @@ export const BatchTable = ({ items }: { readonly items: readonly Batch[] }) => (
         <span class="quiet">
           {counted(batch.total, 'row')} · {batch.type}
         </span>
+        {batch.state !== 'ended' && <FailedAttempts batch={batch} />}
       </div>,
       <BatchState batch={batch} />,
       <BatchShares batch={batch} />,

@@ -14,6 +14,7 @@ const labels = {
   after: 'Stuck',
   budget: 'Budget',
   'task-budget': 'Budget',
+  'batch-budget': 'Budget',
   outage: 'Outage',
   paused: 'Paused',
   rest: 'Resting',
@@ -58,11 +59,12 @@ export const Need = (props: {
 );
 
 export function WaitingNeed({ item }: { readonly item: Waiting }) {
-  const { gate, queue, task, agent, detail, next } = item;
+  const { gate, queue, batch, task, agent, detail, next } = item;
   if (agent !== undefined) return <Need label={labels[gate]} title={agent} href={linkTo('agents', agent)} about={sentence(detail)} />;
   if (task !== undefined) return <TaskNeed item={item} id={task} />;
+  const [title, href] = batch === undefined ? [`Queue ${queue}`, linkTo('queues', queue)] : [`Batch ${batch}`, linkTo('batches', batch)];
   return (
-    <Need label={labels[gate]} title={`Queue ${queue}`} href={linkTo('queues', queue)} about={sentence(detail)}>
+    <Need label={labels[gate]} title={title} href={href} about={sentence(detail)}>
       {next !== undefined && <Command text={next} />}
     </Need>
   );
@@ -124,4 +126,4 @@ export function VoteNeed({ vote: { id, subject, kind, ballots, n } }: { readonly
   );
 }
 
-export const keyOfWaiting = ({ gate, queue, task, agent }: Waiting): string => `${gate} ${queue} ${task ?? agent}`;
+export const keyOfWaiting = ({ gate, queue, batch, task, agent }: Waiting): string => `${gate} ${queue} ${task ?? agent ?? batch}`;

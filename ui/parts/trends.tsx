@@ -36,7 +36,7 @@ function FourCharts({ trend }: { readonly trend: Trend }) {
           {...chartOf(({ succeeded }) => succeeded, number)}
         />
         <Chart
-          title="Failures"
+          title="Failed tasks"
           tone="bad"
           about={failedShare === 0 ? '' : `${Number(failedShare.toPrecision(3))} %`}
           {...chartOf(failuresIn, number)}

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { amounts } from '../../cli/amounts.ts';
 import { type BatchAnswer, batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
@@ -7,9 +8,9 @@ import { example } from '../../cli/example.ts';
 import { factLines, pairsText } from '../../cli/facts.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { listChanges } from './changes.ts';
-import { awaitBatch, endedIn, failedIn, summaryOf } from './progress.ts';
+import { awaitBatch, endedIn, failedIn, failuresText, summaryOf, unreportedText } from './progress.ts';
 
-/** `batch list`, `changes`, `get`, `wait`, `pause`, `resume`. */
+/** `batch list`, `changes`, `get`, `wait`, `pause`, `resume`, `budget`. */
 export function addBatchVerbs(batch: Command, context: Context): void {
   withPages(batch.command('list').description('list batches, the newest first'))
     .addHelpText('after', example('quorate batch list'))
@@ -40,10 +41,23 @@ export function addBatchVerbs(batch: Command, context: Context): void {
       .argument('<id>')
       .addHelpText('after', example(`quorate batch ${verb} spring`))
       .action((id: string, _flags: unknown, command: Command) => action(id, openSession(command, context)));
-  add('get', 'show the counts and the cost of a batch', async (id, session) => show(await readBatch(id, session), session));
+  add('get', 'show the counts, the cost and the commonest error of a batch', async (id, session) =>
+    show(await readBatch(id, session), session),
+  );
   add('wait', 'wait until all its rows have ended; exit 1 if one fails', awaitBatch);
   add('pause', 'start no further rows; running ones go on', steer('/pause'));
   add('resume', 'let its rows start again', steer('/resume'));
+  batch
+    .command('budget')
+    .description('set the limit for all rows of a batch together')
+    .argument('<id>')
+    .argument('<amounts>', 'the new limits, such as usd=40; they include what the batch has spent', amounts(Number))
+    .addHelpText('after', example('quorate batch budget spring usd=40'))
+    .action(async (id: string, budget: object, _flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('PUT', batchPath(id, '/budget'), { body: { budget } });
+      printer.value(answer, () => summaryOf(batchSchema.parse(answer)));
+    });
 }
 
 const steer =
@@ -55,6 +69,8 @@ const steer =
 
 function show(batch: BatchAnswer, { printer }: Session): void {
   const facts = factLines([
+    ['failures', failuresText(batch)],
+    ['warning', unreportedText(batch)],
     ['type', batch.type],
     ['queue', batch.queue],
     ['columns', batch.columns.join(', ')],

@@ -17,6 +17,8 @@ const [lookMs, logMs] = [250, 10_000];
 const maxSamples = 200;
 /** If no row runs, every so many looks ask for the reason. */
 const looksPerReason = 12;
+/** If all errors differ, each would be the commonest for a moment. */
+const maxToldCauses = 3;
 
 export const failedIn = ({ counts }: BatchAnswer): number => counts.dead + counts.expired;
 export const endedIn = (batch: BatchAnswer): number => batch.counts.succeeded + batch.counts.cancelled + failedIn(batch);
@@ -36,15 +38,29 @@ const countsText = (counts: Readonly<Record<string, number>>): string =>
     .join(', ');
 
 /** Returns for example `batch spring: 198 succeeded, 2 dead; cost usd=3.1`. */
-export function summaryOf({ id, counts, total, submitted, usage, paused }: BatchAnswer): string {
-  const cost = pairsText(usage);
-  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${cost && `; cost ${cost}`}`;
+export function summaryOf({ id, counts, total, submitted, usage, budget, paused }: BatchAnswer): string {
+  const [cost, limits = ''] = [pairsText(usage), pairsText(budget)];
+  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
+}
+
+/** Returns for example `5 failed attempts, most often as in spring-4: 401 invalid key`. */
+export function failuresText({ failedAttempts, commonestError: example }: BatchAnswer): string | undefined {
+  if (failedAttempts === undefined) return undefined;
+  return count(failedAttempts, 'failed attempt') + (example === undefined ? '' : `, most often as in ${example.task}: ${example.error}`);
+}
+
+/** Warns of a unit of the batch's budget that its workers don't report. */
+export function unreportedText({ budget = {}, usage, counts }: BatchAnswer): string | undefined {
+  const unit = Object.keys(budget).find((each) => !Object.keys(usage).some((name) => name.toLowerCase() === each.toLowerCase()));
+  return unit === undefined || counts.succeeded === 0 ? undefined : `no row has reported ${unit}, so the budget doesn't limit the batch`;
 }
 
 /** Shows how far a batch is on stderr: as one line that changes on a terminal, and otherwise as a line now and then. */
 export class ProgressLine {
   readonly #context: Pick<Context, 'err' | 'stderrIsTerminal'>;
   readonly #samples: { readonly ms: number; readonly ended: number }[] = [];
+  readonly #told = new Set<string>();
+  readonly #causes = new Set<string>();
   #shown: { readonly ms: number; readonly text: string } | undefined;
 
   constructor(context: Pick<Context, 'err' | 'stderrIsTerminal'>) {
@@ -53,9 +69,13 @@ export class ProgressLine {
 
   show(batch: BatchAnswer, nowMs = performance.now()): void {
     const { running, cancelled } = batch.counts;
+    const cause = batch.commonestError?.cause;
+    if (cause !== undefined && this.#causes.add(cause).size <= maxToldCauses) this.tellOnce(`cause ${cause}`, failuresText(batch));
+    this.tellOnce('unreported', unreportedText(batch));
     const parts = [
       bar(endedIn(batch), batch.total, 20),
       countsText({ failed: failedIn(batch), cancelled, running }),
+      batch.failedAttempts === undefined ? '' : count(batch.failedAttempts, 'failed attempt'),
       this.#outlook(batch, nowMs),
       pairsText(batch.usage),
     ];
@@ -68,6 +88,14 @@ export class ProgressLine {
     // Wrapping is turned off meanwhile, because only the last line of a wrapped text could be overwritten.
     err(stderrIsTerminal ? `\r\u001b[K\u001b[?7l${visible(text)}\u001b[?7h` : `${visible(text)}\n`);
     this.#shown = { ms, text };
+  }
+
+  /** Prints lines that stay, unless it has printed some on this topic. */
+  tellOnce(topic: string, text: string | undefined): void {
+    if (text === undefined || this.#told.has(topic)) return;
+    this.#told.add(topic);
+    this.end();
+    this.#context.err(`${visible(text, '\n')}\n`);
   }
 
   /** Makes room for other output. */
@@ -109,7 +137,6 @@ export async function awaitBatch(
 }
 
 async function followed(id: string, session: Session, line: ProgressLine, endMs: number): Promise<BatchAnswer> {
-  const toldGates = new Set<string>();
   for (let idleLooks = 0; ; await pause(lookMs, session.context.interrupt)) {
     const batch = await readBatch(id, session);
     line.show(batch);
@@ -119,20 +146,16 @@ async function followed(id: string, session: Session, line: ProgressLine, endMs:
     if (idleLooks < looksPerReason) continue;
     idleLooks = 0;
     // The wait goes on without a reason, for example if the row has just left.
-    const row = await firstPendingRow(id, session).catch(() => undefined);
-    const gates = row?.waitsFor?.filter(({ gate }) => !toldGates.has(gate)) ?? [];
-    if (row === undefined || gates.length === 0) continue;
-    for (const { gate } of gates) toldGates.add(gate);
-    line.end();
-    session.context.err(`${visible(row.id)} waits at ${gateLines(gates).join('\n')}\n`);
+    const row = await firstWaitingRow(id, session).catch(() => undefined);
+    for (const each of row?.waitsFor ?? [])
+      line.tellOnce(`${each.gate} ${each.next !== undefined}`, `${row?.id} waits at ${gateLines([each]).join('\n')}`);
   }
 }
 
-/** A race counts too, because its runners are pending in its place. */
-async function firstPendingRow(batch: string, { http }: Session): Promise<TaskAnswer | undefined> {
+async function firstWaitingRow(batch: string, { http }: Session): Promise<TaskAnswer | undefined> {
   const first = async (state: string): Promise<readonly TaskAnswer[]> =>
     pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { batch, state, limit: 1 } })).items;
-  const row = (await first('pending'))[0] ?? (await first('blocked')).find(({ runners }) => runners !== undefined);
+  const row = (await first('pending'))[0] ?? (await first('blocked'))[0];
   // A list doesn't say why no agent takes a task.
   return row && taskSchema.parse(await http.request('GET', taskPath(row.id)));
 }

@@ -2,10 +2,12 @@ import { feedRows, type PayloadList, roomWaitMs } from '../../../src/client/call
 import { submittedRowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { batchPath } from '../../cli/answers/batches.ts';
+import { batchPath, readBatch } from '../../cli/answers/batches.ts';
 import { CliError, exitCodes, withStep } from '../../cli/errors.ts';
+import { pairsText } from '../../cli/facts.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
+import { count } from '../explain/explanations.ts';
 import { withListFile } from './input/list-file.ts';
 import { type InputFlags, payloadsIn } from './input/payloads.ts';
 import { awaitBatch, bar, endOfWait, ProgressLine, submittedText } from './progress.ts';
@@ -14,11 +16,16 @@ const answerSchema = lenient(submittedRowsAnswer);
 /** The pause before rows are offered again to a cluster without room. */
 const fullMs = 200;
 
+export type Limits = Readonly<Record<string, number>>;
+
 export interface BatchOrder extends InputFlags {
   readonly from: string;
   readonly id: string;
   /** The fields of all rows. */
   readonly task: object;
+  /** The limits for each row, and for all rows together. */
+  readonly rowBudget: Limits | undefined;
+  readonly batchBudget: Limits | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly wait: boolean;
   /** How long the queue may stay full. */
@@ -33,6 +40,7 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
   try {
     const { total, existed } = await withListFile(order.from, context, async (file) => {
       const list = await payloadsIn(file, order, (text) => printer.note(text));
+      if (order.rowBudget !== undefined && order.batchBudget === undefined) printer.note(rowBudgetText(order.rowBudget, list.total));
       return { total: list.total, existed: await new Feeder(order, session, line, endMs).feed(list).finally(() => line.end()) };
     });
     const text = `batch ${id}: ${submittedText(total - existed, existed)}`;
@@ -45,10 +53,19 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
   }
 }
 
+function rowBudgetText(budget: Limits, rows: number): string {
+  const total = Object.fromEntries(Object.entries(budget).map(([unit, limit]) => [unit, Number((limit * rows).toFixed(6))]));
+  return `--budget ${pairsText(budget)} is for each row, so ${count(rows, 'row')} may spend ${pairsText(total)} in total. --batch-budget limits the whole batch`;
+}
+
 function withAdvice(error: CliError, id: string): CliError {
   const { exitCode, message } = error;
   if (error instanceof ApiError && error.code === 'id_conflict')
-    return new CliError(exitCode, message, 'choose another --id; with the same one, rows can only be added at the end');
+    return new CliError(
+      exitCode,
+      message,
+      'choose another --id; with the same one, rows can only be added at the end, and `quorate batch budget` changes the budget',
+    );
   if (exitCode !== exitCodes.interrupted && exitCode !== exitCodes.timeout && exitCode !== exitCodes.unavailable) return error;
   return withStep(error, `submitted rows go on; run the same command with --id ${taskArgument(id)} to continue`);
 }
@@ -85,15 +102,21 @@ class Feeder {
   }
 
   async #send(part: object) {
-    const { id, task, headers, roomMs } = this.#order;
+    const { id, task, batchBudget: budget, headers, roomMs } = this.#order;
     const { http, context } = this.#session;
-    const request = { body: { ...part, task }, headers, waitMs: Math.min(roomWaitMs, roomMs) };
+    const request = { body: { ...part, task, budget }, headers, waitMs: Math.min(roomWaitMs, roomMs) };
     for (const endMs = Math.min(this.#endMs, performance.now() + roomMs); ; await pause(fullMs, context.interrupt)) {
       try {
         return answerSchema.parse(await http.persistent('POST', batchPath(id, '/rows'), request, 'outage'));
       } catch (error) {
         if (!(error instanceof ApiError) || error.code !== 'overloaded' || performance.now() >= endMs) throw error;
         this.#noteOnce('Waiting for room, so keep this command running', `: ${error.message}`);
+        // A queue stays full if all rows fail. The batch may not exist yet.
+        if (this.#order.wait)
+          await readBatch(id, this.#session).then(
+            (batch) => this.#line.show(batch),
+            () => {},
+          );
       }
     }
   }

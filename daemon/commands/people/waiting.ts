@@ -13,12 +13,13 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import { castCommand } from '../vote/vote-text.ts';
 
-const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'agent', 'task', 'title').shape);
+const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'batch', 'agent', 'task', 'title').shape);
 const waitingSchema = pickFields(waitingAnswer, 'items', 'isCut').extend({ items: z.array(itemSchema) });
 
 function itemText(item: z.infer<typeof itemSchema>): string {
-  const { task, queue, title } = item;
-  const heading = task === undefined ? `queue ${queue}` : `task ${task} in queue ${queue}${title === undefined ? '' : `: ${title}`}`;
+  const { task, batch, queue, title } = item;
+  const whole = batch === undefined ? `queue ${queue}` : `batch ${batch}`;
+  const heading = task === undefined ? whole : `task ${task} in queue ${queue}${title === undefined ? '' : `: ${title}`}`;
   return [visible(heading), ...gateLines([item])].join('\n  ');
 }
 

@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { hashedPart } from '../../../src/core/cell.ts';
 import { isTaskId } from '../../../src/core/ids.ts';
 import { taskStates } from '../../../src/tasks/task.ts';
+import { amounts } from '../../cli/amounts.ts';
 import { keyword, wholeNumber } from '../../cli/arguments.ts';
 import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
@@ -14,6 +15,7 @@ import type { GlobalFlags } from '../../cli/settings.ts';
 import type { InputFlags } from '../batch/input/payloads.ts';
 import { awaitBatch } from '../batch/progress.ts';
 import type { ResultFlags } from '../batch/results.ts';
+import type { Limits } from '../batch/submit.ts';
 import { submitMany } from './submit-many.ts';
 import { taskList } from './task-file.ts';
 import { taskFieldsOf, type TaskFlags, traceHeaders } from './task-flags.ts';
@@ -27,6 +29,8 @@ export interface SubmitFlags extends TaskFlags, InputFlags {
   readonly at?: string;
   readonly wait?: boolean;
   readonly waitForRoom?: number;
+  readonly budget?: Limits;
+  readonly batchBudget?: Limits;
 }
 
 function delimiterNamed(text: string): string {
@@ -39,7 +43,8 @@ export const withInputFlags = (command: Command): Command =>
   command
     .addOption(new Option('--format <format>', 'of the file (default: by its name and content)').choices(['csv', 'text', 'json']))
     .option('--delimiter <character>', 'between the cells of a table, or tab (default: detected)', delimiterNamed)
-    .option('--header-line <n>', "the line with the names of a table's columns (default: detected)", wholeNumber(1, 1000));
+    .option('--header-line <n>', "the line with the names of a table's columns (default: detected)", wholeNumber(1, 1000))
+    .option('--batch-budget <amounts>', 'limit for all rows together, such as usd=20; --budget is for each row', amounts(Number));
 
 /** With cells, a batch needs a part in braces: that of its predecessors, if it has any. */
 async function drawnBatchId(after: SubmitFlags['after'], session: Session): Promise<string> {
@@ -53,16 +58,40 @@ async function drawnBatchId(after: SubmitFlags['after'], session: Session): Prom
 
 /** Submits the rows of a file as payloads of one type. */
 export async function submitPayloads(type: string, from: string, flags: SubmitFlags, session: Session): Promise<void> {
-  const { from: _from, id, wait = false, waitForRoom: roomMs = Infinity, at: startAt, format, delimiter, headerLine, ...fields } = flags;
+  const {
+    from: _from,
+    id,
+    wait = false,
+    waitForRoom: roomMs = Infinity,
+    at: startAt,
+    format,
+    delimiter,
+    headerLine,
+    batchBudget,
+    ...fields
+  } = flags;
   if (fields.payload !== undefined) throw usageError('--from goes with no --payload, because each row is one', 'add its fields as columns');
   const task = { type, ...(await taskFieldsOf(fields, session.context)), startAt };
-  const order = { from, task, wait, roomMs, format, delimiter, headerLine, headers: traceHeaders(session.context) };
+  const order = {
+    from,
+    task,
+    rowBudget: flags.budget,
+    batchBudget,
+    wait,
+    roomMs,
+    format,
+    delimiter,
+    headerLine,
+    headers: traceHeaders(session.context),
+  };
   const { submitBatch } = await import('../batch/submit.ts');
   await submitBatch({ ...order, id: id ?? (await drawnBatchId(flags.after, session)) }, session);
 }
 
 /** Submits a file of whole tasks. They form a batch if the user names or awaits it. */
 export async function submitWholeTasks(from: string, flags: SubmitFlags, session: Session): Promise<void> {
+  if (flags.batchBudget !== undefined)
+    throw usageError('--batch-budget needs a type', 'name the type of all rows, or give their queue a budget with `quorate queue set`');
   if (Object.keys(flags).some((flag) => !['from', 'id', 'wait'].includes(flag)))
     throw usageError(
       'without a type, --from goes with no flag of a task',

@@ -201,8 +201,8 @@ export async function submitTasks(type: string | undefined, flags: SubmitFlags, 
       ? submitWholeTasks(flags.from, flags, session)
       : submitPayloads(type, flags.from, { ...flags, after }, session));
   if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
-  if ((flags.format ?? flags.delimiter ?? flags.headerLine) !== undefined)
-    throw usageError('--format, --delimiter and --header-line need --from');
+  if ((flags.format ?? flags.delimiter ?? flags.headerLine ?? flags.batchBudget) !== undefined)
+    throw usageError('--format, --delimiter, --header-line and --batch-budget need --from');
   const { id = await idAfter(after, session), wait: _wait, waitForRoom: _room, at: startAt, ...fields } = flags;
   const body = { type, ...(await taskFieldsOf(fields, session.context)), id, after, startAt };
   return await submitOne(body, flags, session);

@@ -13,6 +13,7 @@ import { SchedulerMemory } from '../../../src/tasks/scheduler-memory.ts';
 import type { StoredTask } from '../../../src/tasks/stored-task.ts';
 import type { Task } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
+import { checkGrouping } from './grouping.ts';
 import { drawClaims, Market, readyTasks } from './market.ts';
 import { Overtakings } from './overtakings.ts';
 
@@ -45,6 +46,8 @@ const overdueTasks = ({ tasks, ts }: ClusterState): readonly StoredTask[] =>
 export class Rounds {
   readonly #random: Random;
   readonly #memory = new SchedulerMemory(reportOf);
+  /** That of a second scheduler, which groups its choices as in production. */
+  readonly #groupingMemory = new SchedulerMemory(reportOf);
   /** The number of each agent's last start, and its tasks / weight. */
   readonly #given = new Map<AgentId, { readonly turn: number; readonly share: number }>();
   /** The share at which an agent last got a task of each kind. */
@@ -59,7 +62,7 @@ export class Rounds {
   }
 
   onApplied(events: readonly StateEvent[], { queues }: ClusterState): void {
-    this.#memory.onApplied(events, queues);
+    for (const memory of [this.#memory, this.#groupingMemory]) memory.onApplied(events, queues);
     for (const event of events)
       if (event.kind === 'agent' && (event.state === 'down' || event.state === 'gone')) this.#given.delete(event.agent);
   }
@@ -95,6 +98,7 @@ export class Rounds {
       const [limit, inFlight] = [1 + this.#random.below(8), new Map(all.map(({ task, agent }) => [task, agent]))];
       // Each choice is judged by those before it, so none may move up.
       const chosen = schedule(state, market.claims, state.ts, inFlight, limit, { memory: this.#memory, windowSize: 1 });
+      checkGrouping(state, all, chosen, schedule(state, market.claims, state.ts, inFlight, limit, { memory: this.#groupingMemory }));
       hold(chosen.length <= limit, right, () => `a round of ${limit} has ${chosen.length} assignments`);
       for (const { task, agent } of chosen) market.give(taskOf(state, task), agent);
       isFull = all.push(...chosen) <= maxJudged && chosen.length === limit;

@@ -1,8 +1,10 @@
+import { taskId } from '../../../src/core/ids.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { StoredBatch } from '../../../src/tasks/batches.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { rowOf } from '../../../src/tasks/rows.ts';
 import { isHeld, isTerminal, isWaiting, type TaskState } from '../../../src/tasks/task.ts';
+import { costOfRow } from '../../../src/tasks/usage.ts';
 import { hold } from '../../violation.ts';
 import { differenceOf } from '../difference.ts';
 
@@ -14,11 +16,18 @@ export class RowBook {
   readonly id: string;
   /** By the ids of their tasks, which begin with that of the batch, in the order of their submission. */
   readonly #states = new Map<string, TaskState>();
-  /** Of the attempts that have ended. */
-  #usd = 0;
+  /** The cost of each row's attempts that have ended. */
+  readonly #usd = new Map<string, number>();
+  #limitUsd = Infinity;
+  /** The dearest attempt that has ended under the budget. */
+  #peakUsd: number | undefined;
 
   constructor(id: string) {
     this.id = id;
+  }
+
+  onBudget(usd: number): void {
+    this.#limitUsd = usd;
   }
 
   /** Takes the events of one command. `isRetry`: it may requeue failed rows. */
@@ -34,9 +43,34 @@ export class RowBook {
       );
       hold(event.state !== 'assigned' || batch?.isPaused !== true, 'paused-rows-wait', () => `${event.task} starts during a pause`);
       this.#states.set(event.task, event.state);
-      this.#usd += event.ran?.usage?.['usd'] ?? 0;
+      if (event.state === 'assigned' && this.#limitUsd < Infinity) this.#checkStart(event.task, state);
+      const usd = event.ran?.usage?.['usd'];
+      if (usd === undefined) continue;
+      this.#usd.set(event.task, (this.#usd.get(event.task) ?? 0) + usd);
+      if (this.#limitUsd < Infinity) this.#peakUsd = Math.max(this.#peakUsd ?? 0, usd);
     }
     if (batch !== undefined) this.#compare(batch, state);
+  }
+
+  /** The cost of a row, with that of its running attempt. */
+  #costOf(id: string, { tasks }: Pick<ClusterState, 'tasks'>): number {
+    const task = tasks.get(taskId(id));
+    const unsettled = task !== undefined && isHeld(task.state) ? task.extras?.usage?.amounts.get('usd') : undefined;
+    return (this.#usd.get(id) ?? 0) + (unsettled ?? 0) / 1e6;
+  }
+
+  #spent(state: Pick<ClusterState, 'tasks'>): number {
+    return [...this.#states.keys()].reduce((sum, id) => sum + this.#costOf(id, state), 0);
+  }
+
+  /** docs/decisions/0074-a-budget-for-a-batch.md */
+  #checkStart(row: string, state: ClusterState): void {
+    const [left, held] = [this.#limitUsd - this.#spent(state), [...this.#states.values()].filter(isHeld).length];
+    hold(
+      left > 0 && (held === 1 || held * (this.#peakUsd ?? Infinity) <= left),
+      'batch-budgets-hold',
+      () => `${row} starts as one of ${held} with ${left} usd left, and an attempt has cost ${this.#peakUsd}`,
+    );
   }
 
   #compare(batch: StoredBatch, { tasks }: ClusterState): void {
@@ -47,18 +81,19 @@ export class RowBook {
     }
     const present = new Set<string>(Array.from(tasks, ({ id }) => id));
     const rows = [...tasks.rowsFrom(batch, 1)];
-    const unsettled = rows.reduce((sum, { state, extras }) => sum + (isHeld(state) ? (extras?.usage?.amounts.get('usd') ?? 0) : 0), 0);
     const difference = differenceOf(
       {
         submitted: batch.submitted,
         counts: batch.counts,
         usd: batch.usage.get('usd') ?? 0,
+        costs: rows.map((row) => costOfRow(row)?.get('usd') ?? 0),
         rows: rows.map((task) => `${rowOf(task)} ${task.id}`),
       },
       {
         submitted: this.#states.size,
         counts,
-        usd: 1e6 * this.#usd + unsettled,
+        usd: 1e6 * this.#spent({ tasks }),
+        costs: rows.map(({ id }) => 1e6 * this.#costOf(id, { tasks })),
         rows: [...this.#states.keys()].flatMap((id, at) => (present.has(id) ? `${at + 1} ${id}` : [])),
       },
     );

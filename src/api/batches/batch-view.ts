@@ -1,9 +1,11 @@
+import { causeOf, withoutColours } from '../../contract/cause.ts';
 import { hashedPart } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { upgradeNeeded } from '../../state/versions.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
+import { shortError } from '../../tasks/history-records.ts';
 import { amountsView, dateOf } from '../views.ts';
 
 type Viewer = Pick<NodeService, 'state' | 'cells'>;
@@ -24,7 +26,7 @@ export function batchNamed(node: Viewer, id: string): StoredBatch {
   throw new QuorateError(failure('not_found', `there is no batch ${id}`));
 }
 
-export function batchView(batch: StoredBatch) {
+export function batchView(node: Viewer, batch: StoredBatch) {
   const { id, type, queue, input, submitted, counts } = batch;
   const state = stateOfBatch(batch);
   return {
@@ -39,8 +41,27 @@ export function batchView(batch: StoredBatch) {
     submitted,
     counts,
     usage: amountsView(batch.usage),
+    budget: batch.budget?.limits,
+    failedAttempts: batch.failures?.attempts,
+    commonestError: commonestErrorOf(node, batch),
     createdAt: dateOf(batch.createdTs),
     startAt: dateOf(input?.startTs),
     endedAt: state === 'ended' ? dateOf(batch.changedTs) : undefined,
   };
+}
+
+/** The newest error of the commonest cause among the tasks that have failed last. */
+function commonestErrorOf(node: Viewer, batch: StoredBatch) {
+  const { tasks, batches } = node.state();
+  const counts = new Map<string, number>();
+  let [most, commonest]: [number, { task: string; error: string; cause: string } | undefined] = [0, undefined];
+  for (const id of batch.failures?.lastTasks ?? []) {
+    const task = tasks.get(id);
+    if (task?.error === undefined || batches.owning(task)?.id !== batch.id) continue;
+    const cause = causeOf(task.error, 'failed');
+    const count = (counts.get(cause) ?? 0) + 1;
+    counts.set(cause, count);
+    if (count >= most) [most, commonest] = [count, { task: id, error: task.error, cause }];
+  }
+  return commonest && { ...commonest, error: shortError(withoutColours(commonest.error).replaceAll(/\s+/g, ' ').trim()) };
 }

@@ -31,10 +31,10 @@ interface Row {
 /** Passes over the payloads that the batch has, and submits as many of the others as its queue has room for. */
 export async function submitRows(submitter: Submitter, id: string, body: RowsRequest): Promise<unknown> {
   const { node, submit } = submitter;
-  const { task, columns, total } = body;
+  const { task, columns, total, budget } = body;
   checkBatchId(node, id);
   const batch = body.cursor === undefined ? node.state().batches.get(id) : batchNamed(node, id);
-  const model = withContext(submitter, submissionOf(taskId(id), { ...task, payload: null }, sha256));
+  const model = withBudget(withContext(submitter, submissionOf(taskId(id), { ...task, payload: null }, sha256)), budget);
   const cursor = body.cursor === undefined ? { sent: 0, digest: model.digest, closings: batch?.closings ?? 0 } : cursorIn(body.cursor);
   const { sent, closings } = cursor;
   const rows = chained(body, cursor);
@@ -44,18 +44,24 @@ export async function submitRows(submitter: Submitter, id: string, body: RowsReq
     created,
     existed,
     cursor: [sent + existed + created, closings, (rows[existed + created - 1] ?? cursor).digest].join('.'),
-    batch: batchView(batchNamed(node, id)),
+    batch: batchView(node, batchNamed(node, id)),
   });
   const after = sent + existed;
   // A list may have lost all rows that were still expected. Then only its total is new.
   if (existed === rows.length && (after < total || batch?.input?.total === total)) return answer(0);
   const startTs = batch === undefined ? firstStartTs(node, id, task) : batch.input?.startTs;
   const added = rows.slice(existed, existed + (await roomFor(submitter, model, rows.length - existed)));
-  const result = await submit({ op: 'SubmitRows', tasks: [model], columns, total, startTs, closings, after, rows: added });
+  const result = await submit({ op: 'SubmitRows', tasks: [model], columns, total, startTs, closings, after, rows: added, budget });
   // Another copy of the request was faster. The next request compares the rows.
   if (!result.ok && result.failure.code === 'version_mismatch') return answer(0);
   throwIfRefused(result);
   return answer(added.length);
+}
+
+/** The budget belongs to the terms of a batch. So a repeat with another budget is refused, and not silently ignored. */
+function withBudget(model: Submission, budget: RowsRequest['budget']): Submission {
+  if (budget === undefined) return model;
+  return { ...model, digest: sha256(model.digest + JSON.stringify(budget, Object.keys(budget).toSorted())) };
 }
 
 function throwIfRefused(outcome: CommandOutcome | undefined): void {

@@ -11,6 +11,7 @@ import {
 } from '../../contract/requests/batches.ts';
 import { emptyBody, noQuery } from '../../contract/requests/general.ts';
 import { submitQuery } from '../../contract/requests/tasks.ts';
+import { taskBudgetBody } from '../../contract/steps.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
@@ -33,7 +34,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const page = pageByName(node.state().batches.all(), positionOf, query);
-      const views = page.items.map((batch) => ({ ...batchView(batch), position: positionOf(batch) }));
+      const views = page.items.map((batch) => ({ ...batchView(node, batch), position: positionOf(batch) }));
       const items = fitting(views, ({ columns }) => columns.join().length);
       return { body: { items, cursor: items.length < views.length ? items.at(-1)?.position : page.cursor } };
     },
@@ -48,7 +49,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
     answers: { 200: batchAnswer },
     handle: async ({ params: { id }, query, read }) => {
       await read(query.consistency);
-      return { body: batchView(batchNamed(node, id)) };
+      return { body: batchView(node, batchNamed(node, id)) };
     },
   }),
   route({
@@ -101,6 +102,20 @@ export const batchRoutes = (node: NodeService): Route[] => [
     answers: { 200: changedRowsAnswer },
     handle: async (request) => ({ body: await cancelRows(node, request.params.id, request.body, request) }),
   }),
+  route({
+    method: 'PUT',
+    path: '/v1/batches/:id/budget',
+    needs: 'approve',
+    summary: 'Set the limit for all rows of a batch together',
+    params: batchParams,
+    query: noQuery,
+    body: taskBudgetBody,
+    answers: { 200: batchAnswer },
+    handle: async ({ params: { id }, body: { budget }, idempotencyKey, submit }) => {
+      resultOf(await submit({ op: 'PutBatchBudget', batch: taskId(id), budget }, idempotencyKey));
+      return { body: batchView(node, batchNamed(node, id)) };
+    },
+  }),
   steeringRoute(node, 'pause', 'Start no further rows of a batch'),
   steeringRoute(node, 'resume', 'Let the rows of a paused batch start'),
 ];
@@ -120,6 +135,6 @@ const steeringRoute = (node: NodeService, change: 'pause' | 'resume', summary: s
     answers: { 200: batchAnswer },
     handle: async ({ params: { id }, idempotencyKey, submit }) => {
       resultOf(await submit({ op: 'SteerBatch', batch: taskId(id), change }, idempotencyKey));
-      return { body: batchView(batchNamed(node, id)) };
+      return { body: batchView(node, batchNamed(node, id)) };
     },
   });

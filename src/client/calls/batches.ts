@@ -24,6 +24,12 @@ export interface BatchRecord {
   readonly counts: RowCounts;
   /** Of all attempts. */
   readonly usage: Usage;
+  /** The limit of `usage`. */
+  readonly budget?: Usage;
+  /** Failed attempts of the rows and their descendants. Absent if no attempt has failed. */
+  readonly failedAttempts?: number;
+  /** An example of the commonest error among the tasks that have failed last. Similar errors have the same `cause`. */
+  readonly commonestError?: { readonly task: string; readonly error: string; readonly cause: string };
   readonly createdAt: string;
   readonly startAt?: string;
   readonly endedAt?: string;
@@ -53,6 +59,11 @@ export interface ChangedRows {
 type SharedFields = Omit<TaskSubmission, 'id' | 'payload'>;
 type Abortable = Pick<CallOptions, 'signal'>;
 
+interface SubmitOptions extends Abortable {
+  /** The limit for all rows together, such as `{ usd: 20 }`. The task's own `budget` is for each row. */
+  readonly batchBudget?: Usage;
+}
+
 /** Time between two looks at a batch that is awaited. */
 const lookMs = 500;
 
@@ -63,7 +74,7 @@ export const batchCalls = (via: Requester) => ({
    * Submits a task for each payload, with the ids `ID-1`, `ID-2` and so on. It waits while the queue is full or no node
    * answers. A repeat submits only what is missing. @throws QuorateError `id_conflict` if earlier rows differ.
    */
-  submit: (id: string, task: SharedFields, payloads: Iterable<unknown>, options: Abortable = {}): Promise<BatchRecord> =>
+  submit: (id: string, task: SharedFields, payloads: Iterable<unknown>, options: SubmitOptions = {}): Promise<BatchRecord> =>
     submit(via, id, task, [...payloads], options),
   get: (id: string, options: ReadOptions = {}): Promise<BatchRecord> => via.get(pathOf(id), options),
   /** The newest first. */
@@ -89,6 +100,9 @@ export const batchCalls = (via: Requester) => ({
   ): Promise<ChangedRows> => changeAll(via, pathOf(id, '/retry'), { states, from }, options),
   /** Cancels the unfinished rows, and stops a submission that is under way. */
   cancel: (id: string, options: CallOptions = {}): Promise<ChangedRows> => changeAll(via, pathOf(id, '/cancel'), {}, options),
+  /** Sets the limit for all rows together. All that the batch has spent counts. */
+  setBudget: (id: string, budget: Usage, options: CallOptions = {}): Promise<BatchRecord> =>
+    via.send('PUT', pathOf(id, '/budget'), { budget }, options),
   pause: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/pause'), {}, options),
   resume: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/resume'), {}, options),
 });
@@ -98,7 +112,7 @@ async function submit(
   id: string,
   task: SharedFields,
   payloads: readonly unknown[],
-  { signal }: Abortable,
+  { signal, batchBudget: budget }: SubmitOptions,
 ): Promise<BatchRecord> {
   const found = new ColumnFinder();
   for (const [at, payload] of payloads.entries()) {
@@ -106,7 +120,7 @@ async function submit(
     found.add(payload);
   }
   const send = (part: object): Promise<TakenRows & { readonly batch: BatchRecord }> =>
-    via.patiently(signal, () => via.send('POST', pathOf(id, '/rows'), { ...part, task }, { signal }, { wait: roomWaitMs }));
+    via.patiently(signal, () => via.send('POST', pathOf(id, '/rows'), { ...part, task, budget }, { signal }, { wait: roomWaitMs }));
   let last: BatchRecord | undefined;
   for await (const { batch } of feedRows({ columns: found.columns, total: payloads.length, payloads }, send)) last = batch;
   if (last === undefined) throw new QuorateError(failure('invalid_argument', 'a batch needs at least one payload'));

@@ -26,6 +26,16 @@ export const batchAnswer = named(
       .object({ waiting: count, running: count, succeeded: count, dead: count, cancelled: count, expired: count })
       .describe('the submitted rows, also those that have left the state'),
     usage: usage.describe('of all attempts, by unit'),
+    budget: usage.optional().describe('the limit of its usage'),
+    failedAttempts: count.optional().describe('of its rows and their descendants; absent if none has failed'),
+    commonestError: z
+      .object({
+        task: text,
+        error: text.describe('its beginning, in one line'),
+        cause: text.describe('the part that similar errors share'),
+      })
+      .optional()
+      .describe('among the last 32 tasks with a failed attempt, unless they have succeeded or were retried since'),
     createdAt: date,
     startAt: date.optional().describe('no row starts earlier'),
     endedAt: date.optional(),

@@ -29,6 +29,7 @@ export const rowsBody = z.strictObject({
     .max(inputBounds.columns)
     .refine((names) => names.join('').length <= inputBounds.columnText, `the limit is ${inputBounds.columnText} characters in all`)
     .default([]),
+  budget: taskBody.shape.budget.describe('the limit for all rows together, by unit'),
   total: whole(1, inputBounds.rows).describe('rows of the whole list'),
   payloads: z.array(z.unknown()).min(1).max(maxTasksPerCommand),
   cursor: z

@@ -9,7 +9,7 @@ import { exhaustedUnitOf } from '../../tasks/families.ts';
 import { isDecidedBy } from '../../tasks/graph.ts';
 import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
-import { hasFailed, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
+import { hasFailed, waitingAtBatch, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
 import type { Receiver } from './courier.ts';
 import type { TaskChange } from './task-spans.ts';
 
@@ -60,7 +60,7 @@ export class Notifications {
   readonly #gates = new Map<string, readonly string[]>();
   /** When this node saw each open vote begin. */
   readonly #votes = new TransientMap<string, number>();
-  /** The used-up budgets of tasks that were told. Each blocks many tasks. */
+  /** The used-up budgets of tasks and batches that were told. Each blocks many tasks. */
   readonly #budgets = new BoundedMap<string, true>(maxNotices);
 
   constructor(parts: NotificationsParts) {
@@ -89,6 +89,7 @@ export class Notifications {
 
   #onTask(event: TaskChange): void {
     const { state, reason, fence } = event;
+    if (event.ran?.usage !== undefined && !this.#parts.isOld(event)) this.#noteBatchBudget(event);
     if (state === 'assigned' || state === 'running' || state === 'succeeded' || this.#parts.isOld(event)) return;
     const { tasks } = this.#parts.state();
     const task = tasks.get(event.task);
@@ -109,6 +110,17 @@ export class Notifications {
     if (this.#budgets.has(name)) return;
     this.#budgets.set(name, true);
     this.#parts.send({ name, ts, itemOf: () => waitingAtPayer(this.#parts.state(), payer, this.#ts)[0] });
+  }
+
+  #noteBatchBudget({ task: id, ts }: TaskChange): void {
+    const { tasks, batches } = this.#parts.state();
+    const task = tasks.get(id);
+    const batch = task && batches.owning(task);
+    if (batch?.budget === undefined || waitingAtBatch(batch).length === 0) return;
+    const name = `batch ${batch.id} ${batch.createdIndex} budget ${Object.values(batch.budget.limits).join()}`;
+    if (this.#budgets.has(name)) return;
+    this.#budgets.set(name, true);
+    this.#parts.send({ name, ts, itemOf: () => waitingAtBatch(this.#parts.state().batches.get(batch.id))[0] });
   }
 
   #noteTask(id: TaskId, gate: string, { index, ts }: TaskChange): void {

@@ -1,5 +1,7 @@
 import { taskArgument } from '../../core/ids.ts';
 import type { ClusterState } from '../../state/state.ts';
+import type { StoredBatch } from '../../tasks/batches.ts';
+import { exhaustionOf } from '../../tasks/gates/batch-budget.ts';
 import { budgetGate, isExhausted } from '../../tasks/gates/budget.ts';
 import { type ClosedGate, reasonsOf, restText } from '../../tasks/gates/explain.ts';
 import type { GateReason } from '../../tasks/gates/gate.ts';
@@ -15,6 +17,7 @@ export interface WaitingItem extends GateReason {
   readonly gate: ClosedGate['gate'] | 'rest';
   readonly agent?: string;
   readonly queue: string;
+  readonly batch?: string;
   readonly task?: string;
   readonly title?: string | undefined;
 }
@@ -27,6 +30,7 @@ export const maxLookedTasks = 20_000;
 
 export function waitingIn(state: ClusterState, ts: number): { readonly items: readonly WaitingItem[]; readonly isCut: boolean } {
   const items = [...state.queues.values()].flatMap((queue) => waitingAtQueue(state, queue, ts));
+  for (const batch of state.batches.all()) items.push(...waitingAtBatch(batch));
   for (const id of state.tasks.families.exhausted()) {
     if (items.length >= maxItems) break;
     const payer = state.tasks.get(id);
@@ -53,6 +57,13 @@ export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): r
   return gates.flatMap((gate) =>
     gate ? { gate: gate.name, ...gate.why(queue, state.tasks.of(queue.name).held, ts), queue: queue.name } : [],
   );
+}
+
+/** One item stands for all rows of a batch. */
+export function waitingAtBatch(batch: StoredBatch | undefined): readonly WaitingItem[] {
+  const reason = exhaustionOf(batch);
+  if (batch === undefined || reason === undefined || batch.counts.waiting === 0) return [];
+  return [{ gate: 'batch-budget', ...reason, batch: batch.id, queue: batch.queue }];
 }
 
 /** One item stands for all tasks under a budget. */

@@ -1,7 +1,7 @@
 import { isName } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Agent } from '../../registry/agent.ts';
-import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
+import { isOverBudget } from '../../tasks/gates/all.ts';
 import { handOverMs, maxReleases, maxResets, maxReturns, releaseCharge } from '../../tasks/limits.ts';
 import { agentNamedBy, givenBack, passedOn } from '../../tasks/passing.ts';
 import { awaitsReset, beginRest, restAt, type RestRequest, restScopes } from '../../tasks/resting.ts';
@@ -76,8 +76,8 @@ export const releaseTask = command({
     // An agent that drains or rests gets no other task, so this can't repeat.
     const isDraining = machine.version >= versionWith.freeReturns && giver?.state === 'draining';
     const isResting = giver !== undefined && restAt(machine, giver, machine.ts) !== undefined;
-    const isOverBudget = taskBudgetGate.isClosed(machine, task, machine.ts);
-    const isFree = isDraining || isResting || isOverBudget || (release.unsent === true && task.state === 'assigned');
+    const isFree =
+      isDraining || isResting || isOverBudget(machine, task, machine.ts) || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     const isGivenUp = task.state === 'running' && !isUntouched;

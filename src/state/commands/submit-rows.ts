@@ -4,13 +4,13 @@ import { maxTasksPerCommand } from '../../tasks/task.ts';
 import { admit, routeOf } from '../admission.ts';
 import { inputBounds, maxAfterInCommand } from '../bounds.ts';
 import { command } from '../command.ts';
-import { list, optional, texts, type ValuesOf, where, whole } from '../field.ts';
+import { list, optional, since, texts, type ValuesOf, where, whole } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { inputConflict, lackOfBatchRoom, unknownBatch } from '../row-rules.ts';
 import { dateField } from '../schedules.ts';
 import { needsSteps } from '../steps.ts';
-import { type Submission, taskFields } from '../work-fields.ts';
+import { type Submission, taskFields, usageField } from '../work-fields.ts';
 
 const fields = {
   /** The one task of which each row is a copy. It has the id of the batch. */
@@ -26,6 +26,8 @@ const fields = {
   /** The number of rows before these. */
   after: whole(0, inputBounds.rows),
   rows: list(maxTasksPerCommand, { payload: taskFields.payload, digest: taskFields.digest }),
+  /** Of the whole batch. Only its first rows set it. */
+  budget: since(7, usageField),
 };
 type Rows = ValuesOf<typeof fields>;
 
@@ -63,7 +65,8 @@ export const submitRows = command({
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);
     const digest = rows.at(-1)?.digest ?? batch.input?.digest ?? '';
-    batches.put({ ...batch, input: { terms: model.digest, digest, columns, total, startTs, closings } });
+    const budget = given.after === 0 ? given.budget && { limits: given.budget, peak: undefined } : batch.budget;
+    batches.put({ ...batch, budget, input: { terms: model.digest, digest, columns, total, startTs, closings } });
     return done;
   },
 });

@@ -1,7 +1,8 @@
+import { taskId } from '../../core/ids.ts';
 import type { BatchInput, RowCounts, StoredBatch } from '../../tasks/batches.ts';
-import { asAmounts, asNumber, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import { asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
-export const writeBatch = ({ input, counts, ...batch }: StoredBatch): SnapshotRecord => [
+export const writeBatch = ({ input, counts, budget, failures, ...batch }: StoredBatch): SnapshotRecord => [
   'batch',
   batch.id,
   batch.type,
@@ -17,6 +18,10 @@ export const writeBatch = ({ input, counts, ...batch }: StoredBatch): SnapshotRe
   batch.createdIndex,
   batch.createdTs,
   batch.changedTs,
+  ...trimmed([
+    budget === undefined ? null : [Object.entries(budget.limits), budget.peak === undefined ? null : [...budget.peak]],
+    failures === undefined ? null : [failures.attempts, failures.lastTasks],
+  ]),
 ];
 
 export const readBatch = (fields: RecordFields): StoredBatch => ({
@@ -34,6 +39,8 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   createdIndex: fields.number(),
   createdTs: fields.number(),
   changedTs: fields.number(),
+  budget: fields.within((budget) => ({ limits: Object.fromEntries(asAmounts(budget)), peak: budget.maybe(asAmounts) })),
+  failures: fields.within((failures) => ({ attempts: failures.number(), lastTasks: failures.texts().map(taskId) })),
 });
 
 const readInput = (fields: RecordFields): BatchInput => ({

@@ -4,6 +4,7 @@ import type { Task } from '../task.ts';
 import { afterGate } from './after.ts';
 import { isAgentClosed } from './agent.ts';
 import { approvalGate } from './approval.ts';
+import { batchBudgetGate, exhaustionOf } from './batch-budget.ts';
 import { batchGate } from './batch.ts';
 import { budgetGate } from './budget.ts';
 import type { GateTables, QueueGate, TaskGate } from './gate.ts';
@@ -18,7 +19,17 @@ import { timeGate } from './time.ts';
 import { waitGate } from './wait.ts';
 
 // A new gate is a file and a name in one of these lists.
-export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, waitGate, taskBudgetGate, timeGate, keyGate, batchGate, raceGate];
+export const taskGates: readonly TaskGate[] = [
+  afterGate,
+  approvalGate,
+  waitGate,
+  taskBudgetGate,
+  timeGate,
+  keyGate,
+  batchGate,
+  batchBudgetGate,
+  raceGate,
+];
 export const queueGates: readonly QueueGate[] = [pausedGate, runningGate, rateGate, budgetGate, outageGate];
 
 export type GateName = TaskGate['name'] | QueueGate['name'] | 'agent';
@@ -48,3 +59,7 @@ export function roomIn({ tasks }: GateTables, queue: Queue, ts: number): number 
   for (const gate of queueGates) room = Math.min(room, gate.room(queue, held, ts));
   return room;
 }
+
+/** Whether a running task should stop before its next step, because its own budget or that of its batch is used up. */
+export const isOverBudget = (tables: GateTables, task: Task, ts: number): boolean =>
+  taskBudgetGate.isClosed(tables, task, ts) || exhaustionOf(tables.batches.owning(task)) !== undefined;

@@ -235,6 +235,7 @@ function addQueues(log: Writer): void {
     { op: 'CancelTask', task: taskId('spring-1') },
     { op: 'EraseTasks', ids: [{ task: taskId('spring-1') }] },
     revival('spring', 1, 'cancelled'),
+    { op: 'PutBatchBudget', batch: taskId('spring'), budget: { usd: 2.5 } },
     { op: 'SteerBatch', batch: taskId('spring'), change: 'pause' },
     { ...schedule, name: 'nightly' },
     { ...schedule, name: 'gone' },

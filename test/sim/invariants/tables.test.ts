@@ -29,6 +29,8 @@ describe('invariants of tables', () => {
       'batches-equal-their-rows',
       'rows-run-once',
       'paused-rows-wait',
+      'batch-budgets-hold',
+      'grouping-keeps-choices',
       'indexes-match',
       'choices-are-right',
       'no-pair-is-left',

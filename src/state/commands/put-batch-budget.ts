@@ -1,0 +1,32 @@
+import { isSameUnit } from '../../tasks/usage.ts';
+import { maxUnits } from '../../tasks/limits.ts';
+import { command } from '../command.ts';
+import { taskName } from '../field.ts';
+import { done, refused } from '../machine.ts';
+import { unknownBatch } from '../row-rules.ts';
+import { usageField } from '../work-fields.ts';
+
+/** A person sets limits of a batch's budget. The limits of other units stay. All that the batch has spent counts. */
+export const putBatchBudget = command({
+  op: 'PutBatchBudget',
+  number: 113,
+  since: 7,
+  fields: { batch: taskName, budget: usageField },
+  growth: 'little',
+  subject: ({ batch }) => ({ batch }),
+  cell: ({ batch }) => ({ name: batch }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'quick',
+  check: 'none',
+  audited: ({ batch }) => ({ name: batch }),
+  apply({ batches }, { batch: id, budget }) {
+    const batch = batches.get(id);
+    if (batch === undefined) return unknownBatch(id);
+    const kept = Object.entries(batch.budget?.limits ?? {}).filter(([old]) => !Object.keys(budget).some((unit) => isSameUnit(unit, old)));
+    const limits = [...kept, ...Object.entries(budget)];
+    if (limits.length > maxUnits) return refused('too_large', `the budget would have ${limits.length} units; the limit is ${maxUnits}`);
+    batches.put({ ...batch, budget: { limits: Object.fromEntries(limits), peak: batch.budget?.peak } });
+    return done;
+  },
+});

@@ -1,0 +1,58 @@
+import { expect } from 'chai';
+import { BareLeader } from '../../sim/balance/bare-leader.ts';
+import { rowsLike } from '../../sim/drill/rows.ts';
+import { taskId } from '../../src/core/ids.ts';
+import type { TaskOptions } from '../../src/tasks/task.ts';
+import { submission } from '../state/support.ts';
+
+const batch = taskId('b');
+
+/** 20 rows with a budget of 5 usd, and slots for all. */
+function budgeted(options?: TaskOptions): BareLeader {
+  const leader = new BareLeader();
+  leader.register('a', { concurrency: 50, capabilities: ['x', 'y'] });
+  leader.apply({ ...rowsLike(submission({ task: batch, requires: [], options }), 0, 20), budget: { usd: 5 } });
+  leader.apply({ op: 'Tick' });
+  return leader;
+}
+
+/** Completes all that starts, round by round. Returns the number of starts in each round. */
+function roundsOf(leader: BareLeader, usage: Readonly<Record<string, number>> | undefined): readonly number[] {
+  const started = leader.assign();
+  for (const { task } of started)
+    leader.apply({ op: 'CompleteTask', task, fence: leader.state.tasks.get(task)?.fence ?? 0, result: '1', usage });
+  return started.length === 0 ? [] : [started.length, ...roundsOf(leader, usage)];
+}
+
+describe('tasks: the budget of a batch', () => {
+  for (const [rows, usage, options, rounds] of [
+    ['of 1 usd', { usd: 1 }, undefined, [1, 4]],
+    ['of 1 USD', { USD: 1 }, undefined, [1, 4]],
+    ['of 2 usd', { usd: 2 }, undefined, [1, 1, 1]],
+    ['without a cost', undefined, undefined, [1, 19]],
+    ['with a budget of their own', { usd: 1 }, { budget: { usd: 2 } }, [2, 3]],
+    ['that are races', { usd: 1 }, { race: ['x', 'y'] }, [2, 3]],
+  ] as const)
+    it(`starts rows ${rows} in rounds of ${rounds.join(', ')}`, () => {
+      expect(roundsOf(budgeted(options), usage)).to.deep.equal(rounds);
+    });
+
+  it('counts assignments in flight, and learns no cost from a free failure', () => {
+    const leader = budgeted();
+    for (const { task } of leader.assign()) leader.fail(task);
+
+    const inFlight = new Map(leader.choose().map(({ task, agent }) => [task, agent]));
+
+    expect([inFlight.size, leader.choose(10, inFlight).length]).to.deep.equal([1, 0]);
+  });
+
+  it('holds up no other task, and goes on when it is raised', () => {
+    const leader = budgeted();
+    roundsOf(leader, { usd: 1 });
+
+    leader.submit();
+    expect(roundsOf(leader, { usd: 1 })).to.deep.equal([1]);
+    leader.apply({ op: 'PutBatchBudget', batch, budget: { usd: 8 } });
+    expect(roundsOf(leader, { usd: 1 })).to.deep.equal([3]);
+  });
+});
