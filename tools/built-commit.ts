@@ -4,10 +4,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import * as z from 'zod';
 import { CliError, exitCodes, interrupted, messageOf } from '../daemon/cli/errors.ts';
 
 const execute = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
+
+const lockFile = z.object({ packages: z.record(z.string(), z.object({ version: z.string() })) });
+
+/** The path and version of each dependency in the lock file of a checkout. */
+async function lockedIn(checkout: string): Promise<readonly string[]> {
+  const { packages } = lockFile.parse(JSON.parse(await readFile(join(checkout, 'package-lock.json'), 'utf8')));
+  return Object.entries(packages).flatMap(([path, { version }]) => (path === '' ? [] : `${path}@${version}`));
+}
 
 /** Builds a commit in a temporary directory, and calls `use` with the path of its executable. */
 export async function withCommit<T>(commit: string, signal: AbortSignal, use: (executable: string) => Promise<T>): Promise<T> {
@@ -36,10 +45,12 @@ export async function buildCommit(
   };
   try {
     await run(root, 'git', 'worktree', 'add', '--detach', tree, commit);
-    const [own, other] = await Promise.all([root, tree].map((path) => readFile(join(path, 'package-lock.json'), 'utf8')));
-    if (own === other) await symlink(join(root, 'node_modules'), join(tree, 'node_modules'));
-    // An installation builds too.
-    await run(tree, 'npm', ...(own === other ? ['run', 'build'] : ['ci', '--no-audit', '--no-fund']));
+    const [own, other] = await Promise.all([lockedIn(root), lockedIn(tree)]);
+    if (other.every((locked) => own.includes(locked))) await symlink(join(root, 'node_modules'), join(tree, 'node_modules'));
+    else await run(tree, 'npm', 'ci', '--ignore-scripts', '--no-audit', '--no-fund');
+    // No caller runs the commit's tests, which are slow to compile.
+    await rm(join(tree, 'test'), { recursive: true });
+    await run(tree, 'npm', 'run', 'build');
     return { tree, remove };
   } catch (error) {
     await remove();

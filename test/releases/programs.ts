@@ -103,6 +103,26 @@ export const namedCalls: Program = async (run) => {
   };
 };
 
+/** Steps, a sleep and children, in the forms of 1.1.0. */
+export const steps: Program = async (run) => {
+  const { name } = run;
+  await using client = await connect(run);
+  const parent = (await run.build.library()).createWorker({ client, agent: { id: name, capabilities: [] } });
+  let calls = 0;
+  parent.onTask('double', async ({ payload }) => 2 * Number(payload));
+  parent.onTask(name, async (_, context) => {
+    const payload = await context.step('count', () => ++calls);
+    await context.sleep('nap', '10ms');
+    await context.spawn('children', [{ type: 'double', payload }]);
+    return (await context.join('joined', 'children')).map(({ state, result }) => [state, result]);
+  });
+  await parent.start();
+  await client.tasks.submit({ id: name, type: name });
+  const task = await client.tasks.get(name, { waitMs });
+  await parent.drain();
+  return { values: [task.state, task.result, calls], shapes: { task, steps: await client.tasks.steps(name) } };
+};
+
 export const commands: Program = async ({ build, url, name }) => {
   const [values, shapes]: [unknown[], Record<string, unknown>] = [[], {}];
   for (const line of [

@@ -6,22 +6,26 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { defined } from '../../src/core/assert.ts';
 import { verifyCertificate } from '../../src/verify/index.ts';
 import { buildCommit } from '../../tools/built-commit.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { until } from '../end-to-end/polling.ts';
 import { Build, today } from './build.ts';
 import { missing, textOf } from './facts.ts';
-import { commands, embeddedNode, namedCalls, positionalCalls, type Program, python, type Seen, worker } from './programs.ts';
+import { commands, embeddedNode, namedCalls, positionalCalls, type Program, python, type Seen, steps, worker } from './programs.ts';
 import { call, libraryTask, readAll, store, type Storing, storingTask } from './stored-data.ts';
 import { surfaceOf } from './surface.ts';
+import { archivedBatch, type Begun, halfDoneWorktree, sleepingSteps, type Work } from './unfinished-work.ts';
 
 interface Release {
   readonly version: string;
   readonly commit: string;
+  readonly stateVersion: number;
   readonly programs: Readonly<Record<string, Program>>;
   /** Data that not every release can store. */
   readonly data: readonly Storing[];
+  readonly unfinished?: Readonly<Record<string, Work>>;
   /** Parts of its surface that are not compared. */
   readonly exempt: readonly RegExp[];
 }
@@ -29,10 +33,21 @@ interface Release {
 /** The type of the export `version` was the number of the release itself. */
 const ownVersion = /^signature quorate version /;
 
+const organizedWork: readonly Storing[] = [
+  ['PUT', 'queues/kept', { weight: 5, maxRunning: 3, rate: { count: 2, perMs: 1000 }, budget: { usd: { limit: 20, reserve: 0.5 } } }],
+  ['PUT', 'routes', { rules: [{ id: 'acme', when: { tenant: 'acme' }, to: 'kept' }] }],
+  ['PUT', 'schedules/kept', { cron: '0 2 29 2 *', tz: 'Europe/Berlin', task: { type: 'report', queue: 'kept' } }],
+  ['PUT', 'sessions/kept', { data: { cart: [1] }, ttlMs: 3_600_000 }],
+  ['POST', 'agents/holder/messages', { text: 'hello' }],
+  ['POST', 'reservations', { agent: 'holder', paths: ['lib/**'], why: 'mine' }],
+  storingTask('gated', { after: ['pending'], approval: 'person', title: 'Gated', labels: { tenant: 'acme' } }),
+];
+
 const releases: readonly Release[] = [
   {
     version: '0.1.0',
     commit: '59d5173',
+    stateVersion: 1,
     programs: { worker, positionalCalls, commands, embeddedNode },
     data: [
       storingTask('deep', { payload: JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`) }),
@@ -49,16 +64,18 @@ const releases: readonly Release[] = [
   {
     version: '1.0.0',
     commit: 'fb8c23c5',
+    stateVersion: 5,
     programs: { worker, namedCalls, commands, python },
-    data: [
-      ['PUT', 'queues/kept', { weight: 5, maxRunning: 3, rate: { count: 2, perMs: 1000 }, budget: { usd: { limit: 20, reserve: 0.5 } } }],
-      ['PUT', 'routes', { rules: [{ id: 'acme', when: { tenant: 'acme' }, to: 'kept' }] }],
-      ['PUT', 'schedules/kept', { cron: '0 2 29 2 *', tz: 'Europe/Berlin', task: { type: 'report', queue: 'kept' } }],
-      ['PUT', 'sessions/kept', { data: { cart: [1] }, ttlMs: 3_600_000 }],
-      ['POST', 'agents/holder/messages', { text: 'hello' }],
-      ['POST', 'reservations', { agent: 'holder', paths: ['lib/**'], why: 'mine' }],
-      storingTask('gated', { after: ['pending'], approval: 'person', title: 'Gated', labels: { tenant: 'acme' } }),
-    ],
+    data: organizedWork,
+    exempt: [ownVersion],
+  },
+  {
+    version: '1.1.0',
+    commit: '9bb433b0',
+    stateVersion: 6,
+    programs: { worker, namedCalls, python, steps },
+    data: organizedWork,
+    unfinished: { archivedBatch, halfDoneWorktree, sleepingSteps },
     exempt: [ownVersion],
   },
 ];
@@ -82,7 +99,7 @@ function changes(before: unknown, now: unknown, compared: keyof Seen, path = '')
 /** With these flags, a stall of the machine causes no election. */
 const steady = ['--election-timeout-ms', '3000'];
 
-for (const { version, commit, programs, data, exempt } of releases)
+for (const { version, commit, stateVersion, programs, data, unfinished = {}, exempt } of releases)
   describe(`release ${version}`, () => {
     let release: Build;
     let removeBuild: (() => Promise<void>) | undefined;
@@ -92,6 +109,8 @@ for (const { version, commit, programs, data, exempt } of releases)
     let stored: Awaited<ReturnType<typeof readAll>>;
     let votes: { readonly open: string; readonly certificate: unknown };
     const seen = new Map<string, Seen>();
+    const begun = new Map<string, Begun>();
+    const hasHistoryAndSteps = stateVersion >= 6;
 
     const openVote = async (subject: string) => String((await call(url, 'POST', 'votes', { subject, timeoutMs: 3_600_000 }))['id']);
     const approve = async (build: Build, vote: string, voters: readonly string[]): Promise<void> => {
@@ -112,8 +131,9 @@ for (const { version, commit, programs, data, exempt } of releases)
     before('stores data and runs its programs', async () => {
       urls = await release.createCluster(directory, 4, ...steady);
       [url = ''] = urls;
-      stored = await readAll(url, await store(release, url, data));
-      await release.run('snapshot', 'save', join(directory, 'snapshot'), '--endpoints', url);
+      for (const [name, work] of Object.entries(unfinished)) begun.set(name, await work({ build: release, url, name, directory }));
+      stored = await readAll(url, [...(await store(release, url, data)), ...[...begun.values()].flatMap(({ paths }) => paths)]);
+      await release.run('snapshot', 'save', join(directory, 'snapshot'), '--endpoints', url, ...(hasHistoryAndSteps ? ['--history'] : []));
       for (const [name, program] of Object.entries(programs)) {
         seen.set(name, await program({ build: release, url, name, directory }));
         // On a slow machine, the programs together outlast the agent's time to live.
@@ -159,41 +179,46 @@ for (const { version, commit, programs, data, exempt } of releases)
       expect(await client.tasks.retry('dead')).to.include({ state: 'pending' });
     });
 
-    it('has a history on each node, which begins with the end of the upgrade', async () => {
-      for (const each of urls) {
-        const page = await call(each, 'GET', 'history?state=succeeded&agent=holder&full=true');
+    for (const name of Object.keys(unfinished))
+      it(`has its ${name} finished`, () => defined(begun.get(name), 'the work has begun').finish());
 
-        expect(page).to.have.keys('items');
-        expect(page['items'])
-          .to.have.length(1)
-          .and.containSubset([{ id: 'running', result: 1 }]);
-      }
-    });
+    if (!hasHistoryAndSteps)
+      it('has a history on each node, which begins with the end of the upgrade', async () => {
+        for (const each of urls) {
+          const page = await call(each, 'GET', 'history?state=succeeded&agent=holder&full=true');
 
-    it('gives its worker no task with saved steps, which it would repeat', async () => {
-      const [now, then] = [await today.library(), await release.library()];
-      await using client = now.createClient({ endpoints: urls });
-      await using oldClient = then.createClient({ endpoints: urls });
-      const saver = now.createWorker({ client, agent: { id: 'saver', capabilities: [] } });
-      const old = then.createWorker({ client: oldClient, agent: { id: 'old', capabilities: [], concurrency: 1 } });
-      const taken: string[] = [];
-      saver.onTask('stepped', (_, context) => context.waitFor('go'));
-      old.onTask('stepped', async ({ id }) => taken.push(id));
-      await saver.start();
-      await client.tasks.submit({ id: 'with-steps', type: 'stepped' });
-      await until('the wait', async () => (await client.tasks.get('with-steps')).state === 'blocked' || undefined);
-      await saver.drain();
+          expect(page).to.have.keys('items');
+          expect(page['items'])
+            .to.have.length(1)
+            .and.containSubset([{ id: 'running', result: 1 }]);
+        }
+      });
 
-      await client.tasks.signal('with-steps', 'go');
-      await client.tasks.submit({ id: 'without-steps', type: 'stepped' });
-      await old.start();
-      await client.tasks.result('without-steps');
-      await old.drain();
+    if (!hasHistoryAndSteps)
+      it('gives its worker no task with saved steps, which it would repeat', async () => {
+        const [now, then] = [await today.library(), await release.library()];
+        await using client = now.createClient({ endpoints: urls });
+        await using oldClient = then.createClient({ endpoints: urls });
+        const saver = now.createWorker({ client, agent: { id: 'saver', capabilities: [] } });
+        const old = then.createWorker({ client: oldClient, agent: { id: 'old', capabilities: [], concurrency: 1 } });
+        const taken: string[] = [];
+        saver.onTask('stepped', (_, context) => context.waitFor('go'));
+        old.onTask('stepped', async ({ id }) => taken.push(id));
+        await saver.start();
+        await client.tasks.submit({ id: 'with-steps', type: 'stepped' });
+        await until('the wait', async () => (await client.tasks.get('with-steps')).state === 'blocked' || undefined);
+        await saver.drain();
 
-      expect(taken).to.deep.equal(['without-steps']);
-      expect(await client.tasks.get('with-steps')).to.include({ state: 'pending' });
-      await client.tasks.cancel('with-steps');
-    });
+        await client.tasks.signal('with-steps', 'go');
+        await client.tasks.submit({ id: 'without-steps', type: 'stepped' });
+        await old.start();
+        await client.tasks.result('without-steps');
+        await old.drain();
+
+        expect(taken).to.deep.equal(['without-steps']);
+        expect(await client.tasks.get('with-steps')).to.include({ state: 'pending' });
+        await client.tasks.cancel('with-steps');
+      });
 
     for (const [name, program] of Object.entries(programs))
       for (const [i, whose] of ["today's", 'its own'].entries())
