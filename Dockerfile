@@ -5,8 +5,7 @@ COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
 COPY . .
 # The image gets the files of the npm package, and the versions of the lock file.
-RUN npm run build \
-  && npm pack --ignore-scripts --silent \
+RUN npm pack --silent \
   && tar -xzf quorate-*.tgz \
   && cp package-lock.json package \
   && npm ci --prefix package --omit=dev --ignore-scripts

@@ -7,6 +7,8 @@ import { expect } from 'chai';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 interface Manifest {
+  readonly devDependencies: Readonly<Record<string, string>>;
+  readonly config: { readonly buildDependencies: readonly string[] };
   readonly exports: Readonly<Record<string, { readonly default: string }>>;
 }
 
@@ -34,7 +36,7 @@ function loadedBy(entry: string): { readonly packages: string[]; readonly effect
 }
 
 describe('package', () => {
-  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
+  const { exports, devDependencies, config } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
   const fileOf = (entry: string): string => join(root, exports[entry]?.default ?? '');
   const namesOf = async (specifier: string): Promise<string[]> => Object.keys((await import(specifier)) as object).toSorted();
 
@@ -53,6 +55,18 @@ describe('package', () => {
       const notices = readFileSync(join(root, 'dist', folder, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
       for (const name of names) expect(notices, name).to.include(readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8').trim());
     }
+  });
+
+  it('names each development dependency that is bundled, because a global install from git gets no others', () => {
+    const notices = ['bundle', 'ui', 'ui/sim'].map((folder) => readFileSync(join(root, 'dist', folder, 'THIRD-PARTY-NOTICES.txt'), 'utf8'));
+    const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as { packages: Record<string, { dev?: true }> };
+
+    const bundled = Object.keys(devDependencies).filter(
+      (name) => packages[`node_modules/${name}`]?.dev === true && notices.some((text) => text.includes(`-\n\n${name} `)),
+    );
+
+    expect(bundled).to.include('preact');
+    expect(config.buildDependencies).to.include.members(bundled);
   });
 
   it('has a plugin that starts the executable beside it, and none from a registry', () => {

@@ -289,7 +289,7 @@ describe('daemon: examples of commands', () => {
     });
 
     expect(
-      crowded.map(([name]) => name).filter((name) => name !== 'agent run'),
+      crowded.map(([name]) => name),
       'group their flags with optionsGroup',
     ).to.deep.equal([]);
   });

@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { devDirectory } from '../../daemon/cli/known-clusters.ts';
-import { freePorts, json, until } from './dev-cluster.ts';
+import { freePorts } from './dev-cluster.ts';
 
 const execute = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -40,6 +40,7 @@ describe('end to end: the package, installed in an empty folder', function () {
 
     expect(files).to.include('./bin/quorate.js').and.include('./README.md').and.include('./dist/src/client/index.d.ts');
     expect(files).to.not.match(/\/test\/|\.cache/);
+    expect(files.match(/^\.\/dist\/.*\.map$/gm)).to.deep.equal(['./dist/bundle/daemon.js.map']);
   });
 
   it('has every page that its messages and its files for deployment name', async () => {
@@ -61,33 +62,33 @@ describe('end to end: the package, installed in an empty folder', function () {
     expect(await run('npx', '--offline', 'quorate', 'sdk', 'python')).to.equal(await readFile(join(root, 'sdk/quorate.py'), 'utf8'));
   });
 
-  it('runs the first five minutes of the README', async () => {
+  it('runs the quick start of the README, and each line prints what its comment says', async () => {
     const readme = await readFile(join(app, 'node_modules/quorate/README.md'), 'utf8');
-    const first = await freePorts(6);
-    const ports = ['--http-port', String(first), '--peer-port', String(first + 3)];
+    const lines = /^## Quick start$[^]*?^## /m.exec(readme)?.[0].match(/^quorate .*/gm) ?? [];
+    const first = await freePorts(8);
+    const background: ChildProcess[] = [];
 
-    await quorate('dev', 'up', '--nodes', '3', '--detach', ...ports);
+    try {
+      for (const line of lines) {
+        const [command = '', comment] = line.replace('dev up', `$& --http-port ${first} --peer-port ${first + 4}`).split(/ +# /);
+        const script = `exec node_modules/.bin/${command}`;
+        if (script.endsWith('&')) {
+          background.push(execFile('sh', ['-c', script.slice(0, -1)], { cwd: app }));
+          continue;
+        }
+        const output = await run('sh', '-c', script);
+        if (comment !== undefined) expect(output.replaceAll(/ +/g, ' '), line).to.include(comment);
+      }
+    } finally {
+      for (const child of background) child.kill();
+    }
+
+    expect(lines.join('\n')).to.match(/dev up[^]*task submit[^]*agent query[^]*vote open[^]*sim run/);
+    expect(await readFile(join(app, 'split.svg'), 'utf8')).to.match(/^<svg /);
     expect(await readFile(join(app, devDirectory, '.gitignore'), 'utf8')).to.equal('*\n');
-    const agent = execFile(
-      join(app, 'node_modules/.bin/quorate'),
-      ['agent', 'run', '--id', 'reader', '--capabilities', 'text', '--exec', 'wc -w'],
-      {
-        cwd: app,
-      },
-    );
-    const done = await quorate('task', 'submit', 'count', '--requires', 'text', '--payload', '"to be or not to be"', '--wait');
-    agent.kill();
-    await quorate('dev', 'kill', '1');
-    const roleAt = async (port: number): Promise<unknown> => (await json(`http://127.0.0.1:${port}/v1/status`))?.['role'];
-    await until('an election', async () => ([await roleAt(first + 1), await roleAt(first + 2)].includes('leader') ? true : undefined));
-    const status = await until('another leader', async () => {
-      const text = await quorate('status');
-      return /node-[23] .*leader/.test(text) ? text : undefined;
-    });
-
-    expect(readme).to.include(`npx quorate task submit count --requires text --payload '"to be or not to be"' --wait`);
-    expect(done).to.match(/succeeded[^]*result\s+6/);
-    expect(status).to.match(/node-1 .*no answer/);
+    expect(await quorate('status'))
+      .to.match(/node-1 .*no answer/)
+      .and.match(/node-[234] .*leader/);
     expect(await run('ls', 'node_modules/quorate/dist/bundle')).to.match(/^daemon\.js\.\d+\.cache$/m);
   });
 
@@ -122,7 +123,7 @@ describe('end to end: the package, installed in an empty folder', function () {
   it('stops the cluster also by another name of its directory', async () => {
     await symlink(app, join(folder, 'link'));
 
-    expect(await quorate('dev', 'down', '--dir', join(folder, 'link', devDirectory))).to.include('stopped 2 nodes');
+    expect(await quorate('dev', 'down', '--dir', join(folder, 'link', devDirectory))).to.include('stopped 3 nodes');
   });
 
   describe('quorate/testing', () => {
@@ -199,4 +200,43 @@ describe('end to end: the package, installed in an empty folder', function () {
       expect(await passes(tool('typescript/bin/tsc'), ...flags, 'typed.ts')).to.equal('');
     });
   });
+});
+
+describe('end to end: a global install from git', () => {
+  it('has the build tools, and leaves the package with its dependencies', async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'quorate-e2e-'));
+    const cwd = join(folder, 'repository');
+    // The real `prepare` in a small package, because an install of the whole project takes minutes.
+    const { name, version, bin, scripts, config, bundleDependencies, dependencies, devDependencies } = JSON.parse(
+      await readFile(join(root, 'package.json'), 'utf8'),
+    );
+    const manifest = {
+      name,
+      version,
+      bin,
+      scripts,
+      config,
+      bundleDependencies,
+      dependencies: { picocolors: dependencies.picocolors, ws: dependencies.ws },
+      devDependencies: { anser: devDependencies.anser, chai: devDependencies.chai },
+    };
+    const program = `#!/usr/bin/env node\nconsole.log(require("ws").name)`;
+    try {
+      for (const file of ['tools/prepare.sh', 'package-lock.json', '.npmrc']) await cp(join(root, file), join(cwd, file));
+      await writeFile(join(cwd, 'package.json'), JSON.stringify(manifest));
+      await writeFile(
+        join(cwd, 'tools/build.sh'),
+        `test -d node_modules/anser && ! test -d node_modules/chai && mkdir -p bin && echo '${program}' >bin/quorate.js`,
+      );
+      const script = `npm install --package-lock-only --ignore-scripts --prefer-offline
+        git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm package
+        npm install --global --prefer-offline --prefix "$1" "git+file://$PWD"`;
+
+      await execute('sh', ['-ec', script, 'sh', folder], { cwd });
+
+      expect((await execute(join(folder, 'bin/quorate'))).stdout).to.equal('WebSocket\n');
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  }).timeout(300_000);
 });
