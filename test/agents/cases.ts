@@ -37,6 +37,7 @@ export const permitting: Readonly<Record<ToolName, readonly string[]>> = {
 export const done: Step = { text: 'All done.' };
 const say = steps(done);
 const refusing = (refuse: NonNullable<Step['refuse']>): Script => steps({ refuse });
+const codexLimit = (type: string): Script => steps({ refuse: 'limit', headers: { 'x-codex-rate-limit-reached-type': type } });
 
 const prompt = 'Help me.';
 const delegation: Step = {
@@ -62,6 +63,9 @@ const all: Readonly<Record<string, Case>> = {
   'talk-of-limits': { script: steps(shell(`echo "${alarming}" >&2; false`), { text: alarming }), is: 'answered', says: /usage limit/ },
   invalid: { script: refusing('invalid'), is: 'failed', says: /Unknown value/ },
   limit: { script: refusing('limit'), signIn: 'subscription', is: 'rests', says: /limit|quota/ },
+  'spend-cap': { only: ['codex'], script: codexLimit('workspace_member_usage_limit_reached'), is: 'rests', says: /spend cap/ },
+  'workspace-credits': { only: ['codex'], script: codexLimit('workspace_owner_credits_depleted'), is: 'rests', says: /out of credits/ },
+  'cut-stream': { only: ['codex', 'gemini'], script: steps({ isCut: true }), is: 'rests', says: /disconnected|terminated/ },
   down: { script: refusing('down'), is: 'rests', says: /500|high demand|server error/ },
   overloaded: { script: refusing('overloaded'), is: 'rests', says: /overloaded|capacity/i },
   unreachable: { is: 'rests', says: /doesn't answer|connect|fetch failed/i },

@@ -10,6 +10,10 @@ export interface Step extends Partial<Omit<Reply, 'call'>> {
   /** Inputs by the name of a tool. The model calls the one that it is offered. */
   readonly calls?: Readonly<Record<string, object>>;
   readonly refuse?: Refusal;
+  /** More headers of the refusal. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The connection ends in the middle of the answer. */
+  readonly isCut?: true;
   /** The end of a `limit`, since the epoch. The default is in an hour. Google's refusal names no time. */
   readonly resetsAtMs?: number;
 }
@@ -57,7 +61,9 @@ export async function startModel(script: Script): Promise<Model> {
     if (response.destroyed) return undefined;
     if (refuse !== undefined) {
       const [status, error, headers] = provider.refusals(Math.ceil(resetsAtMs / 1000))[refuse];
-      return response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(JSON.stringify({ type: 'error', error }));
+      return response
+        .writeHead(status, { 'content-type': 'application/json', ...headers, ...step.headers })
+        .end(JSON.stringify({ type: 'error', error }));
     }
     const [call] = conversation.tools.flatMap((tool) => {
       const input = calls[tool.name.replace(/^mcp__.*__/, '')];
@@ -65,6 +71,7 @@ export async function startModel(script: Script): Promise<Model> {
     });
     [read, written] = [read + tokens[0], written + tokens[1]];
     response.writeHead(200, { 'content-type': 'text/event-stream' });
+    if (step.isCut) return response.write('data: {', () => response.destroy());
     for (const event of provider.events({ tokens, ...reply, call }))
       response.write(`${typeof event['type'] === 'string' ? `event: ${event['type']}\n` : ''}data: ${JSON.stringify(event)}\n\n`);
     return response.end();

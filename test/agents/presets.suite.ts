@@ -1,4 +1,5 @@
-import { existsSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
@@ -55,6 +56,20 @@ for (const tool of toolNames)
       });
     const taskOf = async (id: string) => taskSchema.parse(await json(`${node.base}/v1/tasks/${id}`));
     const agent = async () => agentSchema.parse(await json(`${node.base}/v1/agents/a`));
+
+    if (tool === 'gemini')
+      it('works in a worktree if the user trusts only the checkout', async () => {
+        [node, model] = await Promise.all([localNode(), startModel(steps(shell('touch new'), done))]);
+        home = homeFor(tool, model.url);
+        writeFileSync(join(home.root, 'home/.gemini/trustedFolders.json'), JSON.stringify({ [home.cwd]: 'TRUST_FOLDER' }));
+        execSync('git init -q && git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m base', home);
+        worker = new WorkerProcess(node.base, ['--preset', tool, '--worktree', '--', '--approval-mode', 'yolo'], home);
+
+        await submit('t');
+        while (worker.child.exitCode === null && !/attempt 1 {2}(done|failed)/.test(worker.log)) await pause(200);
+
+        expect(await json(`${node.base}/v1/tasks/t?wait=5s`), worker.log).to.nested.include({ 'result.files': 1 });
+      });
 
     /** Waits for the end of a task's first run. */
     async function outcomeOf(id: string): Promise<Outcome> {

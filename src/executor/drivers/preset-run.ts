@@ -44,7 +44,7 @@ export interface PresetRunParts extends Pick<RunCostParts, 'spent' | 'sessions'>
   readonly session: string | undefined;
   /** The amounts to charge for units that the tool doesn't report. */
   readonly reserves: Usage;
-  /** The variables of the worker. */
+  /** The variables of the worker and of the workspace. */
   readonly env: Environment;
   readonly timers: Pick<Timers, 'after'>;
   /** Called when its session or its cost may have changed. */
@@ -58,8 +58,7 @@ export interface PresetRunParts extends Pick<RunCostParts, 'spent' | 'sessions'>
 export class PresetRun implements TaskCommand {
   readonly command: readonly string[];
   readonly stdin: string;
-  /** A file could replace the figures of the tool, or leave no room for its units. */
-  readonly env = { QUORATE_USAGE_FILE: undefined };
+  readonly env: Environment;
   readonly leftovers = 'end';
   readonly cancelSignal: TaskCommand['cancelSignal'];
   readonly cost: RunCost;
@@ -82,10 +81,12 @@ export class PresetRun implements TaskCommand {
   #trouble: Trouble | undefined;
 
   constructor(choice: PresetChoice, execution: Execution, parts: PresetRunParts) {
-    const { args, stdin = String, reader, sessionFormat, cancelSignal } = presets[choice.name];
+    const { args, stdin = String, reader, sessionFormat, cancelSignal, variables } = presets[choice.name];
     const { message, session, spent, sessions, env, folder } = parts;
     const maxUsd = choice.budget['usd'] && rounded(choice.budget['usd'] - (spent.amounts['usd'] ?? 0));
     this.command = [choice.name, ...args({ own: choice.args, maxUsd, session })];
+    // A usage file could replace the figures of the tool, or leave no room for its units.
+    this.env = { ...variables?.(env, folder), QUORATE_USAGE_FILE: undefined };
     this.stdin = stdin(message);
     this.cancelSignal = cancelSignal;
     [this.#choice, this.#execution, this.#parts] = [choice, execution, parts];

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { Environment } from '../../core/environment.ts';
 import type { SessionFormat } from './session-file.ts';
 import type { Trouble } from './trouble.ts';
 
@@ -43,6 +44,8 @@ export interface Preset {
   readonly args: (invocation: Invocation) => readonly string[];
   /** When the tool reports its usage. Only usage that is reported `while-running` lets a budget stop the tool. */
   readonly reportsUsage: 'while-running' | 'at-end';
+  /** The variables that the tool needs in this folder, besides those of the worker and of the workspace. */
+  readonly variables?: (env: Environment, folder: string) => Environment;
   /** Its stdin, if that is not the plain prompt. */
   readonly stdin?: (prompt: string) => string;
   /** Matches an argument with which it continues a session. */

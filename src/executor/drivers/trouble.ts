@@ -12,14 +12,21 @@ export interface Trouble {
 
 /** Providers refuse some requests for their size or content with the status of a limit or of a missing right. */
 const ownFault = /(request|prompt|input) (is )?too (large|long)|context (window|length)|flagged|content.filter/i;
-const noCredit = /credit balance|insufficient.(quota|credits|balance|funds)|out of credits|enable billing|^Quota exceeded\. Check/i;
+const noCredit =
+  /credit balance|insufficient.(quota|credits|balance|funds)|out of credits|enable billing|^Quota exceeded\. Check|^To use Codex with your/i;
 const noSignIn = /API key (is missing|not valid|expired)|^Missing environment variable|not logged in|(sign|log) in again/i;
 const noModel = /\bmodels?\b.{0,80}\b(not found|does not exist|is not supported when)|^Requested entity was not found/i;
-const usageLimit = /(hit|reached) your .{0,30}limit|usage limit (has been )?reached|exhausted your daily quota|account's rate limit/i;
+/** Codex also reports a used-up window as a spend cap or as a workspace without credits, and the window resets. */
+const usageLimit =
+  /(hit|reached) your (.{0,30}limit|spend cap)|workspace is out of credits|usage limit (has been )?reached|exhausted your daily quota|account's rate limit/i;
 const anyLimit = /(rate|usage).limit|quota|too many requests/i;
-const busy = /overloaded|at capacity|high demand|internal server|service unavailable/i;
-const unreachable =
-  /fetch failed|cannot connect|connection (failed|error|reset)|stream disconnected|timed out|\bE(CONN|NOTFOUND|AI_AGAIN)/i;
+const busy = /overloaded|at capacity|capacity is unavailable|high demand|internal server|service unavailable/i;
+const unreachable = /fetch failed|cannot connect|connection (failed|error|reset)|stream disconnected|timed out/i;
+/** The codes of Gemini CLI's `RETRYABLE_NETWORK_CODES`, and those of a machine that has lost its network. */
+const networkCode = /\b(E(CONN|NOTFOUND|AI_AGAIN|TIMEDOUT|PIPE|PROTO|(NET|HOST)(UNREACH|DOWN))|UND_ERR_(\w+_TIMEOUT|SOCKET)|ERR_SSL_)/;
+/** The messages of such errors, which often come without their code. */
+const brokenStream =
+  /premature.close|socket hang up|other side closed|(^|: )terminated\]?$|(headers|body|connect) timeout|bad.record.mac|wrong.version.number|incomplete json segment/i;
 
 /** The wait at a usage limit whose end is unknown. */
 export const unknownResetMs = 15 * 60_000;
@@ -45,9 +52,11 @@ function faultOf(message: string, status: number | undefined): TroubleFault {
   if (says(noCredit, noSignIn, noModel)) return 'setup';
   // Words in quotes may come from the request.
   if (status === undefined)
-    return [anyLimit, busy, unreachable].some((each) => each.test(message.replaceAll(/"[^"]*"/g, ''))) ? 'passing' : 'task';
+    return [anyLimit, busy, unreachable, networkCode, brokenStream].some((each) => each.test(message.replaceAll(/"[^"]*"/g, '')))
+      ? 'passing'
+      : 'task';
   if (status >= 401 && status <= 404) return 'setup';
-  return status === 408 || status === 429 || status >= 500 ? 'passing' : 'task';
+  return status === 408 || status === 429 || status >= 499 ? 'passing' : 'task';
 }
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };

@@ -51,6 +51,48 @@ describe('agent run: the output of gemini as one JSON value', () => {
     it(`${title}: ${each.is}`, async () => expectOutcome(await replay('gemini', capturesOf('gemini', `plain-${title}`)[0]), each));
 });
 
+describe("agent run: the errors in a tool's own lists", () => {
+  for (const title of ['spend-cap', 'workspace-credits'])
+    it(`codex, ${title}: the account rests`, async () => {
+      const task = new ReplayedTask({ name: 'codex' });
+
+      await task.attempt(capturesOf('codex', title));
+
+      expect(task.error).to.include({ scope: 'account', retryAfterMs: 15 * 60_000 });
+    });
+
+  for (const [mark, is] of Object.entries({
+    cloud_credential_error: 'rests',
+    account_on_hold: 'stops',
+    verification_required: 'stops',
+    oauth_org_not_allowed: 'stops',
+    invalid_request: 'failed',
+  }))
+    it(`claude, ${mark}: ${is}`, async () => {
+      const [capture] = capturesOf('claude', 'invalid');
+
+      expect(await replay('claude', { ...capture, stdout: capture.stdout.replace(/"error":"\w+"/, `"error":"${mark}"`) })).to.include({
+        is,
+      });
+    });
+
+  for (const words of [
+    'read ETIMEDOUT',
+    'write EPIPE',
+    'write EPROTO',
+    'Premature close',
+    'ERR_STREAM_PREMATURE_CLOSE',
+    'Body Timeout Error',
+    'connect ENETUNREACH',
+    'Incomplete JSON segment at the end',
+  ])
+    it(`gemini, ${words}: rests`, async () => {
+      const stdout = JSON.stringify({ type: 'result', status: 'error', error: { message: `[API Error: ${words}]` } });
+
+      expect(await replay('gemini', { exit: 1, stdout, stderr: '' })).to.include({ is: 'rests' });
+    });
+});
+
 describe('agent run: the end of a usage limit', () => {
   it("is awaited if Claude Code ends right after its provider's rejection", async () => {
     const stdout = upTo(capturesOf('claude', 'limit')[0].stdout, 'rate_limit_event');

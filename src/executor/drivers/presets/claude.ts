@@ -40,11 +40,19 @@ type ClaudeEvent = NonNullable<z.infer<typeof eventSchema>>;
 type Counts = z.infer<typeof usage>;
 type ModelUsage = NonNullable<z.infer<typeof modelUsage>>[string];
 
-/** The marks that Claude Code puts on a message which stands for an error of its provider. */
+/**
+ * The marks that Claude Code puts on a message which stands for an error of its provider: `SDKAssistantMessageError`
+ * of its Agent SDK. The others are judged by their text: `invalid_request`, `max_output_tokens` and `unknown`.
+ */
 const faults: Readonly<Record<string, TroubleFault>> = {
   rate_limit: 'passing',
   overloaded: 'passing',
   server_error: 'passing',
+  // Loading the credentials of a cloud may need the network, and each run loads them again.
+  cloud_credential_error: 'passing',
+  account_on_hold: 'setup',
+  verification_required: 'setup',
+  oauth_org_not_allowed: 'setup',
   billing_error: 'setup',
   authentication_failed: 'setup',
   model_not_found: 'setup',

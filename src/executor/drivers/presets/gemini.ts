@@ -1,11 +1,11 @@
 import { readFileSync, realpathSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { JsonValues } from '../lines.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, type ToolReport } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
+import { geminiHome, inheritedTrust } from './gemini-trust.ts';
 
 const errorSchema = fields({ message: maybeText, code: amount });
 const eventSchema = fields({
@@ -78,7 +78,7 @@ const recordSchema = z.object({ id: z.string(), timestamp: timeMs, tokens: z.obj
 
 const sessionFormat: SessionFormat = {
   pathOf(session, { env, folder }) {
-    const home = join(env['GEMINI_CLI_HOME'] ?? env['HOME'] ?? homedir(), '.gemini');
+    const home = geminiHome(env);
     const project = projectsSchema.parse(JSON.parse(readFileSync(join(home, 'projects.json'), 'utf8'))).projects[realpathSync(folder)];
     return project && fileEndingIn(`-${session.slice(0, 8)}.jsonl`, join(home, 'tmp', project, 'chats'));
   },
@@ -90,6 +90,7 @@ const sessionFormat: SessionFormat = {
 
 export const gemini: Preset = {
   args: ({ own, session }) => ['--output-format', 'stream-json', ...(session === undefined ? [] : [`--resume=${session}`]), ...own],
+  variables: inheritedTrust,
   reportsUsage: 'at-end',
   resuming: /^(-r|--resume)(=|$)/,
   refusal:
