@@ -115,6 +115,8 @@ _LEAVE = 4.0
 _ECHO = 0.3
 # Time between two looks at a flag that a signal handler or the clock changes.
 _LOOK = 0.05
+# A longer time between two looks shows that the process was frozen. No time limit counts that.
+_MIN_PAUSE = 3.0
 # The same for a batch.
 _BATCH_LOOK = 0.25
 
@@ -938,6 +940,8 @@ class Context:
             if self._looked is not None:
                 if self._woke is None and now - self._looked >= self._safe / 2:
                     self._woke = now
+                if now - self._looked >= _MIN_PAUSE:
+                    self._times_out += now - self._looked
                 self._looked = now
             return now >= self._lease_ends and (self._woke is None or now >= self._woke + _ANSWER)
 
@@ -1446,8 +1450,10 @@ class Worker:
         self._is_stopping = True
         self._grace_ends = min(self._grace_ends, _now() + grace)
         self._try("POST", "/drain", {"generation": self._generation})
-        while self._held and _now() < self._grace_ends:
+        while self._held and (looked := _now()) < self._grace_ends:
             time.sleep(_LOOK)
+            if _now() - looked >= _MIN_PAUSE:
+                self._grace_ends += _now() - looked
         self._stop_tasks("released")
         # A task that is still held when the agent is removed loses an attempt.
         while _now() < self._patience_ends + _LEAVE and not all(ctx._is_reported for ctx in list(self._held.values())):

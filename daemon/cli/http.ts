@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { afterAwake } from '../../src/core/awake-timer.ts';
 import type { ServerEvent } from '../../src/client/link/http-body.ts';
 import { HttpError } from '../../src/client/link/http-error.ts';
 import type { Method, RequestOptions } from '../../src/client/link/http-options.ts';
@@ -171,8 +172,11 @@ async function* pieces(body: AsyncIterable<Uint8Array>, failed: (error: unknown)
   }
 }
 
+const time = { ...systemTimers, now: () => performance.now() };
+
+/** No request times out because the machine has slept, so `--wait` lasts through the night. */
 const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp =>
-  new ClientHttp({ ...settings, surroundings: { ...systemTimers, fetch: secureFetch(tls), now: () => performance.now() } });
+  new ClientHttp({ ...settings, surroundings: { ...time, after: (ms, job) => afterAwake(time, ms, job), fetch: secureFetch(tls) } });
 
 function fail(error: unknown, atInterrupt?: string): never {
   if (!(error instanceof HttpError)) throw error;

@@ -1,10 +1,13 @@
 import { once } from 'node:events';
-import { existsSync, fstatSync, readFileSync, writeFileSync } from 'node:fs';
+import { fstatSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { addAbortSignal } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
+import { afterAwake } from '../../src/core/awake-timer.ts';
 import { codeOf } from '../../src/core/errors.ts';
+import { backgroundTime } from '../../src/core/system-time.ts';
+import { factsOf } from '../../src/executor/process/process-list.ts';
 import type { Context } from './context.ts';
 import { type ExitCode, exitCodes, interrupted, usageError } from './errors.ts';
 import { reportFailure } from './report.ts';
@@ -37,7 +40,7 @@ function onSignal(signal: NodeJS.Signals): void {
   if (interrupt.signal.aborted) return hurry(signal);
   interrupt.abort(signal);
   signalledMs = performance.now();
-  setTimeout(kill, lastResortMs + (slowStop?.graceMs ?? 0)).unref();
+  afterAwake(backgroundTime, lastResortMs + (slowStop?.graceMs ?? 0), kill);
 }
 
 function hurry(signal: NodeJS.Signals): void {
@@ -110,14 +113,8 @@ const readLine = (): Promise<string> =>
     lines.once('close', () => resolve(''));
   });
 
-/** A job in the background is stopped when it touches the terminal. Known on Linux only. */
-function isInBackground(): boolean {
-  if (!existsSync('/proc/self/stat')) return false;
-  const [, , group, , , foreground] = readFileSync('/proc/self/stat', 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ');
-  return foreground !== '-1' && group !== foreground;
-}
+/** A job in the background is stopped when it touches the terminal. */
+const isInBackground = (): boolean => factsOf(process.pid)?.isInBackground === true;
 
 const betweenJobsMs = 50;
 let listening: NodeJS.Timeout | undefined;

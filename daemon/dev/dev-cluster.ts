@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } fro
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
+import { factsOf, holdsFiles, isOfThisBoot } from '../../src/executor/process/process-list.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
@@ -14,7 +15,6 @@ import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
 import { checkFree } from '../node/addresses.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
-import { holdsFiles, isFrozen } from '../node/processes.ts';
 
 const recordSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), pid: z.int().positive(), http: z.string() })),
@@ -135,7 +135,7 @@ export class DevCluster {
         const { name, http, pid } = node;
         if (!this.#isAlive(node)) return { name, http, process: 'stopped' };
         const { role, term } = (await this.#status(node)) ?? {};
-        return { name, http, process: isFrozen(pid) ? 'paused' : 'running', pid, role, term };
+        return { name, http, process: factsOf(pid)?.isFrozen === true ? 'paused' : 'running', pid, role, term };
       }),
     );
   }
@@ -371,20 +371,10 @@ export class DevCluster {
   }
 
   #isAlive({ name, pid }: DevNode): boolean {
-    try {
-      process.kill(pid, 0);
-    } catch {
-      return false;
-    }
-    if (!existsSync('/proc/self/cmdline')) return true;
-    try {
-      const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-      // Empty for a dying process.
-      if (command === '') return holdsFiles(pid);
-      return command.split('\0').includes(join(this.#directory, name));
-    } catch {
-      return false;
-    }
+    const { commandLine } = factsOf(pid) ?? {};
+    // A dying process has no command line, but after a reboot the pid may also be that of a kernel's thread.
+    if (commandLine === undefined || commandLine === '') return holdsFiles(pid) && isOfThisBoot(this.#recordPath);
+    return commandLine.includes(` ${join(this.#directory, name)} `);
   }
 
   #logPath(name: string): string {

@@ -49,6 +49,7 @@ export interface NodeSettings {
   readonly votesAutoApprove: readonly string[];
   /** Keeps the cluster from finishing an upgrade, so that a downgrade stays possible. */
   readonly holdUpgrade: boolean;
+  readonly countPauses: boolean;
   /** Lets administrators put faults on this node. */
   readonly allowsChaos: boolean;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
@@ -173,6 +174,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     },
     votesAutoApprove: list(keys['votes-auto-approve']),
     holdUpgrade: keys['hold-upgrade'],
+    countPauses: keys['count-pauses'],
     allowsChaos: keys['allow-chaos'],
     logLevel: keys['log-level'],
     isToy: keys.toy,

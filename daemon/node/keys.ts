@@ -93,6 +93,7 @@ export const nodeKeys = z.strictObject({
   'gossip-flush': duration(5, 50),
   'votes-auto-approve': z.string(),
   'hold-upgrade': flag,
+  'count-pauses': flag,
   'trace-sample': z.string().refine((sample) => list(sample).every((pair) => sharePattern.test(pair)), {
     error: `must be shares from 0 to 1 like failed=1,task=0.1; the classes are ${Object.keys(usualShares).join(', ')}`,
   }),
@@ -135,6 +136,7 @@ export const nodeDefaults = {
   'gossip-flush': 10,
   'votes-auto-approve': '',
   'hold-upgrade': false,
+  'count-pauses': false,
   'trace-sample': 'failed=1,retried=1,slow=1,decision=1,task=0.1,key=0',
   'trace-slow': 60_000,
   'allow-chaos': false,
@@ -185,6 +187,7 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
     'comma-separated kinds of votes to approve automatically; * for all but guarded ones; autopilot for its exchanges; voter:ID to add it',
   ],
   'hold-upgrade': ['boolean', 'true keeps the cluster from finishing an upgrade, so that a downgrade stays possible'],
+  'count-pauses': ['boolean', 'true counts the time in which the whole cluster sleeps towards --attempt-timeout; the same on all nodes'],
   'trace-sample': ['shares', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT; the same on all nodes'],
   'trace-slow': ['duration', 'time from submission to end beyond which the trace of a task is of the class slow'],
   'notify-url': ['url', 'gets a signed POST for each new item that waits for a person; the same on all nodes'],
@@ -221,7 +224,7 @@ export const written = <T>(key: NodeKey, value: T): T | string =>
 export const shownKeys = (keys: NodeKeys): NodeKeys => (keys['notify-url'] === undefined ? keys : { ...keys, 'notify-url': '(set)' });
 
 /** Keys that the previous release refuses. A node that joins during an upgrade must be able to go back to it. */
-const newKeys: ReadonlySet<NodeKey> = new Set(['lead', 'allow-chaos']);
+const newKeys: ReadonlySet<NodeKey> = new Set(['lead', 'allow-chaos', 'count-pauses']);
 const defaultTexts = new Map(keyTexts({}).map(({ key, value }) => [key, value]));
 
 function lineOf({ key, value }: KeyText): string {

@@ -242,11 +242,20 @@ async function serveClients(
   };
 }
 
+/** Undefined on Linux without `/proc`. */
+function memoryUsage(): NodeJS.MemoryUsage | undefined {
+  try {
+    return process.memoryUsage();
+  } catch {
+    return undefined;
+  }
+}
+
 /** Facts about the process and its machine for a bug report. */
 const processFacts = (): Readonly<Record<string, unknown>> => ({
   runtime: `Node.js ${process.version} on ${process.platform} ${process.arch}`,
   uptimeSeconds: Math.round(process.uptime()),
-  memory: process.memoryUsage(),
+  memory: memoryUsage(),
   processors: availableParallelism(),
   machineMemory: totalmem(),
 });

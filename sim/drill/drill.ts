@@ -34,6 +34,7 @@ export function drill(random: Random, steps: number): void {
   drillLogbooks(new Bench(random, { maxTasks: maxJudged, maxTerminal, maxMovesPerTick: 2 + random.below(30) }), steps / 2);
   drillRaces(random, 120);
   drillReviews(new Bench(random));
+  drillWork(new Bench(random), 50, sleepyMix);
 }
 
 /** The kinds of steps, each with its share. */
@@ -85,6 +86,26 @@ function plainMix(bench: Bench, assign: () => void): ReturnType<Mix> {
     [1, () => endAgent(bench, agents)],
     [1, () => changeQueue(bench)],
     [1, () => plan(bench)],
+  ];
+}
+
+/** Attempts with timeouts, in a cluster that often sleeps. */
+function sleepyMix(bench: Bench, assign: () => void): ReturnType<Mix> {
+  for (const queue of queues) put(bench, queue, { task: { attemptTimeoutMs: 500 } });
+  const sleep = (): void => {
+    const attempts = Array.from(bench.state.tasks.held(), ({ id, fence }) => ({ task: id, fence }));
+    const pausedMs = bench.below(2000);
+    for (const attempt of attempts) bench.send({ op: 'StartTask', ...attempt });
+    // A leader may see a longer pause than an attempt has had.
+    bench.ts += bench.oneIn(4) ? 0 : pausedMs;
+    bench.send({ op: 'ExtendAttempts', attempts, pausedMs });
+  };
+  return [
+    [2, assign],
+    [2, sleep],
+    [2, () => submit(bench, 8)],
+    [2, () => passTime(bench)],
+    [1, () => bench.send(drawAgent(bench, 3))],
   ];
 }
 

@@ -169,4 +169,6 @@ export const versionWith = {
   wholeRows: 7,
   /** A batch counts its failed attempts. */
   batchFailures: 7,
+  /** The timeout of an attempt doesn't count a pause of the whole cluster. */
+  extendedAttempts: 7,
 } as const;

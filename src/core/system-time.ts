@@ -1,3 +1,4 @@
+import type { TimeSource } from './awake-timer.ts';
 import type { Clock, Timers } from './clock.ts';
 
 /** The global is a getter, which takes as long as reading the clock. */
@@ -23,6 +24,9 @@ export const backgroundTimers: Timers = {
     return () => clearTimeout(timer);
   },
 };
+
+/** For an `AwakeTimer` that doesn't keep the process running. */
+export const backgroundTime: TimeSource = { ...backgroundTimers, now: () => performance.now() };
 
 /** The clocks of the process and of the machine. */
 export const systemClock: Clock = { monotonicMs: () => performance.now(), unixMs: () => Date.now() };

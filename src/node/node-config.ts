@@ -41,6 +41,8 @@ export interface NodeConfig {
   readonly requestTimeoutMs?: number;
   /** While this is set, no upgrade is finished, and all nodes can return to the previous release. */
   readonly holdUpgrade?: boolean;
+  /** As leader, this node lets a pause of the whole cluster count towards the timeouts of attempts. */
+  readonly countPauses?: boolean;
   /** For clusters on one machine: the round trip that this node pretends to have to members of other regions. */
   readonly rttMs?: number | undefined;
   readonly gossip?: GossipSettings;

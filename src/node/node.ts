@@ -97,7 +97,7 @@ interface NodeOrigin extends Start {
 }
 
 function optionsOf({ config, identity, boot, lastBoot }: NodeOrigin): AssemblyOptions {
-  const { name, genesis, roster, heartbeatMs, electionTimeoutMs, snapshotBytes, holdUpgrade } = config;
+  const { name, genesis, roster, heartbeatMs, electionTimeoutMs, snapshotBytes, holdUpgrade, countPauses } = config;
   const { gossip = {}, autoApprove = [], storeCheckMs = weekMs, readMode = 'safe', requestTimeoutMs = 5000 } = config;
   const replica = {
     id: identity.nodeId,
@@ -113,6 +113,7 @@ function optionsOf({ config, identity, boot, lastBoot }: NodeOrigin): AssemblyOp
     guard: guardOf(genesis),
     requestTimeoutMs,
     holdUpgrade,
+    countPauses,
   };
   const history = { ...usualHistoryLimits, maxBytes: config.historyBytes ?? usualHistoryLimits.maxBytes };
   return { replica, name, version, genesis, roster, labels: config.labels, boot, lastBoot, gossip, autoApprove, storeCheckMs, history };

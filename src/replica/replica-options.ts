@@ -79,6 +79,8 @@ export interface ReplicaOptions extends QueueLimits {
   readonly guard?: Guard | undefined;
   /** Blocks the end of an upgrade: the cluster's state version doesn't rise while this is set. */
   readonly holdUpgrade?: boolean | undefined;
+  /** As leader, this node lets a pause of the whole cluster count towards the timeouts of attempts. */
+  readonly countPauses?: boolean | undefined;
   /** The newest state version that this node says it knows. The simulator's earlier releases have a lower one. */
   readonly knownVersion?: number | undefined;
   /** Time between two state audits; a day by default. */

@@ -13,6 +13,7 @@ import { spawnTasks } from './commands/spawn-tasks.ts';
 import { steerBatch } from './commands/steer-batch.ts';
 import { submitRows } from './commands/submit-rows.ts';
 import { waitTask } from './commands/wait-task.ts';
+import { extendAttempts } from './commands/extend-attempts.ts';
 import { wakeAgent } from './commands/wake-agent.ts';
 import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
@@ -175,6 +176,7 @@ const types = [
   deleteSchedule,
   pauseSchedule,
   wakeAgent,
+  extendAttempts,
   fireSchedule,
   sendMessage,
   readMessages,

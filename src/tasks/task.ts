@@ -105,6 +105,8 @@ export interface TaskExtras extends TaskOptions {
   readonly otherUsage?: Amounts | undefined;
   /** The `createdIndex` that a row had before it first returned from the history. */
   readonly firstIndex?: LogIndex | undefined;
+  /** When its attempt times out, if a pause of the cluster has extended it. A later attempt always times out later. */
+  readonly extendedTs?: number | undefined;
   /** The uploads of its running attempt, oldest first. */
   readonly files?: readonly AttemptFile[] | undefined;
   /** How often an agent was lost while it ran the task. */
@@ -288,7 +290,8 @@ export const withError = ({ extras }: Task, error: string | undefined, stack?: s
 });
 
 /** When the attempt of a held task times out; Infinity if it never does. */
-export const timeoutTsOf = ({ assignedTs = Infinity, extras }: Task): number => assignedTs + (extras?.attemptTimeoutMs ?? Infinity);
+export const timeoutTsOf = ({ assignedTs = Infinity, extras }: Task): number =>
+  Math.max(assignedTs + (extras?.attemptTimeoutMs ?? Infinity), extras?.extendedTs ?? 0);
 
 /** The duration of the attempt with which the task has ended. */
 export const durationMsOf = ({ assignedTs, endedTs }: Task): number | undefined =>

@@ -119,6 +119,7 @@ const ops: readonly Step['op'][] = [
   'Schedule',
   'Schedule',
   'ExpireLeases',
+  'ExtendAttempts',
   'ExpireKeys',
   'RequeueTasks',
   'ReceiveTasks',
@@ -467,6 +468,8 @@ function commandOf(step: Step, state: ClusterState): Command {
     }
     case 'ExpireLeases':
       return { op: step.op, leases: [{ task, fence }] };
+    case 'ExtendAttempts':
+      return { op: step.op, attempts: [{ task, fence }], pausedMs: 5000 };
     case 'RequeueTasks':
       return { op: step.op, tasks: [{ task, fence, wasSent: step.bit }] };
     case 'ReceiveTasks':
@@ -483,7 +486,15 @@ function commandOf(step: Step, state: ClusterState): Command {
   }
 }
 
-const leaders: readonly Command['op'][] = ['AssignTasks', 'ExpireLeases', 'AgentsDown', 'NameHeirs', 'Tick', 'OpenSession'];
+const leaders: readonly Command['op'][] = [
+  'AssignTasks',
+  'ExpireLeases',
+  'ExtendAttempts',
+  'AgentsDown',
+  'NameHeirs',
+  'Tick',
+  'OpenSession',
+];
 
 interface LogEntry {
   readonly index: number;

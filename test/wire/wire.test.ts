@@ -188,6 +188,7 @@ const commands: readonly Command[] = [
   { op: 'CancelAck', task, fence: 1 },
   { op: 'ReceiveTasks', tasks: [{ task, fence: 1 }] },
   { op: 'AssignTasks', assignments: [{ task, agent, generation: 3 }] },
+  { op: 'ExtendAttempts', attempts: [{ task, fence: 1 }], pausedMs: 45_000 },
   { op: 'ExpireLeases', leases: [{ task, fence: 1 }] },
   { op: 'AgentsDown', agents: [{ agent, generation: 3 }] },
   { op: 'Tick' },

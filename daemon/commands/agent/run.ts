@@ -11,6 +11,7 @@ import { type PresetName, presetNames, presets } from '../../../src/executor/dri
 import { presetUnits } from '../../../src/executor/drivers/run-cost.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { type Format, formats, resultKinds, type ResultRules } from '../../../src/executor/execution/result.ts';
+import { thisMachine } from '../../../src/executor/process/machine.ts';
 import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { amount } from '../../cli/amounts.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
@@ -159,8 +160,9 @@ export function addRun(agent: Command, context: Context): void {
 }
 
 /** With `--worktree` it outlasts a restart, so that a task comes back to its files. */
-function defaultIdOf({ preset, worktree, account, capabilities, types, queues, swarms }: RunFlags): string | undefined {
-  const stem = `${preset ?? 'exec'}-${hostname().replaceAll(/\..*|[^\w-]/g, '')}`;
+function defaultIdOf({ preset, worktree, account, capabilities, types, queues, swarms }: RunFlags, env: Environment): string | undefined {
+  const host = worktree === true ? thisMachine(env).name : hostname();
+  const stem = `${preset ?? 'exec'}-${host.replaceAll(/\..*|[^\w-]/g, '')}`;
   if (worktree !== true) return preset && `${stem}-${process.pid}`;
   const folder = process.cwd();
   // Two clones often have the same name, and one clone may serve two accounts or kinds of tasks.
@@ -176,7 +178,7 @@ function defaultIdOf({ preset, worktree, account, capabilities, types, queues, s
 async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
   const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs, allowSpawn: maySpawn = false } = flags;
   const worktree = changeOptionsOf(flags);
-  const { id = defaultIdOf(flags) } = flags;
+  const { id = defaultIdOf(flags, context.env) } = flags;
   if (id === undefined) throw usageError('the agent has no id', 'set --id');
   // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
   const { settings, printer } = openSession(command, context);

@@ -1,7 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type AgentRegistration, createClient, createWorker, QuorateError, type TaskHandler } from '../../../src/client/index.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
+import { afterAwake } from '../../../src/core/awake-timer.ts';
 import type { Environment } from '../../../src/core/environment.ts';
+import { backgroundTime } from '../../../src/core/system-time.ts';
 import { checkVoting } from '../../../src/executor/change/approval.ts';
 import { checkStateVersion } from '../../../src/executor/change/changes.ts';
 import type { ChangeOptions } from '../../../src/executor/change/options.ts';
@@ -10,6 +12,7 @@ import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
 import type { ResultRules } from '../../../src/executor/execution/result.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
 import { createExecutor } from '../../../src/executor/executor.ts';
+import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
 import { SetupError } from '../../../src/executor/setup-error.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
@@ -78,14 +81,14 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   try {
     if (driver !== undefined) {
       const executor = await createExecutor({ client, driver, folder: process.cwd(), worktree, rules, maySpawn, env, stop, hurry, log });
-      const handler = watched(executor, refused, { stop, hurry, log });
+      const handler = watched(keepingAwake(executor, env), refused, { stop, hurry, log });
       for (const type of types) worker.onTask(type, handler);
     }
     if (!(await hasStarted(start, stop, log))) return;
     log(`agent ${agent.id} registered, generation ${worker.generation}`);
     const end = anySignal(stop, refused.signal);
     if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
-    setTimeout(() => client.close(), graceMs + leaveMs).unref();
+    afterAwake(backgroundTime, graceMs + leaveMs, () => client.close());
     await worker.drain({ deadlineMs: graceMs, signal: hurry });
     if (hurry.aborted) throw interrupted();
     if (!stop.aborted) refused.signal.throwIfAborted();

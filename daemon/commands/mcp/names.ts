@@ -1,5 +1,6 @@
 import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { stillRuns } from '../../../src/executor/process/process-list.ts';
 import type { McpIdentity } from '../../../src/mcp/tool.ts';
 import { nameFrom } from '../../../src/mcp/tools/agents.ts';
 
@@ -85,11 +86,7 @@ function claimInFolder(base: string): string {
 
 function isInUse(name: string): boolean {
   const pid = userOf(name);
-  try {
-    return pid > 0 && pid !== process.pid && process.kill(pid, 0);
-  } catch {
-    return false;
-  }
+  return pid !== process.pid && stillRuns({ pid }, pidFile(name));
 }
 
 function save(path: string, line: string, flag: 'a' | 'w'): void {

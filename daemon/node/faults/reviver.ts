@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { holdsFiles } from '../../../src/executor/process/process-list.ts';
 import { checkFree } from '../addresses.ts';
-import { holdsFiles } from '../processes.ts';
 import type { Revival } from './process-faults.ts';
 
 // A process that a node starts before it kills itself. It holds the connection of the fault's request, and starts the

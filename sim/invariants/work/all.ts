@@ -89,7 +89,7 @@ export class WorkIsInOrder implements Invariant {
   take(command: Command, effects: readonly StateEvent[], state: ClusterState, isStateAhead = false): void {
     const book = this.#book;
     evaluated(this.name);
-    this.#check('onCommand', (each) => each.onCommand?.(book, command, effects));
+    this.#check('onCommand', (each) => each.onCommand?.(book, command, effects, state.ts));
     book.onCommand(command, state);
     for (const event of effects) {
       this.#check('onEvent', (each) => each.onEvent?.(book, event, command));

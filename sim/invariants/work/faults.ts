@@ -47,8 +47,14 @@ export function timeoutsHold(): WorkInvariant {
   let isIdleTick = false;
   return {
     name: 'timeouts-hold',
-    onCommand(_book, { op }, effects) {
-      isIdleTick = op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+    onCommand({ tasks }, command, effects, ts) {
+      isIdleTick = command.op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+      if (command.op !== 'ExtendAttempts') return undefined;
+      for (const { task: id, fence } of command.attempts) {
+        const task = tasks.get(id);
+        if (task?.last.fence === fence)
+          endTs.set(task, ts + Math.min(leftMs(task, ts) + command.pausedMs, task.terms.attemptTimeoutMs ?? Infinity));
+      }
       return undefined;
     },
     onStart: (_book, { task, ts }) => void endTs.set(task, ts + (task.terms.attemptTimeoutMs ?? Infinity)),

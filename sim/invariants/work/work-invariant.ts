@@ -13,7 +13,7 @@ export interface Start {
 export interface WorkInvariant {
   readonly name: string;
   /** An accepted command; the book doesn't have it yet. */
-  onCommand?(book: Book, command: Command, effects: readonly StateEvent[]): string | undefined;
+  onCommand?(book: Book, command: Command, effects: readonly StateEvent[], ts: number): string | undefined;
   /** An event; the book has all earlier ones. */
   onEvent?(book: Book, event: StateEvent, command: Command): string | undefined;
   /** An assignment; the book doesn't have it yet. */

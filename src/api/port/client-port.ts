@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { Socket } from 'node:net';
@@ -6,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { addToCount } from '../../core/counts.ts';
 import { maxHostLength } from './access.ts';
+import { openFilesLimit } from './open-files.ts';
 import { cutOff, type PieceLimits, Pieces } from './pieces.ts';
 import { problem, rawProblem, type Problem } from '../problem.ts';
 import { sourceOf } from './source.ts';
@@ -55,24 +55,13 @@ const maxConnections = 16_384;
 export const backlog = 4096;
 /** Share of the connections that one address may have. */
 const maxAddressShare = 15 / 16;
-/** Assumed limit on open files if it can't be read; common defaults aren't lower. */
-const usualFiles = 1024;
 /** Files reserved for links to peers, snapshots, logs, keys and short-lived files. */
 const reservedFiles = 128;
 
-/** Number of connections that leaves the process enough files. `limits` is the text of Linux's `/proc/self/limits`. */
-export function connectionsWithin(limits: string): number {
-  const files = Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? usualFiles);
+/** Number of connections that leaves the process enough files. */
+export function connectionsWithin(files: number): number {
   // LevelDB keeps at most a fifth of them open (`MaxOpenFiles` of its env_posix.cc).
   return Math.min(maxConnections, Math.max(16, Math.floor(0.8 * files) - reservedFiles));
-}
-
-function processLimits(): string {
-  try {
-    return readFileSync('/proc/self/limits', 'utf8');
-  } catch {
-    return '';
-  }
 }
 
 /** The current or last response of each connection. */
@@ -153,7 +142,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     handshakeMs,
     silenceMs,
     checkMs,
-    connections = connectionsWithin(processLimits()),
+    connections = connectionsWithin(openFilesLimit()),
     ...rest
   } = { ...defaults, ...limits };
   const options = {

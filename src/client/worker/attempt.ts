@@ -1,3 +1,4 @@
+import { minPauseMs } from '../../core/awake-timer.ts';
 import type { WaitRequest } from '../calls/steps.ts';
 import type { ClaimedTask } from '../types.ts';
 import type { HandlerOutcome } from './outcome.ts';
@@ -60,7 +61,8 @@ export type AttemptEvent =
   | { readonly is: 'steps-ended' }
   /** The cluster has accepted or refused the report, or the reporter's retries have run out. */
   | { readonly is: 'reported' }
-  | { readonly is: 'tick' }
+  /** `lateMs`: for how long the process has stood still before this tick. */
+  | { readonly is: 'tick'; readonly lateMs?: number }
   /** The cluster or the worker has decided. */
   | { readonly is: 'stop'; readonly reason: StopReason }
   /** By the worker's clock, the cluster may soon give the task to another agent. */
@@ -126,6 +128,8 @@ export class Attempt {
   /** The place of its report in the `SendWindow`. */
   readonly upload = newUpload();
   #phase: AttemptPhase = { is: 'received' };
+  /** The pauses of the process. The timeout doesn't count them; a cluster that was awake ends the attempt itself. */
+  #sleptMs = 0;
 
   constructor(task: ClaimedTask, run: HeldRun) {
     this.task = task;
@@ -148,6 +152,7 @@ export class Attempt {
 
   step(event: AttemptEvent, nowMs: number): Actions {
     const phase = this.#phase;
+    if (event.is === 'tick' && event.lateMs !== undefined && event.lateMs >= minPauseMs) this.#sleptMs += event.lateMs;
     switch (phase.is) {
       case 'received':
         return event.is === 'receipt-answered' ? this.#become({ is: 'waiting', sinceMs: nowMs }) : this.#stepUntouched(event);
@@ -215,7 +220,7 @@ export class Attempt {
 
   #isTimedOut(atMs: number): boolean {
     const { attemptTimeoutMs } = this.task;
-    return attemptTimeoutMs !== undefined && atMs >= this.run.arrivedMs + attemptTimeoutMs;
+    return attemptTimeoutMs !== undefined && atMs >= this.run.arrivedMs + this.#sleptMs + attemptTimeoutMs;
   }
 
   /** Whether a handler has to give up its slot. Otherwise one that hangs could stop a whole list. */

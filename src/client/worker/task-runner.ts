@@ -322,7 +322,7 @@ export class TaskRunner {
     const waiting = [...this.#line].filter(({ phase }) => phase.is === 'waiting');
     for (const attempt of new Set([...this.#runs.attempts((run) => !this.#canSkipTick(run, nowMs)), ...this.#slots.keys(), ...waiting])) {
       this.#leases.tick(attempt, nowMs, lateMs);
-      this.#step(attempt, { is: 'tick' }, nowMs);
+      this.#step(attempt, { is: 'tick', lateMs }, nowMs);
       this.#reporter.tick(attempt, nowMs);
       if (!client.isCutOffFrom(attempt.task.taskId)) continue;
       // Its cell doesn't answer. It must take up neither a slot nor the link, which the other cells could use.

@@ -1,3 +1,4 @@
+import { afterAwake } from '../../core/awake-timer.ts';
 import { anySignal } from '../../core/any-signal.ts';
 import { cellsFrom } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
@@ -186,19 +187,18 @@ export class Worker {
   async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
     checkLimits({ signal, timeoutMs: deadlineMs }, 'deadlineMs');
     const runner = this.#runner;
-    const inMs = (ms: number): number => this.#client.surroundings.now() + ms;
     const isIdle = (): boolean => !this.#claimer.isActive && runner.size === 0 && runner.busy === 0;
-    const endMs = inMs(deadlineMs);
+    const endMs = this.#client.surroundings.now() + deadlineMs;
     if (this.#state !== 'ended') this.#state = 'draining';
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
     await Promise.all(this.#registrations.map((each) => each.drain()));
     this.#stopClaiming();
     runner.giveBack();
-    await this.#until(isIdle, endMs, signal);
+    await this.#until(isIdle, endMs - this.#client.surroundings.now(), signal);
     runner.releaseAll();
-    await this.#until(isIdle, inMs(graceMs));
+    await this.#until(isIdle, graceMs);
     runner.endGrace();
-    await this.#until(() => runner.size === 0, inMs(releaseMs));
+    await this.#until(() => runner.size === 0, releaseMs);
     this.#end();
     await Promise.all(this.#registrations.map((each) => each.deregister()));
   }
@@ -259,8 +259,12 @@ export class Worker {
   };
 
   /** Waits for the condition, but not beyond `endMs`, the signal or the worker's end. */
-  async #until(isMet: () => boolean, endMs: number, signal?: AbortSignal): Promise<void> {
-    const leftMs = (): number => (signal?.aborted === true || this.#state === 'ended' ? 0 : endMs - this.#client.surroundings.now());
-    while (!isMet() && leftMs() > 0) await this.#changes.wait(leftMs(), signal);
+  async #until(isMet: () => boolean, withinMs: number, signal?: AbortSignal): Promise<void> {
+    if (withinMs <= 0 || isMet()) return;
+    const late = new AbortController();
+    const cancel = afterAwake(this.#client.surroundings, withinMs, () => late.abort());
+    const end = signal ? anySignal(signal, late.signal) : late.signal;
+    while (!isMet() && !end.aborted && this.#state !== 'ended') await this.#changes.wait(Infinity, end);
+    cancel();
   }
 }

@@ -29,7 +29,7 @@ export const flagCommandsIn =
       tail = `${tail}${text}`.slice(-4 * tailBytes);
     };
     const streams = { stdin: '', onStdout: onText, onStderr: onText };
-    const ended = await runBounded({
+    const { ended } = await runBounded({
       command,
       cwd,
       env: { ...execution.env, ...env },

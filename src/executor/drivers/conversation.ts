@@ -1,10 +1,10 @@
-import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../client/index.ts';
 import { isName, namePattern } from '../../core/ids.ts';
 import type { Execution } from '../execution/execution.ts';
+import { isSameMachine, type MachineIdentity } from '../process/machine.ts';
 import type { Turn } from './driver.ts';
 import { budgetError, type PresetChoice, PresetRun, type PresetRunParts } from './preset-run.ts';
 import { presets } from './presets.ts';
@@ -17,6 +17,7 @@ const sessionSchema = z.object({
   id: z.string().regex(namePattern),
   tool: z.string(),
   machine: z.string(),
+  machineId: z.string().optional(),
   folder: z.string(),
   round: z.number(),
   /**
@@ -37,6 +38,7 @@ const begunEarlier = 'An earlier session began this task. This folder may have s
 export interface ConversationParts extends Pick<PresetRunParts, 'env' | 'reserves' | 'timers'> {
   /** The sessions that the user's own arguments continue from task to task. */
   readonly usersSessions: Map<string, Counted>;
+  readonly machine: MachineIdentity;
   readonly runCommand: typeof runTaskCommand;
 }
 
@@ -89,9 +91,9 @@ export class Conversation {
     return await this.#follow(this.#runFor({ ...turn, earlierWork: turn.earlierWork ?? begunEarlier }), turn);
   }
 
-  #obstacleTo({ tool, machine, folder, stage }: Session, { workspace }: Turn): string | undefined {
+  #obstacleTo({ tool, machine, machineId, folder, stage }: Session, { workspace }: Turn): string | undefined {
     if (tool !== this.#choice.name) return `belongs to ${tool}`;
-    if (machine !== hostname()) return `is on the machine ${machine}`;
+    if (!isSameMachine({ id: machineId, name: machine }, this.#parts.machine)) return `is on another machine, ${machine}`;
     if (folder !== workspace.folder) return `belongs to the folder ${folder}`;
     return stage === 'abandoned' ? 'has failed' : undefined;
   }
@@ -106,7 +108,7 @@ export class Conversation {
     const paragraphs = stage === 'opened' ? [promptOf(this.#execution.task), earlierWork, request] : [request ?? goOn];
     const { env, timers, usersSessions } = this.#parts;
     const run: PresetRun = new PresetRun(this.#choice, this.#execution, {
-      env,
+      env: { ...env, ...workspace.env },
       timers,
       spent,
       folder: workspace.folder,
@@ -134,11 +136,21 @@ export class Conversation {
 
   #onProgress({ session: id, cost, hasBegun, hasAnswered }: PresetRun, { round, workspace }: Turn, stageAtStart: Session['stage']): void {
     const [{ checkpoint }, { folder }] = [this.#execution, workspace];
+    const { name: machine, id: machineId } = this.#parts.machine;
     const stage = stageAtStart === 'opened' && hasBegun ? 'begun' : stageAtStart;
     const session =
       id === undefined || !isName(id) || this.#isUsersSession
         ? this.#session
-        : { id, tool: this.#choice.name, machine: hostname(), folder, round, stage, counted: cost.counted };
+        : {
+            id,
+            tool: this.#choice.name,
+            machine,
+            ...(machineId !== undefined && { machineId }),
+            folder,
+            round,
+            stage,
+            counted: cost.counted,
+          };
     const { spent } = cost;
     if (isDeepStrictEqual([session, spent], [this.#session, this.#spent])) return;
     // If the task's budget is used up, a save ends the attempt. That must not cost an answer which is paid for.

@@ -3,8 +3,9 @@ import { delimiter, join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import type { QuorateClient, Usage } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
-import { systemTimers } from '../../core/system-time.ts';
 import type { Execution } from '../execution/execution.ts';
+import { thisMachine } from '../process/machine.ts';
+import { timeLimits } from '../process/time-limits.ts';
 import { Conversation } from './conversation.ts';
 import type { Driver } from './driver.ts';
 import type { PresetChoice } from './preset-run.ts';
@@ -22,7 +23,14 @@ export function presetDriver(choice: PresetChoice): Driver {
       logOnce('reserves', `queue ${queue} can't be read, so only what ${choice.name} reports counts for budgets: ${messageOf(error)}`);
       return {};
     });
-    return new Conversation(choice, execution, { env, reserves, usersSessions, timers: systemTimers, runCommand: runTaskCommand });
+    return new Conversation(choice, execution, {
+      env,
+      reserves,
+      usersSessions,
+      machine: thisMachine(env),
+      timers: timeLimits,
+      runCommand: runTaskCommand,
+    });
   };
   return {
     async takeTurn(execution, turn) {

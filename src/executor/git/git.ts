@@ -58,7 +58,7 @@ export class Git {
   async printed(args: readonly string[], stdin = ''): Promise<Printed> {
     const command = ['git', ...settings, ...args];
     // A cache of credentials or a shared connection of ssh is meant to stay.
-    const ended = await runBounded({ command, stdin, env: this.#env, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
+    const { ended } = await runBounded({ command, stdin, env: this.#env, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
     if (ended?.exit === 0) return ended.stdout;
     const why = ended === undefined ? 'it has timed out' : ended.stderr.bytes.toString().trim() || `exit ${ended.exit}`;
     throw new GitError(`git ${args[0]}: ${why}`, ended?.exit);

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { jsonIn } from '../../core/parse-json.ts';
 import { readIfThere } from '../../storage/files.ts';
 import { ProcessFamily } from '../process/process-family.ts';
-import { listProcesses, startOf } from '../process/process-list.ts';
+import { listProcesses, startOf, stillRuns } from '../process/process-list.ts';
 
 const processSchema = z.object({ pid: z.int().min(1), start: z.string().optional() });
 const lockSchema = z.object({
@@ -20,8 +20,6 @@ type LockFile = z.infer<typeof lockSchema>;
 
 /** One assignment. `task` tells apart tasks with the same id. */
 export type LockHolder = Pick<LockFile, 'task' | 'fence'>;
-
-const isRunning = ({ pid, start }: LockFile['worker']): boolean => start !== undefined && startOf(pid) === start;
 
 /**
  * The right to write in one worktree, among the workers of a machine. Each writes its own file before it reads the
@@ -47,7 +45,7 @@ export class WorktreeLock {
       const folder = join(this.#locks, name);
       const other = lockSchema.safeParse(jsonIn((await readIfThere(fileIn(folder))) ?? '')).data;
       if (other === undefined || folder === this.scratch) continue;
-      if (isRunning(other.worker) && !(other.task === this.#own.task && other.fence < this.#own.fence)) {
+      if (stillRuns(other.worker, fileIn(folder)) && !(other.task === this.#own.task && other.fence < this.#own.fence)) {
         await this.release();
         return false;
       }
@@ -84,7 +82,8 @@ const fileIn = (folder: string): string => join(folder, 'lock.json');
 /** Once the leader has ended, its pid may be a stranger's. Then only the mark shows its descendants. */
 async function kill({ command }: LockFile): Promise<void> {
   if (command === undefined) return;
-  const { pid, mark } = command;
-  const leader = isRunning(command) ? pid : (await listProcesses())?.find((each) => each.residentLimitKiB === mark)?.session;
+  const { pid, start, mark } = command;
+  const leader =
+    start !== undefined && startOf(pid) === start ? pid : (await listProcesses())?.find((each) => each.residentLimitKiB === mark)?.session;
   if (leader !== undefined) await new ProcessFamily(leader, mark).kill();
 }

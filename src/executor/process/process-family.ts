@@ -1,5 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
+import { afterAwake } from '../../core/awake-timer.ts';
+import { backgroundTime } from '../../core/system-time.ts';
 import { listProcesses } from './process-list.ts';
 
 /** Time that processes have to end after each signal. */
@@ -55,8 +57,10 @@ export class ProcessFamily {
   }
 
   async #repeat(signal: 'SIGKILL' | 0): Promise<void> {
-    const endMs = performance.now() + patienceMs;
-    while ((await this.#signal(signal)) && performance.now() < endMs) await pause(lookMs);
+    const late = new AbortController();
+    const cancel = afterAwake(backgroundTime, patienceMs, () => late.abort());
+    while ((await this.#signal(signal)) && !late.signal.aborted) await pause(lookMs);
+    cancel();
   }
 
   /** False if no process got it. */

@@ -1,6 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { uptime } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+
+// All that Quorate knows about other processes. It comes from `/proc` if there is one, and otherwise from `ps`.
 
 /** A process that has not ended. */
 export interface ListedProcess {
@@ -14,16 +17,23 @@ export interface ListedProcess {
 }
 
 /** Empty if the process has ended meanwhile. */
-function procFile(pid: string, name: string): string {
+function procFile(pid: number | string, name: string): string {
   try {
-    return readFileSync(`/proc/${pid}/${name}`, 'latin1');
+    return readFileSync(`/proc/${pid}/${name}`, 'utf8');
   } catch {
     return '';
   }
 }
 
+/** The `/proc` of another PID namespace has other numbers, and would mislead `ps` too. */
+function source(): 'proc' | 'ps' | 'none' {
+  const own = procFile('self', 'stat');
+  if (own === '') return 'ps';
+  return own.startsWith(`${process.pid} `) ? 'proc' : 'none';
+}
+
 /** The fields of proc_pid_stat(5) from the state to the start time. Undefined if the process has ended. */
-function liveFieldsOf(pid: string): readonly string[] | undefined {
+function liveFieldsOf(pid: number | string): readonly string[] | undefined {
   const stat = procFile(pid, 'stat');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 20);
   return stat === '' || fields[0] === 'Z' || fields[0] === 'X' ? undefined : fields;
@@ -58,16 +68,77 @@ export const listProcesses = (): Promise<readonly ListedProcess[] | undefined> =
   (nextReading ??= nextTurn()
     .then(() => {
       nextReading = undefined;
-      if (process.platform !== 'linux') return listByPs();
-      // The `/proc` of another PID namespace has other numbers.
-      return procFile('self', 'stat').startsWith(`${process.pid} `) ? listByProc() : undefined;
+      return { proc: listByProc, ps: listByPs, none: () => undefined }[source()]();
     })
     .catch(() => undefined));
 
-/** A text that tells a process from all others that had its pid. Undefined if it has ended. */
-export function startOf(pid: number): string | undefined {
-  if (process.platform !== 'linux')
-    return spawnSync('ps', ['-o', 'lstart=', '-p', `${pid}`], { encoding: 'latin1', env: { TZ: 'UTC' } }).stdout.trim() || undefined;
-  const fields = liveFieldsOf(`${pid}`);
-  return fields && `${procFile('sys', 'kernel/random/boot_id').trim()} ${fields[19]}`;
+/** Facts about a process that has not ended. All are missing on a system with neither `/proc` nor `ps`. */
+export interface ProcessFacts {
+  /** A text that tells the process from all others that had its pid. */
+  readonly start?: string;
+  /** Its arguments, each followed by a space. Empty while the process dies. */
+  readonly commandLine?: string;
+  /** It is stopped, as by SIGSTOP. */
+  readonly isFrozen?: boolean;
+  /** It has a terminal, which another job is using. */
+  readonly isInBackground?: boolean;
 }
+
+/** Undefined if the process has ended. */
+export const factsOf = (pid: number): ProcessFacts | undefined =>
+  pid > 0 ? { proc: factsByProc, ps: factsByPs, none: factsBySignal }[source()](pid) : undefined;
+
+function factsByProc(pid: number): ProcessFacts | undefined {
+  const fields = liveFieldsOf(pid);
+  if (fields === undefined) return undefined;
+  const [state, , group, , , foreground] = fields;
+  return {
+    start: `${procFile('sys', 'kernel/random/boot_id').trim()} ${fields[19]}`,
+    commandLine: procFile(pid, 'cmdline').replaceAll('\0', ' '),
+    isFrozen: state === 'T',
+    isInBackground: foreground !== '-1' && group !== foreground,
+  };
+}
+
+export function factsByPs(pid: number): ProcessFacts | undefined {
+  const columns = ['stat', 'pgid', 'tpgid', 'lstart', 'args'].flatMap((name) => ['-o', `${name}=`]);
+  // The start must read the same in every language and time zone. Without UTF-8, `ps` escapes the letters of a path.
+  const env = { PATH: process.env['PATH'], TZ: 'UTC', LC_CTYPE: process.platform === 'darwin' ? 'UTF-8' : 'C.UTF-8' };
+  const { stdout, status } = spawnSync('ps', ['-ww', ...columns, '-p', `${pid}`], { encoding: 'utf8', env });
+  const [, state, group, foreground, start, args] = /^ *(\S)\S* +(\d+) +(-?\d+) +(.+? \d{4}) +(.*)/.exec(status === 0 ? stdout : '') ?? [];
+  if (start === undefined) return factsBySignal(pid);
+  if (state === 'Z') return undefined;
+  // Of a dying process, `ps` prints the name in brackets.
+  const commandLine = /^[[(].*[\])]$/.test(args ?? '') ? '' : `${args} `;
+  return { start, commandLine, isFrozen: state === 'T', isInBackground: Number(foreground) > 0 && group !== foreground };
+}
+
+function factsBySignal(pid: number): ProcessFacts | undefined {
+  try {
+    process.kill(pid, 0);
+    return {};
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined if the process has ended, or if the system doesn't tell. */
+export const startOf = (pid: number): string | undefined => factsOf(pid)?.start;
+
+/** After a reboot, the pids in an older file are those of strangers. */
+export const isOfThisBoot = (file: string): boolean =>
+  (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0) > Date.now() - 1000 * uptime();
+
+/** Whether the process that a file names still runs. If its start is unknown, any process with its pid counts. */
+export function stillRuns({ pid, start }: { readonly pid: number; readonly start?: string | undefined }, file: string): boolean {
+  const facts = factsOf(pid);
+  if (facts === undefined) return false;
+  return start === undefined || facts.start === undefined ? isOfThisBoot(file) : facts.start === start;
+}
+
+/**
+ * Whether a process may still hold ports and the lock of its store. On Linux, any thread of a dying process can be the
+ * one that closes its files. That may take long, while the process is a zombie.
+ */
+export const holdsFiles = (pid: number): boolean =>
+  factsOf(pid) !== undefined || (source() === 'proc' && Number(/^Threads:\s*(\d+)/m.exec(procFile(pid, 'status'))?.[1]) > 1);

@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import type { Environment } from '../../core/environment.ts';
 import { newMark, ProcessFamily, withMark } from './process-family.ts';
+import { timeLimits } from './time-limits.ts';
 import { Watchdog } from './watchdog.ts';
 
 export interface SubprocessOptions {
@@ -77,12 +78,12 @@ export class Subprocess {
     let isCut = false;
     child.once('exit', () => {
       // A process that the command left in the background may keep the output open without end.
-      const cut = setTimeout(() => {
+      const cancel = timeLimits.after(cutMs, () => {
         isCut = true;
         child.stdout?.destroy();
         child.stderr?.destroy();
-      }, cutMs);
-      child.once('close', () => clearTimeout(cut));
+      });
+      child.once('close', cancel);
     });
     return await new Promise((resolve, reject) => {
       child.once('error', reject);

@@ -219,7 +219,7 @@ export class Metrics {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1e6;
     });
-    this.#gauge('process_resident_memory_bytes', 'Resident memory of this process', () => process.memoryUsage.rss());
+    this.#gauge('process_resident_memory_bytes', 'Resident memory of this process', residentBytes);
     // After a long pause a leader is replaced, and any node may take others for dead.
     this.#gauge('quorate_longest_pause_seconds', 'Longest pause of the event loop since the last scrape', () => {
       const ms = this.#longestPauseMs;
@@ -307,6 +307,15 @@ export class Metrics {
 
   async text(): Promise<string> {
     return (await this.#registry.metrics()) + this.#texts.map((text) => text()).join('');
+  }
+}
+
+/** On Linux without `/proc`, only the highest value so far is known. */
+function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 1024 * process.resourceUsage().maxRSS;
   }
 }
 

@@ -12,6 +12,7 @@ import { Heirs } from './heirs.ts';
 import { heartbeatSign, type Liveness } from './liveness.ts';
 import { Matcher } from './matcher.ts';
 import { ordersFor, refusalOfAgent } from './orders.ts';
+import { PauseWatch } from './pause-watch.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
 import { beatReply } from './pulse.ts';
 import { SilentAgents } from './silent-agents.ts';
@@ -21,6 +22,7 @@ export interface DispatchParts extends LeaseParts {
   readonly liveness: Liveness;
   readonly links: LeaseParts['links'] & Pick<Links, 'isReachable'>;
   readonly memory: SchedulerMemory;
+  readonly countPauses?: boolean | undefined;
 }
 
 /**
@@ -37,6 +39,7 @@ export class Dispatch {
   readonly #matcher: Matcher;
   readonly #silent: SilentAgents;
   readonly #leases: TaskLeases;
+  readonly #pauses: PauseWatch | undefined;
   /** Index of the `Tick` that is in flight. One at a time is enough, because it handles whatever is due. */
   #tickAt: LogIndex | undefined;
 
@@ -46,6 +49,7 @@ export class Dispatch {
     this.#matcher = new Matcher(parts.links, parts.memory);
     this.#silent = new SilentAgents(parts.liveness, this.#heirs);
     this.#leases = new TaskLeases(parts, this.#silent.accused, this.#matcher);
+    this.#pauses = parts.countPauses === true ? undefined : new PauseWatch();
   }
 
   get sizes(): Sizes {
@@ -94,6 +98,7 @@ export class Dispatch {
 
   /** Matches claims with tasks. */
   schedule(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    this.#pauses?.look(state, ts, propose);
     // The end of a task may have thousands of successors to reach.
     if (state.tasks.graph.due !== undefined) this.#tickAt ??= propose({ op: 'Tick' });
     this.#matcher.match(state, ts, nowMs, propose);
@@ -118,6 +123,7 @@ export class Dispatch {
    * per heartbeat interval.
    */
   patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    this.#pauses?.look(state, ts, propose);
     if (!this.#silent.patrol(state, nowMs, propose)) return;
     this.#leases.patrol(state, ts, nowMs, propose);
     const dueTs = state.nextDueTs();

@@ -206,6 +206,7 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
       extras.resets ?? null,
       extras.otherUsage === undefined ? null : [...extras.otherUsage],
       extras.firstIndex ?? null,
+      extras.extendedTs ?? null,
     ]),
   ];
 }
@@ -238,6 +239,7 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   resets: fields.maybe(asNumber),
   otherUsage: fields.maybe(asAmounts),
   firstIndex: fields.maybe(asNumber),
+  extendedTs: fields.maybe(asNumber),
 });
 
 /** Null for a task without steps, parent, charges or runners. */

@@ -352,10 +352,7 @@ describe('api: clients that misbehave', () => {
   });
 
   it('leaves the process files for its store and peers', () => {
-    const within = (files: string): number => connectionsWithin(`Limit\nMax open files            ${files}      20000     files\n`);
-
-    expect(['100', '300', '1024', '4096', '1048576'].map(within)).to.deep.equal([16, 112, 691, 3148, 16_384]);
-    expect(connectionsWithin('')).to.equal(691);
+    expect([100, 300, 1024, 4096, Infinity].map(connectionsWithin)).to.deep.equal([16, 112, 691, 3148, 16_384]);
   });
 
   it('lets an answer out before it closes', async () => {

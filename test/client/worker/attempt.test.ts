@@ -18,6 +18,14 @@ const step = (attempt: Attempt, event: AttemptEvent, nowMs = 0): string[] =>
   attempt.step(event, nowMs).map((action) => (action.is === 'report' ? `report ${action.report.is}` : action.is));
 
 describe('client: an attempt', () => {
+  it("doesn't count a pause of its process towards its timeout", () => {
+    const attempt = attemptIn('running', 5000);
+
+    expect([step(attempt, { is: 'tick', lateMs: 45_000 }, 46_000), step(attempt, tick, 49_999), step(attempt, tick, 50_000)]).to.deep.equal(
+      [[], [], ['abort-handler']],
+    );
+  });
+
   it('calls its handler, and frees the slot before the result is confirmed', () => {
     const attempt = attemptIn('received');
 

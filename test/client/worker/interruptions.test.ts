@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { createWorker } from '../../../src/client/worker/worker.ts';
+import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { MemoryCluster } from '../memory-cluster.ts';
 
@@ -17,7 +17,7 @@ describe('client: a worker that is interrupted for longer than a lease', () => {
   const aborted = () => signals.map((signal) => signal.aborted);
 
   /** A task with one attempt, whose handler has 4 s left. */
-  async function begin(leaseMs = 10_000): Promise<void> {
+  async function begin(leaseMs = 10_000): Promise<Worker> {
     cluster = new MemoryCluster();
     client = cluster.client();
     [signals, errors] = [[], []];
@@ -26,6 +26,7 @@ describe('client: a worker that is interrupted for longer than a lease', () => {
     await cluster.outcome(worker.start());
     await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', maxAttempts: 1, leaseMs }));
     await cluster.run(1000);
+    return worker;
   }
 
   function pauseProcess(ms: number): void {
@@ -44,6 +45,16 @@ describe('client: a worker that is interrupted for longer than a lease', () => {
 
       expect([task()?.state, aborted(), errors]).to.deep.equal(['succeeded', [false], []]);
     });
+
+  it("doesn't count a pause towards the deadline of its drain", async () => {
+    const drained = (await begin()).drain({ deadlineMs: 10_000 });
+    await cluster.run(500);
+
+    pauseProcess(45_000);
+    await cluster.outcome(drained);
+
+    expect([task()?.state, aborted()]).to.deep.equal(['succeeded', [false]]);
+  });
 
   it('stops the handler right after a pause if the cluster has taken its task', async () => {
     await begin();

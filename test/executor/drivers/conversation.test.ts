@@ -1,5 +1,5 @@
 import { appendFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
 import { capturesOf, upTo } from '../../agents/captures.ts';
@@ -86,14 +86,31 @@ for (const name of toolNames)
       expect(resumed()).to.deep.equal([false, true, false]);
     });
 
-    for (const part of ['tool', 'machine', 'folder'])
+    for (const part of ['tool', 'machineId', 'folder'])
       it(`begins anew if the session is of another ${part}`, async () => {
         await task.attempt([death]);
         task.saved = task.saved.replace(`"${part}":"`, '$&other-');
 
-        expect((await task.attempt([ok])).text).to.match(/a new session begins, .* other-/);
+        expect((await task.attempt([ok])).text).to.match(/a new session begins, .* (other-|another machine)/);
         expect(resumed()).to.deep.equal([false, false]);
         expect(task.runs[1]?.stdin).to.match(/Fix it.*An earlier session/s);
+      });
+
+    for (const [recorded, isResumed] of [
+      ['"machine":"at-home","machineId":"m1"', true],
+      // Release 1.1.0 recorded only the host's name.
+      ['"machine":"laptop"', true],
+      [`"machine":"${hostname()}"`, true],
+      ['"machine":"elsewhere"', false],
+    ] as const)
+      it(`${isResumed ? 'resumes' : 'replaces'} a session with ${recorded}`, async () => {
+        await task.attempt([death]);
+        expect(task.saved).to.contain('"machine":"laptop","machineId":"m1"');
+        task.saved = task.saved.replace('"machine":"laptop","machineId":"m1"', recorded);
+
+        await task.attempt([ok]);
+
+        expect(resumed()).to.deep.equal([false, isResumed]);
       });
 
     it('passes on no id that is not a name, from the tool or from the checkpoint', async () => {

@@ -75,6 +75,7 @@ export class ReplayedTask {
     const execution: Partial<Execution> = { task, context, checkpoint, ended: death.signal, note: (text: string) => void notes.push(text) };
     const conversation = new Conversation({ ...this.#choice, ...options }, execution as Execution, {
       runCommand,
+      machine: { id: 'm1', name: 'laptop' },
       env,
       reserves,
       usersSessions,

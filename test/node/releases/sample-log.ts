@@ -195,6 +195,7 @@ function addTasks(log: Writer): void {
     { op: 'EraseTasks', ids: [{ task: taskId('purged-dead') }] },
     { op: 'ReleaseTask', ...of('released') },
     { op: 'RequeueTasks', tasks: [{ ...of('requeued'), wasSent: true }] },
+    { op: 'ExtendAttempts', attempts: [of('taken-away')], pausedMs: 45_000 },
     { op: 'ExpireLeases', leases: [of('taken-away')] },
     // Rejected, and kept as an orphan.
     { op: 'CompleteTask', ...of('taken-away'), result: '"too late"' },
