@@ -3,6 +3,8 @@ import type { Environment } from '../../src/core/environment.ts';
 /** Access of a command to its process. `main.ts` creates the real one; tests create their own. */
 export interface Context {
   readonly env: Environment;
+  /** The working directory. A command without one is in no git repository. */
+  readonly folder?: string;
   /** Path of the script that starts daemons. */
   readonly executable: string;
   /** Aborted by the first SIGINT or SIGTERM; its reason is the signal's name. */

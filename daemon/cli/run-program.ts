@@ -121,6 +121,7 @@ let listening: NodeJS.Timeout | undefined;
 
 const context: Context = {
   env: process.env,
+  folder: '.',
   executable: process.argv[1] ?? '',
   interrupt: interrupt.signal,
   stopSlowly: (graceMs) => {

@@ -21,6 +21,7 @@ const gateSteps = [
   'task budget NAME NAME=\\d+',
   'task signal NAME NAME',
   'task retry NAME',
+  'task retry --batch NAME --from base',
   'task open NAME --gate after',
 ];
 const name = '[\\w{][\\w.:@{}-]*';

@@ -17,6 +17,7 @@ import { senderOf, writeRecord } from './record-steps.ts';
 import { drillReviews } from './reviews.ts';
 import { drillRows } from './rows.ts';
 import { drillRuns } from './runs.ts';
+import { drillSources } from './sources.ts';
 import { drillTurns } from './turns.ts';
 import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
 
@@ -35,6 +36,7 @@ export function drill(random: Random, steps: number): void {
   drillRaces(random, 120);
   drillReviews(new Bench(random));
   drillWork(new Bench(random), 50, sleepyMix);
+  drillSources(new Bench(random), 80);
 }
 
 /** The kinds of steps, each with its share. */

@@ -13,6 +13,7 @@ import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { batchRoutes } from './routes/batches.ts';
 import { changeRoutes } from './routes/changes.ts';
+import { sourceRoutes } from './routes/sources.ts';
 import { stepRoutes } from './routes/steps.ts';
 import { byVoter, upgradeKeysByVoter, voterFetch } from './votes/by-voter.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
@@ -136,6 +137,7 @@ async function routesOf(
     ...reservationRoutes(node),
     ...taskRoutes(node),
     ...stepRoutes(node),
+    ...sourceRoutes(node),
     holdingsRoute(node),
     ...treeRoutes(node),
     ...historyRoutes(node).map(administered),

@@ -15,6 +15,7 @@ import { keyConflict, submissionOf } from '../state/submission.ts';
 import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
 import { indexHeader, parsePart, resultOf, type RouteAnswer, type Submit } from './route.ts';
+import { sourceOfRequest } from './sources.ts';
 import { taskView } from './views.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;
@@ -95,11 +96,19 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
   };
 }
 
+/** Adds the facts in a request's headers. They are no part of the digest, so a repeat at a later commit is the same. */
+export function withContext(submitter: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
+  const [traced, source] = [withTrace(submitter, command), sourceOfRequest(submitter.header)];
+  return source === undefined || submitter.node.state().version < versionWith.sources
+    ? traced
+    : { ...traced, options: { ...traced.options, source } };
+}
+
 /**
  * Adds the request's trace context to a task that names none. It is no part of the digest, because the repeat of a
  * request is another span. W3C Trace Context has invalid headers ignored, and lets baggage lose its last members.
  */
-export function withContext({ node, header }: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
+function withTrace({ node, header }: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
   const [parent, members] = [header('traceparent'), header('baggage')];
   if (parent === undefined && members === undefined) return command;
   const [{ version }, { options }] = [node.state(), command];

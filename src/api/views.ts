@@ -1,5 +1,6 @@
 import { weightOfJson } from '../core/json-text.ts';
-import { stepsCapability, withoutSteps } from '../core/steps.ts';
+import { repositoryAmong } from '../core/source.ts';
+import { stepsCapability, withoutBuiltIn } from '../core/steps.ts';
 import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
 import type { HandedTask } from '../replica/work/claims.ts';
@@ -119,7 +120,8 @@ export function agentView(
     id,
     generation,
     // Programs of earlier releases compare them with those that they gave their workers.
-    capabilities: withoutSteps(capabilities),
+    capabilities: withoutBuiltIn(capabilities),
+    repository: repositoryAmong(capabilities),
     steps: capabilities.includes(stepsCapability) || undefined,
     swarms,
     status,

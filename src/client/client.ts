@@ -14,6 +14,7 @@ import { routeCalls } from './calls/routes.ts';
 import { scheduleCalls } from './calls/schedules.ts';
 import { secretCalls } from './calls/secrets.ts';
 import { sessionCalls } from './calls/sessions.ts';
+import { sourceCalls } from './calls/sources.ts';
 import { stepCalls } from './calls/steps.ts';
 import { swarmCalls } from './calls/swarms.ts';
 import { taskCalls } from './calls/tasks.ts';
@@ -69,6 +70,8 @@ export class QuorateClient {
   readonly steps: ReturnType<typeof stepCalls>;
   /** @internal For `agent run --vote`. */
   readonly votes: ReturnType<typeof voteCalls>;
+  /** @internal For `agent run --worktree`. */
+  readonly sources: ReturnType<typeof sourceCalls>;
 
   /** @throws QuorateError if an endpoint is not a valid address, or the token is malformed. */
   constructor(
@@ -90,6 +93,7 @@ export class QuorateClient {
     this.agents = agentCalls(via, (beat, options) => this.beats.send(beat, options));
     this.steps = stepCalls(via);
     this.votes = voteCalls(via);
+    this.sources = sourceCalls(via);
     this.kv = keyCalls(via);
     this.sessions = sessionCalls(via);
     this.queues = queueCalls(via);

@@ -106,6 +106,7 @@ export type CheckedAnswers = [
     | '.reported'
     | '.reportedMs'
     | '.steps'
+    | '.repository'
     | '.soft'
   >,
   Agree<Drift<Answer<typeof heartbeatAnswer>, HeartbeatAnswer>>,

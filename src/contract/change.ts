@@ -1,12 +1,12 @@
 import * as z from 'zod';
+import { commitPattern } from '../core/source.ts';
 
 // The formats of `agent run --worktree`, which workers write and reviewers read. To nodes they are ordinary data.
 
 /** The names of the files that a change attaches to its attempt. */
 export const changeFiles = { facts: 'change.json', patch: 'change.patch', check: 'check.log' } as const;
 
-/** SHA-1 or SHA-256, in full. */
-export const commitSchema = z.string().regex(/^([\da-f]{40}|[\da-f]{64})$/);
+export const commitSchema = z.string().regex(commitPattern);
 /** The name of a worktree. It is safe in a path and in a ref. */
 export const slugSchema = z.string().regex(/^[A-Za-z\d][\w-]{0,119}$/);
 
@@ -25,6 +25,8 @@ export const changeSchema = z.object({
   /** Absent without `--check`, or if this commit has not come that far. */
   check: z.object({ command: z.string(), passed: z.boolean(), rounds: z.number() }).optional(),
   vote: z.string().optional(),
+  /** The tool's answer, if it has changed no file. */
+  answer: z.string().optional(),
 });
 export type Change = z.infer<typeof changeSchema>;
 

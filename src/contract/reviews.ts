@@ -31,13 +31,15 @@ const reviewAnswer = named(
   }),
 );
 
-export const changeSummary = changeSchema.pick({ commit: true, branch: true, files: true, added: true, removed: true, vote: true }).extend({
-  check: changeSchema.shape.check.unwrap().omit({ command: true }).optional(),
-  verdict: z
-    .enum([...judgements, 'unreviewed', 'voting', 'no_consensus', 'unknown'])
-    .describe("the decision of its vote, or else its newest review; unknown: this node doesn't have the vote"),
-  revision: text.optional().describe('the newest task that revises it'),
-});
+export const changeSummary = changeSchema
+  .pick({ commit: true, branch: true, files: true, added: true, removed: true, vote: true, answer: true })
+  .extend({
+    check: changeSchema.shape.check.unwrap().omit({ command: true }).optional(),
+    verdict: z
+      .enum([...judgements, 'unreviewed', 'voting', 'no_consensus', 'unknown'])
+      .describe("the decision of its vote, or else its newest review; unknown: this node doesn't have the vote"),
+    revision: text.optional().describe('the newest task that revises it'),
+  });
 export type ChangeSummary = z.infer<typeof changeSummary>;
 
 export const changeAnswer = named(

@@ -171,4 +171,6 @@ export const versionWith = {
   batchFailures: 7,
   /** The timeout of an attempt doesn't count a pause of the whole cluster. */
   extendedAttempts: 7,
+  /** Tasks and batches have sources. */
+  sources: 7,
 } as const;

@@ -1,4 +1,5 @@
 import { type Cell, drawnId } from './cell.ts';
+import { isRepositoryCapability } from './source.ts';
 
 // The words of steps that nodes, clients and tools share (docs/guide/steps.md).
 
@@ -6,7 +7,8 @@ import { type Cell, drawnId } from './cell.ts';
 export const stepsCapability = 'quorate.steps';
 
 /** Capabilities or needs as their user gave them. */
-export const withoutSteps = (names: readonly string[]): string[] => names.filter((name) => name !== stepsCapability);
+export const withoutBuiltIn = (names: readonly string[]): string[] =>
+  names.filter((name) => name !== stepsCapability && !isRepositoryCapability(name));
 
 /** A `run` has a value of the handler, and a `spawn` the ids of its children. The others are waits that have ended. */
 export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join'] as const;

@@ -1,9 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import type { TaskHandler } from '../client/index.ts';
-import { makeChange, prepareRepository } from './change/changes.ts';
+import { repositoryCapability } from '../core/source.ts';
+import { makeChange } from './change/changes.ts';
 import { changeDefaults, type ChangeOptions } from './change/options.ts';
+import { prepareChanges } from './change/preflight.ts';
 import type { Driver } from './drivers/driver.ts';
-import { executionHandler } from './execution/execution.ts';
+import { type Execution, executionHandler } from './execution/execution.ts';
 import type { ExecutorHost } from './execution/host.ts';
 import type { ResultRules } from './execution/result.ts';
 
@@ -18,19 +20,26 @@ export interface ExecutorOptions
   readonly rules?: ResultRules;
 }
 
+/** A worker's handler. If its agent registers the `capabilities`, the cluster knows the agent's repository. */
+export type Executor = TaskHandler & { readonly capabilities: readonly string[] };
+
 /**
  * Returns a worker's handler that gives each task to the driver. This is the engine of `quorate agent run`.
  *
  * @throws SetupError if no task could succeed.
  */
-export async function createExecutor(given: ExecutorOptions): Promise<TaskHandler> {
+export async function createExecutor(given: ExecutorOptions): Promise<Executor> {
   const { driver, folder, worktree } = given;
   const host = hostOf(given);
   // Commands start at the folder's path, so it may be deleted and made again.
-  if (worktree === undefined) return executionHandler(host, (execution) => driver.takeTurn(execution, { workspace: { folder }, round: 1 }));
-  const options = { ...changeDefaults, ...worktree };
-  const repository = await prepareRepository(folder, options, driver, host);
-  return executionHandler(host, (execution) => makeChange({ options, repository, driver }, execution));
+  if (worktree === undefined) return executorOf(host, [], (execution) => driver.takeTurn(execution, { workspace: { folder }, round: 1 }));
+  const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host);
+  const capability = repositoryCapability(await parts.repository.head());
+  return executorOf(host, [capability], (execution) => makeChange(parts, execution));
+}
+
+function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (execution: Execution) => Promise<unknown>): Executor {
+  return Object.assign(executionHandler(host, work), { capabilities });
 }
 
 function hostOf(options: ExecutorOptions): ExecutorHost {

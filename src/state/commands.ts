@@ -2,7 +2,10 @@ import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
 import { putBatchBudget } from './commands/put-batch-budget.ts';
+import { bindTask } from './commands/bind-task.ts';
+import { moveSource } from './commands/move-source.ts';
 import { putTaskBudget } from './commands/put-task-budget.ts';
+import { reportBaseFailure } from './commands/report-base-failure.ts';
 import { reviewChange } from './commands/review-change.ts';
 import { reviveRows } from './commands/revive-rows.ts';
 import { rewindTask } from './commands/rewind-task.ts';
@@ -159,6 +162,9 @@ const types = [
   reviveRows,
   rewindTask,
   putBatchBudget,
+  bindTask,
+  reportBaseFailure,
+  moveSource,
   steerBatch,
   putQueue,
   deleteQueue,

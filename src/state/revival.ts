@@ -15,7 +15,7 @@ export function revivalOf(ended: StoredTask, was: FailedState): Revival {
   const task = ended.with(passedOn(ended, undefined));
   const { id, extras = {} } = task;
   const end = { row: rowOf(task) ?? 0, was, createdIndex: task.createdIndex, endedTs: task.endedTs ?? 0 };
-  return { ...end, ...termsOf(task), task: id, options: { ...optionsOf(extras), batch: extras.batch } };
+  return { ...end, ...termsOf(task), task: id, options: { ...optionsOf(extras), batch: extras.batch, source: extras.source } };
 }
 
 /** A race brings no logbook, because it gets new runners. */

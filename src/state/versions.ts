@@ -36,6 +36,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `budget` and `race` of tasks.
  * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
  *   `ExtendAttempts`.
+ *   `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
  */
 export const newestVersion = 7;
 

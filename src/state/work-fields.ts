@@ -45,6 +45,7 @@ import {
   whole,
 } from './field.ts';
 import { arrayOf, json, mapOf, orElse, orEmpty, shape, textOr } from './json-field.ts';
+import { storedSourceShape } from './source-fields.ts';
 
 // The fields of tasks, queues and rules, as commands and snapshots read them.
 
@@ -76,6 +77,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   budget: optional(mapOf(maxUnits, unit, amount)),
   race: optional(where(arrayOf(raceBounds.minRunners, raceBounds.maxRunners, tag), areDistinct, 'names a capability twice')),
   batch: optional(taskName),
+  source: optional(storedSourceShape),
 });
 const optionsField = json(64 * 1024, optionsShape);
 
@@ -111,6 +113,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
+      if (options.source !== undefined) return 7;
       if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;
       return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
     },

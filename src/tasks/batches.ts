@@ -3,7 +3,7 @@ import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
 import type { Run } from './runs.ts';
-import { type Amounts, owningBatchOf, type Task, type TaskState } from './task.ts';
+import { type Amounts, owningBatchOf, type StoredSource, type Task, type TaskState } from './task.ts';
 
 export const batchStates = ['submitting', 'running', 'ended'] as const;
 export type BatchState = (typeof batchStates)[number];
@@ -68,6 +68,8 @@ export interface StoredBatch {
   readonly budget: BatchBudget | undefined;
   readonly failures: BatchFailures | undefined;
   readonly isPaused: boolean;
+  /** The repository and the base of its rows, if they are changes. */
+  readonly source: StoredSource | undefined;
   /** How often it was cancelled. A submission that began before the last time adds no more rows. */
   readonly closings: number;
   /** Rows that came back from the history. What was read there before the last one may be stale. */
@@ -222,7 +224,7 @@ export class Batches {
 const memoryOf = ({ input, failures }: StoredBatch): number =>
   [...(input?.columns ?? []), ...(failures?.lastTasks ?? [])].reduce((bytes, name) => bytes + 40 + name.length, 3000);
 
-const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs }: Task): StoredBatch => ({
+const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs, extras }: Task): StoredBatch => ({
   id,
   type,
   queue,
@@ -234,6 +236,7 @@ const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs }:
   budget: undefined,
   failures: undefined,
   isPaused: false,
+  source: extras?.source,
   closings: 0,
   revivals: 0,
   createdIndex,

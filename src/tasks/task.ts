@@ -1,4 +1,5 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
+import type { TaskSource } from '../core/source.ts';
 import { maxHistory } from './limits.ts';
 import { emptyLogbook, type Logbook } from './logbook.ts';
 import { textHash } from './text-hash.ts';
@@ -41,6 +42,16 @@ export type Amounts = ReadonlyMap<string, number>;
 
 export const millionthsOf = (amount: number): number => Math.round(amount * 1e6);
 
+/** The source of a task or a batch, as the state keeps it. */
+export interface StoredSource extends Omit<TaskSource, 'commit'> {
+  /** Undefined after a move that has named no commit. The next worker then brings its own. */
+  readonly commit?: string | undefined;
+  /** The index at which a worker first took it up, or a person last moved it. Undefined before a worker has. */
+  readonly boundIndex?: LogIndex | undefined;
+  /** The first rows that have died of a check which also fails on this commit. */
+  readonly failures?: readonly string[] | undefined;
+}
+
 /** The fields of a submission that few tasks have. docs/cli.md#task-submit describes each. */
 export interface TaskOptions {
   readonly title?: string | undefined;
@@ -57,6 +68,7 @@ export interface TaskOptions {
   readonly budget?: Readonly<Record<string, number>> | undefined;
   /** The capabilities that race for it. No agent gets such a task itself (`races.ts`). */
   readonly race?: readonly string[] | undefined;
+  readonly source?: StoredSource | undefined;
   /** The batch of which it is a row. */
   readonly batch?: string | undefined;
 }
@@ -275,7 +287,7 @@ function lengthOf(texts: readonly (string | undefined)[]): number {
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
   const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [] } = extras;
-  const own = lengthOf([title, key, correlation, traceparent, baggage, ...race]);
+  const own = lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, ...race]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

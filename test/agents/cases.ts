@@ -88,7 +88,7 @@ const all: Readonly<Record<string, Case>> = {
   'docs-example': {
     only: ['claude'],
     script: testing,
-    args: [...editing, '--allowedTools', 'Bash(npm test *)'],
+    args: [...editing, '--allowedTools', 'Bash(npm *)'],
     is: 'answered',
     says: /^(?!.*denied)/s,
   },

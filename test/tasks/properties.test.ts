@@ -95,6 +95,9 @@ const ops: readonly Step['op'][] = [
   'ReviveRows',
   'RewindTask',
   'PutBatchBudget',
+  'BindTask',
+  'ReportBaseFailure',
+  'MoveSource',
   'SteerBatch',
   'PutMember',
   'PutJoinToken',
@@ -247,6 +250,12 @@ function commandOf(step: Step, state: ClusterState): Command {
       return rowsLike(submission({ task: taskId('b') }), step.bit ? (state.batches.get('b')?.submitted ?? 0) : 0, 2);
     case 'ReviveRows':
       return revival('b', 1 + step.task, 'dead', step.fenceOff);
+    case 'BindTask':
+      return { op: step.op, task, fence, offer: { repository: `r${step.small}`, name: 'shop', commit: 'a'.repeat(40) }, adopt: step.bit };
+    case 'ReportBaseFailure':
+      return { op: step.op, task, fence, commit: 'a'.repeat(40) };
+    case 'MoveSource':
+      return { op: step.op, of: step.bit ? 'batch' : 'task', id: step.bit ? taskId('b') : task, to: undefined };
     case 'RewindTask':
       return { op: step.op, task, from: 's0' };
     case 'PutBatchBudget':

@@ -142,10 +142,11 @@ const changeColumns = {
     <div class="name">
       {id === undefined ? row : <a href={linkTo('tasks', id)}>{`${row}. ${promptIn(payload)?.slice(0, maxCellLength) ?? id}`}</a>}
       {state !== 'succeeded' && <Cell value={error} isError />}
+      <Cell value={made?.answer} />
     </div>,
     <Pill state={state} />,
     made && <ChangeSize change={made} />,
-    made && <CheckPill check={made.check} />,
+    made && <CheckPill check={made.check} files={made.files} />,
     mainCost(usage),
     made && (
       <>

@@ -15,7 +15,20 @@ export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
 const statesByTone = {
   good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve', 'active', 'passed', 'approved'],
   busy: ['assigned', 'running', 'busy', 'healing', 'submitting', 'voting', 'changes_requested'],
-  warn: ['retry_wait', 'cancelling', 'draining', 'resting', 'suspect', 'open', 'no_consensus', 'reject', 'paused', 'held_up', 'missing'],
+  warn: [
+    'retry_wait',
+    'cancelling',
+    'draining',
+    'resting',
+    'suspect',
+    'open',
+    'no_consensus',
+    'no_changes',
+    'reject',
+    'paused',
+    'held_up',
+    'missing',
+  ],
   bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed', 'failed', 'rejected'],
 };
 

@@ -31,8 +31,8 @@ export const ChangeSize = ({ change }: { readonly change: ChangeSummary }) => (
   </span>
 );
 
-export const CheckPill = ({ check }: Pick<ChangeSummary, 'check'>) => (
-  <Pill state={check === undefined ? 'not_run' : check.passed ? 'passed' : 'failed'} />
+export const CheckPill = ({ check, files }: Pick<ChangeSummary, 'check' | 'files'>) => (
+  <Pill state={check?.passed === false ? 'failed' : files === 0 ? 'no_changes' : check === undefined ? 'not_run' : 'passed'} />
 );
 
 /** The way back from a revision to the task that it revises. */
@@ -79,7 +79,7 @@ function Summary({ task, change }: OfChange & { readonly task: Task }) {
       <Facts
         facts={{
           Size: <ChangeSize change={change} />,
-          Check: <CheckPill check={check} />,
+          Check: <CheckPill check={check} files={change.files} />,
           Cost: cost(task.spent) || 'not reported',
           Agent: task.agent && <AgentLink id={task.agent} />,
           Winner: change.task !== task.id && <a href={linkTo('tasks', change.task)}>{change.task}</a>,
@@ -132,7 +132,10 @@ function Patch({ change }: OfChange) {
 function Check({ change }: OfChange) {
   const { check, checkBytes = 0 } = change;
   return (
-    <Card title="Check" aside={check && `${check.passed ? 'passed' : 'failed'} in round ${check.rounds}`}>
+    <Card
+      title="Check"
+      aside={check && `${!check.passed ? 'failed' : change.files === 0 ? 'no changes' : 'passed'} in round ${check.rounds}`}
+    >
       {check === undefined ? <p class="quiet">No check has run on this commit.</p> : <code>{check.command}</code>}
       {checkBytes > 0 && <CheckLog change={change} />}
     </Card>

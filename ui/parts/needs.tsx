@@ -15,6 +15,7 @@ const labels = {
   budget: 'Budget',
   'task-budget': 'Budget',
   'batch-budget': 'Budget',
+  batch: 'Failing base',
   outage: 'Outage',
   paused: 'Paused',
   rest: 'Resting',

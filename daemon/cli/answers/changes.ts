@@ -8,5 +8,11 @@ export type ShownChange = z.infer<typeof shownChangeSchema>;
 export const sizeText = ({ files, added, removed }: Pick<ShownChange, 'files' | 'added' | 'removed'>): string =>
   `${files} ${files === 1 ? 'file' : 'files'}, +${added} -${removed}`;
 
-export const checkText = (check: { readonly passed: boolean } | undefined): string =>
-  check === undefined ? 'none' : check.passed ? 'passed' : 'failed';
+/** A check that has passed on the unchanged base says nothing about the task. */
+export const checkText = ({
+  check,
+  files,
+}: {
+  readonly check?: { readonly passed: boolean } | undefined;
+  readonly files: number;
+}): string => (check?.passed === false ? 'failed' : files === 0 ? 'no changes' : check === undefined ? 'none' : 'passed');

@@ -5,6 +5,11 @@ import { usageError } from '../../cli/errors.ts';
 
 export interface ChangeFlags {
   readonly worktree?: boolean;
+  readonly dir?: string;
+  readonly worktreeDir?: string;
+  readonly branchPrefix?: string;
+  readonly checkInWorktree?: boolean;
+  readonly commitSetupFiles?: boolean;
   readonly push?: string;
   readonly setup?: string;
   readonly check?: string;
@@ -27,23 +32,55 @@ function glob(text: string, earlier: readonly string[] = []): string[] {
   return [...earlier, text];
 }
 
+/** For commander: `agents` means `agents/`. */
+const prefix = (text: string): string => notEmpty(text).replace(/(?<![-/_.])$/, '/');
+
 export const withChangeFlags = (command: Command): Command =>
   command
     .optionsGroup('Changes to a git repository:')
     .option('--worktree', 'give each task a git worktree; the result names its branch and commit, and `task diff` prints its diff')
-    .option('--push <remote>', "push saves and branches there, with every file that git doesn't ignore", notEmpty)
-    .option('--setup <command>', "shell command to run once in each new worktree, outside the tool's sandbox", notEmpty)
-    .option('--check <command>', "shell command that must pass, outside the tool's sandbox; a failure goes back up to 3 times", notEmpty)
+    .option('--dir <folder>', 'folder of the repository in which setup, tool and check run (default: its top)', notEmpty)
+    .option('--worktree-dir <folder>', 'folder for the worktrees, outside the checkout (default: ../REPO.work)', notEmpty)
+    .option('--branch-prefix <prefix>', "beginning of the branches' names (default: quorate/)", prefix)
+    .option('--push <remote>', "push saves and branches there, with every file of the tool that git doesn't ignore", notEmpty)
+    .option('--save-every <duration>', 'time between two saves of a worktree (default 1m)', durationFrom('100ms', '1d'))
+    .optionsGroup('Setup and check of a change:')
+    .option('--setup <command>', "shell command to run in each new worktree and before each check, outside the tool's sandbox", notEmpty)
+    .option('--commit-setup-files', 'also commit the files that only the setup has changed')
+    .option(
+      '--check <command>',
+      "shell command that must pass in a fresh checkout of the commit, outside the tool's sandbox; a failure goes back up to 3 times",
+      notEmpty,
+    )
+    .option('--check-in-worktree', "check in the tool's worktree, without a second setup; a change may then pass and still fail in a clone")
     .option('--check-timeout <duration>', 'time after which the check fails (default 15m)', durationFrom('100ms', '1d'))
     .option('--protect <glob...>', 'fail the check if such a file is changed, added or removed', glob)
-    .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit')
-    .option('--save-every <duration>', 'time between two saves of a worktree (default 1m)', durationFrom('100ms', '1d'));
+    .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit');
 
 /** Undefined without `--worktree`. @throws CliError for flags that need it then. */
 export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
-  const { worktree, push, setup, check, checkTimeout, protect, saveEvery, vote } = flags;
+  const {
+    worktree,
+    dir,
+    worktreeDir,
+    branchPrefix,
+    checkInWorktree,
+    commitSetupFiles,
+    push,
+    setup,
+    check,
+    checkTimeout,
+    protect,
+    saveEvery,
+    vote,
+  } = flags;
   if (worktree === true)
     return {
+      dir,
+      worktreeDir,
+      branchPrefix,
+      setupFiles: commitSetupFiles === true ? 'committed' : changeDefaults.setupFiles,
+      checkIn: checkInWorktree === true ? 'worktree' : changeDefaults.checkIn,
       push,
       setup,
       check,
@@ -52,7 +89,20 @@ export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
       saveEveryMs: saveEvery ?? changeDefaults.saveEveryMs,
       vote: vote === true,
     };
-  const given = Object.entries({ push, setup, check, 'check-timeout': checkTimeout, protect, 'save-every': saveEvery, vote });
+  const given = Object.entries({
+    dir,
+    'worktree-dir': worktreeDir,
+    'branch-prefix': branchPrefix,
+    'commit-setup-files': commitSetupFiles,
+    'check-in-worktree': checkInWorktree,
+    push,
+    setup,
+    check,
+    'check-timeout': checkTimeout,
+    protect,
+    'save-every': saveEvery,
+    vote,
+  });
   const [name] = given.find(([, value]) => value !== undefined) ?? [];
   if (name !== undefined) throw usageError(`--${name} needs --worktree`, 'add --worktree, and start the worker in a git repository');
   return undefined;

@@ -160,14 +160,17 @@ export function addRun(agent: Command, context: Context): void {
 }
 
 /** With `--worktree` it outlasts a restart, so that a task comes back to its files. */
-function defaultIdOf({ preset, worktree, account, capabilities, types, queues, swarms }: RunFlags, env: Environment): string | undefined {
+function defaultIdOf(
+  { preset, worktree, account, capabilities, types, queues, swarms, dir }: RunFlags,
+  env: Environment,
+): string | undefined {
   const host = worktree === true ? thisMachine(env).name : hostname();
   const stem = `${preset ?? 'exec'}-${host.replaceAll(/\..*|[^\w-]/g, '')}`;
   if (worktree !== true) return preset && `${stem}-${process.pid}`;
   const folder = process.cwd();
   // Two clones often have the same name, and one clone may serve two accounts or kinds of tasks.
   const digest = createHash('sha256')
-    .update(JSON.stringify([folder, account, capabilities, types, queues, swarms]))
+    .update(JSON.stringify([folder, account, capabilities, types, queues, swarms, ...(dir === undefined ? [] : [dir])]))
     .digest('hex')
     .slice(0, 6);
   return `${stem}-${basename(folder)
@@ -189,7 +192,10 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   if (opinion !== undefined && capabilities.length === 0)
     throw usageError('--judge has no kind of votes', 'set --capabilities opinion:KIND');
   if (worktree !== undefined && driver === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
-  const log = (text: string): void => printer.note(text);
+  const log = (text: string): void => {
+    // Further lines are indented, so that no output of a command passes for a line of the worker.
+    for (const [at, line] of text.split(/\r?\n/).entries()) printer.note(at === 0 ? line : `    ${line}`);
+  };
   // Hides the tokens from the commands that the worker runs.
   const {
     QUORATE_TOKEN: _token,

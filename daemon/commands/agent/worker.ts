@@ -3,6 +3,7 @@ import { type AgentRegistration, createClient, createWorker, QuorateError, type 
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
 import type { Environment } from '../../../src/core/environment.ts';
+import { typesLabel } from '../../../src/core/source.ts';
 import { backgroundTime } from '../../../src/core/system-time.ts';
 import { checkVoting } from '../../../src/executor/change/approval.ts';
 import { checkStateVersion } from '../../../src/executor/change/changes.ts';
@@ -11,9 +12,10 @@ import type { Driver } from '../../../src/executor/drivers/driver.ts';
 import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
 import type { ResultRules } from '../../../src/executor/execution/result.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
-import { createExecutor } from '../../../src/executor/executor.ts';
+import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
 import { SetupError } from '../../../src/executor/setup-error.ts';
+import { maxLabelLength } from '../../../src/state/bounds.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
 import type { ClientSettings } from '../../cli/settings.ts';
@@ -55,10 +57,39 @@ const leaveMs = 3_000;
  * @throws CliError if no task can succeed here until a person acts.
  */
 export async function runCommands(options: CommandWorkerOptions, { interrupt: stop, stopSlowly }: Context): Promise<void> {
-  const { settings, agent, driver, worktree, rules, maySpawn, types = ['*'], graceMs, judge, env, log } = options;
+  const { settings, driver, worktree, rules, maySpawn, graceMs, judge, env, log } = options;
   const hurry = stopSlowly(graceMs);
   const { endpoints, token, tls, givenTimeoutMs } = settings;
   const client = createClient({ endpoints, token, tls, timeoutMs: givenTimeoutMs });
+  // Ends the executor's work in the background, whatever has ended the worker.
+  const done = new AbortController();
+  try {
+    const host = { client, rules, maySpawn, env, stop: anySignal(stop, done.signal), hurry, log };
+    const executor = driver && (await createExecutor({ ...host, driver, folder: process.cwd(), worktree }));
+    await serve(options, executor, host);
+  } catch (error) {
+    throw error instanceof SetupError ? new CliError(exitCodes.error, error.message, error.next) : error;
+  } finally {
+    done.abort();
+    judge?.stop();
+    client.close();
+  }
+}
+
+/** The agent with its repository, and with the types by which the cluster tells whether it would take a change. */
+function registrationOf({ agent, worktree, types }: CommandWorkerOptions, executor: Executor | undefined): AgentRegistration {
+  const capabilities = [...agent.capabilities, ...(executor?.capabilities ?? [])];
+  const listed = worktree && types?.join(',');
+  return { ...agent, capabilities, labels: listed === undefined || listed.length > maxLabelLength ? undefined : { [typesLabel]: listed } };
+}
+
+async function serve(
+  options: CommandWorkerOptions,
+  executor: Executor | undefined,
+  { client, stop, hurry }: Pick<ExecutorHost, 'client' | 'stop' | 'hurry'>,
+): Promise<void> {
+  const { worktree, types = ['*'], graceMs, judge, log } = options;
+  const agent = registrationOf(options, executor);
   const refused = new AbortController();
   const worker = createWorker({
     client,
@@ -78,26 +109,18 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     if (worktree?.vote === true) await checkVoting(client, stop);
     await worker.start(stop);
   };
-  try {
-    if (driver !== undefined) {
-      const executor = await createExecutor({ client, driver, folder: process.cwd(), worktree, rules, maySpawn, env, stop, hurry, log });
-      const handler = watched(keepingAwake(executor, env), refused, { stop, hurry, log });
-      for (const type of types) worker.onTask(type, handler);
-    }
-    if (!(await hasStarted(start, stop, log))) return;
-    log(`agent ${agent.id} registered, generation ${worker.generation}`);
-    const end = anySignal(stop, refused.signal);
-    if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
-    afterAwake(backgroundTime, graceMs + leaveMs, () => client.close());
-    await worker.drain({ deadlineMs: graceMs, signal: hurry });
-    if (hurry.aborted) throw interrupted();
-    if (!stop.aborted) refused.signal.throwIfAborted();
-  } catch (error) {
-    throw error instanceof SetupError ? new CliError(exitCodes.error, error.message, error.next) : error;
-  } finally {
-    judge?.stop();
-    client.close();
+  if (executor !== undefined) {
+    const handler = watched(keepingAwake(executor, options.env), refused, { stop, hurry, log });
+    for (const type of types) worker.onTask(type, handler);
   }
+  if (!(await hasStarted(start, stop, log))) return;
+  log(`agent ${agent.id} registered, generation ${worker.generation}`);
+  const end = anySignal(stop, refused.signal);
+  if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
+  afterAwake(backgroundTime, graceMs + leaveMs, () => client.close());
+  await worker.drain({ deadlineMs: graceMs, signal: hurry });
+  if (hurry.aborted) throw interrupted();
+  if (!stop.aborted) refused.signal.throwIfAborted();
 }
 
 /** Aborts `refused` if the worker is broken, and tells the user if a stop waits for running tasks. */

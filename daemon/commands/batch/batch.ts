@@ -73,6 +73,8 @@ function show(batch: BatchAnswer, { printer }: Session): void {
     ['warning', unreportedText(batch)],
     ['type', batch.type],
     ['queue', batch.queue],
+    ['repository', batch.source?.name],
+    ['base', batch.source?.commit],
     ['columns', batch.columns.join(', ')],
     ['created', batch.createdAt],
     ['start', batch.startAt],

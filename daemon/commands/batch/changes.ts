@@ -1,10 +1,12 @@
 import { rowAnswer, rowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { taskArgument } from '../../../src/core/ids.ts';
 import { batchPath } from '../../cli/answers/batches.ts';
 import { checkText, sizeText } from '../../cli/answers/changes.ts';
 import type { PageFlags } from '../../cli/arguments.ts';
 import { pairsText, shortError } from '../../cli/facts.ts';
 import type { Session } from '../../cli/session.ts';
+import { few } from '../explain/explanations.ts';
 
 const rowSchema = pickFields(rowAnswer, 'row', 'id', 'state', 'error', 'usage', 'change');
 const pageSchema = pickFields(rowsAnswer, 'cursor').extend({ items: rowSchema.array() });
@@ -17,11 +19,23 @@ export async function listChanges(batch: string, page: PageFlags, { http, printe
   printer.rows(answer, items, head, ({ row, id = `row ${row}`, state, error = '-', usage, change }) => [
     id,
     state,
-    ...(change === undefined ? ['-', '-'] : [sizeText(change), checkText(change.check)]),
+    ...(change === undefined ? ['-', '-'] : [sizeText(change), checkText(change)]),
     pairsText(usage) || '-',
     change?.verdict ?? '-',
     change?.revision ?? '-',
-    change?.branch ?? shortError(error),
+    change?.answer === undefined ? (change?.branch ?? shortError(error)) : shortError(change.answer || '-'),
   ]);
   printer.more(cursor);
+}
+
+/** Names the rows that have succeeded without a changed file. It reads no further than a page without any change. */
+export async function noteUnchanged(batch: string, { http, printer }: Session): Promise<void> {
+  const unchanged: string[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = pageSchema.parse(await http.request('GET', batchPath(batch, '/rows'), { query: { cursor, changes: 'true' } }));
+    for (const { id = '', state, change } of page.items) if (state === 'succeeded' && change?.files === 0) unchanged.push(id);
+    cursor = page.items.some(({ change }) => change !== undefined) ? page.cursor : undefined;
+  } while (cursor !== undefined);
+  if (unchanged.length > 0) printer.note(`${few(unchanged)} made no changes; \`quorate batch changes ${taskArgument(batch)}\` shows why`);
 }

@@ -10,6 +10,7 @@ import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
+import { noteUnchanged } from './changes.ts';
 
 /** Time between two looks at a batch, and between two lines in a log. */
 const [lookMs, logMs] = [250, 10_000];
@@ -129,6 +130,8 @@ export async function awaitBatch(
 ): Promise<void> {
   const batch = await followed(id, session, line, endMs).finally(() => line.end());
   session.printer.value(batch, () => summaryOf(batch));
+  // The batch has ended, also if its history can't be read.
+  if (batch.source !== undefined) await noteUnchanged(id, session).catch(() => {});
   const { total, counts } = batch;
   if (counts.succeeded === total) return;
   const named = `--batch ${taskArgument(id)}`;

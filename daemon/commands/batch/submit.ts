@@ -8,6 +8,7 @@ import { pairsText } from '../../cli/facts.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
+import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { withListFile } from './input/list-file.ts';
 import { type InputFlags, payloadsIn } from './input/payloads.ts';
 import { awaitBatch, bar, endOfWait, ProgressLine, submittedText } from './progress.ts';
@@ -22,7 +23,7 @@ export interface BatchOrder extends InputFlags {
   readonly from: string;
   readonly id: string;
   /** The fields of all rows. */
-  readonly task: object;
+  readonly task: { readonly type: string };
   /** The limits for each row, and for all rows together. */
   readonly rowBudget: Limits | undefined;
   readonly batchBudget: Limits | undefined;
@@ -37,12 +38,18 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
   const { context, printer } = session;
   const { id, wait } = order;
   const [line, endMs] = [new ProgressLine(context), endOfWait(session)];
+  const source = await sourceOfCommand(context);
+  const headers = { ...order.headers, ...sourceHeaders(source) };
   try {
     const { total, existed } = await withListFile(order.from, context, async (file) => {
       const list = await payloadsIn(file, order, (text) => printer.note(text));
       if (order.rowBudget !== undefined && order.batchBudget === undefined) printer.note(rowBudgetText(order.rowBudget, list.total));
-      return { total: list.total, existed: await new Feeder(order, session, line, endMs).feed(list).finally(() => line.end()) };
+      return {
+        total: list.total,
+        existed: await new Feeder({ ...order, headers }, session, line, endMs).feed(list).finally(() => line.end()),
+      };
     });
+    await noteSource({ source, type: order.task.type, batch: id }, session);
     const text = `batch ${id}: ${submittedText(total - existed, existed)}`;
     if (wait) {
       printer.note(text);

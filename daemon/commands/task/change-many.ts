@@ -2,13 +2,15 @@ import type { Command } from 'commander';
 import { labelQuery } from '../../../src/client/calls/history.ts';
 import { changedRowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient, pageWith } from '../../../src/contract/lenient.ts';
+import { baseStep } from '../../../src/core/source.ts';
 import type { FailedState, TaskState } from '../../../src/tasks/task.ts';
-import { batchPath, batchSchema } from '../../cli/answers/batches.ts';
+import { batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
 import { taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import { somePairs } from '../../cli/arguments.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError, everyItem } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
+import { retryHeaders, sourceText } from '../../cli/source.ts';
 import { count } from '../explain/explanations.ts';
 
 // Retries or cancels many tasks. One that is rejected doesn't hold up the others.
@@ -116,13 +118,15 @@ function countRefusal(tally: Tally, id: string | undefined, error: ApiError): vo
   if (tally.example === undefined || error.exitCode === exitCodes.denied) tally.example = { id, error };
 }
 
-async function changeRows({ verb, states }: Change, batch: string, { queue, label, from }: Selection, { http }: Session): Promise<Tally> {
+async function changeRows({ verb, states }: Change, batch: string, { queue, label, from }: Selection, session: Session): Promise<Tally> {
+  const { http, printer, context } = session;
+  const headers = await retryHeaders(from, context);
   const tally: Tally = { changed: 0, refused: 0 };
   let cursor: string | undefined;
   do {
     const body = { queue, labels: label, states: verb === 'retry' ? states : undefined, from, cursor };
     const page = changedSchema.parse(
-      await http.persistent('POST', batchPath(batch, `/${verb}`), { body, idempotencyKey: crypto.randomUUID() }),
+      await http.persistent('POST', batchPath(batch, `/${verb}`), { body, headers, idempotencyKey: crypto.randomUUID() }),
     );
     tally.changed += page.changed;
     if (page.withStep !== undefined) {
@@ -132,6 +136,8 @@ async function changeRows({ verb, states }: Change, batch: string, { queue, labe
     for (const { id, code, detail } of page.refused) countRefusal(tally, id, new ApiError(code, detail, 0));
     cursor = page.cursor;
   } while (cursor !== undefined);
+  const source = from === baseStep ? (await readBatch(batch, session).catch(() => undefined))?.source : undefined;
+  if (source !== undefined) printer.note(`Changes now begin in ${sourceText(source)}`);
   return tally;
 }
 

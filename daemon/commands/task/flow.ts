@@ -12,6 +12,7 @@ import { example } from '../../cli/example.ts';
 import { tallyText } from '../../cli/facts.ts';
 import type { Item } from '../../cli/json-items.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { submittedText } from '../batch/progress.ts';
 import { count } from '../explain/explanations.ts';
 import { againWith, refusalText } from './submit-many.ts';
@@ -69,9 +70,11 @@ function tasksOf(items: readonly Item[], prefix: string, note: (text: string) =>
 /** A task without an id gets one from its place, so it would be submitted again from another place. */
 const againByPlace = (prefix: string): string => `${againWith(prefix)} if each keeps its place in the list`;
 
-async function submitFlow(written: readonly Item[], prefix: string, { http, printer, context }: Session): Promise<void> {
+async function submitFlow(written: readonly Item[], prefix: string, session: Session): Promise<void> {
+  const { http, printer, context } = session;
   const tasks = tasksOf(written, prefix, (text) => printer.note(text));
-  const request = { body: tasks, headers: traceHeaders(context), isRepeatable: true };
+  const source = await sourceOfCommand(context);
+  const request = { body: tasks, headers: { ...traceHeaders(context), ...sourceHeaders(source) }, isRepeatable: true };
   const answer = await http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againByPlace(prefix));
@@ -82,6 +85,7 @@ async function submitFlow(written: readonly Item[], prefix: string, { http, prin
     );
     throw new CliError(error.exitCode, `${why}; no task was submitted`, error.next);
   });
+  await noteSource({ source }, session);
   const { items } = answerSchema.parse(answer);
   const states = items.flatMap(({ state }) => state ?? []);
   const existed = items.filter((item) => item['created'] === false).length;

@@ -6,6 +6,7 @@ import { ApiError } from '../../cli/http.ts';
 import type { Item } from '../../cli/json-items.ts';
 import type { Printer } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
+import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { bar, submittedText } from '../batch/progress.ts';
 import { type FileTask, taskList, taskOf } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
@@ -46,8 +47,13 @@ interface Line {
  * a failure, the same file can be submitted again with the same `id`, and no task is submitted twice. `isBatch`:
  * they become the rows of the batch `id`.
  */
-export async function submitMany(items: Iterable<Item>, id: string, { http, printer, context }: Session, isBatch: boolean): Promise<void> {
-  const [total, headers] = [checkedCount(items, id, printer), { ...traceHeaders(context), ...(isBatch && { 'quorate-batch': id }) }];
+export async function submitMany(items: Iterable<Item>, id: string, session: Session, isBatch: boolean): Promise<void> {
+  const { http, printer, context } = session;
+  const source = await sourceOfCommand(context);
+  const [total, headers] = [
+    checkedCount(items, id, printer),
+    { ...traceHeaders(context), ...sourceHeaders(source), ...(isBatch && { 'quorate-batch': id }) },
+  ];
   let [submitted, existed] = [0, 0];
   const refusals: string[] = [];
   let firstRefusal: string | undefined;
@@ -82,6 +88,7 @@ export async function submitMany(items: Iterable<Item>, id: string, { http, prin
   }
   if (context.stderrIsTerminal) context.err('\n');
   printAnswers();
+  await noteSource({ source, batch: isBatch ? id : undefined }, session);
   const refused = total - submitted;
   if (printer.format !== 'ndjson') printer.value({ submitted, refused, existed }, () => submittedText(submitted - existed, existed));
   if (refused > 0)

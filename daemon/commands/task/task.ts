@@ -16,6 +16,7 @@ import { ApiError } from '../../cli/http.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { onTask, wholeTaskId } from '../../cli/short-ids.ts';
+import { noteSource, retryHeaders, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { startTime } from '../../cli/start-time.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
@@ -108,9 +109,12 @@ async function rerunTask(
   });
 }
 
-export async function retryTask(id: string, { http, printer }: Session, { from }: { readonly from?: string } = {}): Promise<void> {
+export async function retryTask(id: string, { http, printer, context }: Session, { from }: { readonly from?: string } = {}): Promise<void> {
   const answer = await http
-    .request('POST', `${taskPath(id)}/retry`, { body: from === undefined ? undefined : { from } })
+    .request('POST', `${taskPath(id)}/retry`, {
+      body: from === undefined ? undefined : { from },
+      headers: await retryHeaders(from, context),
+    })
     .catch(async (error: unknown) => {
       if (!(error instanceof ApiError) || error.code !== 'unknown_task') throw error;
       const found = taskSchema.safeParse(await http.request('GET', taskPath(id)).catch(() => undefined)).data;
@@ -209,13 +213,14 @@ export async function submitTasks(type: string | undefined, flags: SubmitFlags, 
 }
 
 async function submitOne(
-  body: Pick<SubmitFlags, 'after'> & { readonly id: string },
+  body: Pick<SubmitFlags, 'after'> & { readonly id: string; readonly type?: string },
   { wait = false, waitForRoom, at: startAt }: Pick<SubmitFlags, 'wait' | 'waitForRoom' | 'at'>,
   session: Session,
 ): Promise<void> {
   const { id } = body;
   const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
-  const request = { body, headers: traceHeaders(session.context), isRepeatable: true, ...patience };
+  const source = await sourceOfCommand(session.context);
+  const request = { body, headers: { ...traceHeaders(session.context), ...sourceHeaders(source) }, isRepeatable: true, ...patience };
   const answer = await session.http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     throw isCutOff(error) ? withStep(error, againWith(id)) : error;
   });
@@ -224,6 +229,7 @@ async function submitOne(
   const isDeleted = known === undefined && terminal.has(state);
   const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
   if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
+  if (known === undefined && !isDeleted) await noteSource({ source, type: body.type }, session);
   if (known === undefined && startAt !== undefined) session.printer.note(`It starts at ${startAt}`);
   if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${taskArgument(id)}\``);
   if (wait) await waitFor(id, session);

@@ -1,4 +1,4 @@
-import { withoutSteps } from '../../core/steps.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
 
 /** The version of A2A that this door speaks. */
@@ -20,7 +20,7 @@ const security = {
 export function agentCard(node: NodeService, origin: string, asksTokens: boolean): Record<string, unknown> {
   const capabilities: string[] = [];
   for (const capability of node.state().registry.upCapabilities()) if (capabilities.push(capability) === maxSkills) break;
-  const skills = withoutSteps(capabilities)
+  const skills = withoutBuiltIn(capabilities)
     .toSorted()
     .map((id) => ({ id, name: id, description: `Work for an agent with the capability ${id}`, tags: [id] }));
   return {

@@ -6,6 +6,7 @@ import type { NodeService } from '../../node/service.ts';
 import { upgradeNeeded } from '../../state/versions.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { shortError } from '../../tasks/history-records.ts';
+import { sourceView } from '../sources.ts';
 import { amountsView, dateOf } from '../views.ts';
 
 type Viewer = Pick<NodeService, 'state' | 'cells'>;
@@ -33,6 +34,7 @@ export function batchView(node: Viewer, batch: StoredBatch) {
     id,
     state,
     paused: batch.isPaused,
+    source: batch.source && sourceView(batch.source),
     type,
     queue,
     columns: input?.columns ?? [],

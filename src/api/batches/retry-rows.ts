@@ -1,6 +1,7 @@
 import type { RetryRowsRequest } from '../../contract/requests/batches.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { taskArgument, taskId } from '../../core/ids.ts';
+import { baseStep } from '../../core/source.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -13,6 +14,7 @@ import type { StoredTask } from '../../tasks/stored-task.ts';
 import { type FailedState, isTerminal, logbookOf, type Task } from '../../tasks/task.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import type { RouteContext, Submit } from '../route.ts';
+import { moveSourceOf } from '../sources.ts';
 import { batchNamed } from './batch-view.ts';
 import { changedRowsView, changeEach, refusalOfChange, type RowOutcome, rowTestFor } from './change-rows.ts';
 import { cursorAfter, readRows } from './read-rows.ts';
@@ -35,6 +37,7 @@ export async function retryRows(node: NodeService, id: string, request: RetryRow
   context.check({ batch: id });
   if (from !== undefined && version < versionWith.wholeRows)
     throw new QuorateError(upgradeNeeded('a retry of a batch from a step', versionWith.wholeRows, version));
+  if (from === baseStep && request.cursor === 0 && batch.source !== undefined) await moveSourceOf('batch', id, context);
   if (from === undefined && states.every((state) => batch.counts[state] === 0)) return changedRowsView([], undefined);
   const failureOf = (task: Task): FailedState | undefined => states.find((state) => state === task.state);
   const range = row === undefined ? { after: request.cursor, limit: Infinity } : { after: row - 1, limit: 1 };

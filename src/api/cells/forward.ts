@@ -46,7 +46,16 @@ export class CellError extends QuorateError {
   }
 }
 
-const sentHeaders = ['idempotency-key', 'traceparent', 'baggage', 'quorate-batch', 'a2a-version', 'if-match', 'if-none-match'];
+const sentHeaders = [
+  'idempotency-key',
+  'traceparent',
+  'baggage',
+  'quorate-batch',
+  'quorate-source',
+  'a2a-version',
+  'if-match',
+  'if-none-match',
+];
 const keptHeaders = /^(quorate-[a-z-]+|location|content-disposition|retry-after|www-authenticate)$/;
 /** Longer than a node takes to give up a request by itself. A node that is frozen is noticed earlier. */
 const answerMs = 8000;

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { Revision } from '../../contract/change.ts';
+import { inAnyCase, splitPayload } from '../../contract/prompt.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
 import { rerunOf } from '../../contract/rerun.ts';
 import type { ReviewRequest } from '../../contract/reviews.ts';
@@ -63,7 +64,6 @@ async function refuseIfRevised(node: NodeService, revision: string, bounds: Read
 }
 
 const anyFields = z.looseObject({}).catch({});
-const withPrompt = z.object({ prompt: z.string() });
 
 /** A copy of the task that goes on from its commit. It has no predecessors, because their work is in that commit. */
 async function revisionOf(node: NodeService, found: FoundChange, request: string, bounds: TokenBounds): Promise<Submission> {
@@ -72,9 +72,13 @@ async function revisionOf(node: NodeService, found: FoundChange, request: string
   // A runner lacks the budget, the deadline and the approval of its race.
   const view = taskView(node, parent?.extras?.runners?.includes(task.id) === true ? parent : task);
   const original = view['payload'] ?? task.type;
-  const prompt = typeof original === 'string' ? original : (withPrompt.safeParse(original).data?.prompt ?? JSON.stringify(original));
+  const { prompt } = splitPayload(original);
   const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, request };
-  const own = { id: revisionId(node, found), payload: { ...anyFields.parse(original), prompt, revision }, requires: ownNeedsOf(task) };
+  const own = {
+    id: revisionId(node, found),
+    payload: { ...anyFields.parse(inAnyCase('prompt')(original)), prompt, revision },
+    requires: ownNeedsOf(task),
+  };
   const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined, race: undefined };
   return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);
 }

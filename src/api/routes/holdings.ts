@@ -3,7 +3,7 @@ import { holdingsAnswer } from '../../contract/answers/claims.ts';
 import { holdingsQuery, idParams } from '../../contract/requests/agents.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
-import { withoutSteps } from '../../core/steps.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { claimed, handedWeight } from '../../replica/work/claims.ts';
@@ -46,14 +46,14 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
         title: task.extras?.title,
         error: task.error,
         progress: node.progressOf(task.id)?.progress,
-        needs: withoutSteps(ownNeedsOf(task)),
+        needs: withoutBuiltIn(ownNeedsOf(task)),
         swarm: task.swarm,
       }));
       const cursor = items.length < page.items.length ? page.items[items.length - 1]?.id : page.cursor;
       const task = asked === undefined ? undefined : tasks.get(taskId(asked));
       const last = task?.history.findLast((step) => step.state === 'assigned');
       const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
-      const registration = { generation, state, capabilities: withoutSteps(capabilities), swarms };
+      const registration = { generation, state, capabilities: withoutBuiltIn(capabilities), swarms };
       const ready = isAsked && readyFor(node, agent, performance.now() - startMs);
       return {
         body: {

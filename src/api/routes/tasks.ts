@@ -23,6 +23,7 @@ import {
 } from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
+import { baseStep } from '../../core/source.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -37,6 +38,7 @@ import { gapsView } from '../history-views.ts';
 import { archivedUsage } from '../races.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
+import { retryFromBase } from '../sources.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { amountsView, fitting, taskView, weightOfTask } from '../views.ts';
 import { taskFileRoutes } from './task-files.ts';
@@ -216,8 +218,16 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: retryBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body, idempotencyKey, submit }) =>
-      stateAnswer(id, await submit({ op: 'RetryTask', task: taskId(id), from: body?.from }, idempotencyKey)),
+    handle: async (request) => {
+      const {
+        params: { id },
+        body,
+        idempotencyKey,
+        submit,
+      } = request;
+      if (body?.from === baseStep) return stateAnswer(id, await retryFromBase(node, taskId(id), request));
+      return stateAnswer(id, await submit({ op: 'RetryTask', task: taskId(id), from: body?.from }, idempotencyKey));
+    },
   }),
   taskOutputRoute(node),
   ...taskFileRoutes(node),

@@ -12,6 +12,8 @@ export interface BatchRecord {
   readonly id: string;
   readonly state: BatchState;
   readonly paused: boolean;
+  /** The git repository and the base commit of its rows, if they are changes. */
+  readonly source?: { readonly repository: string; readonly name: string; readonly commit?: string | undefined } | undefined;
   readonly type: string;
   readonly queue: string;
   /** The fields of its payloads, in the input's order. */

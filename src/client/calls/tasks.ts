@@ -2,6 +2,7 @@ import { rerunOf } from '../../contract/rerun.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
+import { baseStep } from '../../core/source.ts';
 import { stepLimits } from '../../core/steps.ts';
 import { maxErrorLength, maxOutputBytes, maxProgressNoteLength, maxResultLength, maxStackLength } from '../../state/bounds.ts';
 import type { SingleCommand } from '../../state/commands.ts';
@@ -75,7 +76,9 @@ export function taskCalls(via: Requester) {
     cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'CancelTask', task }), options),
     /** Requeues a dead, expired or cancelled task. It keeps its saved steps, or with `from` those before that one. */
     retry: (id: string, options: WriteOptions & { readonly from?: string | undefined } = {}): Promise<Changed> =>
-      change(via, id, (task) => ({ op: 'RetryTask', task, from: options.from }), options),
+      options.from === baseStep
+        ? retryFromBase(via, id, options)
+        : change(via, id, (task) => ({ op: 'RetryTask', task, from: options.from }), options),
     /** Sends a signal with up to 64 KiB of JSON to an unfinished task, which keeps it until it waits for it. */
     signal: (id: string, name: string, value?: unknown, options: WriteOptions = {}): Promise<TaskAnswer> =>
       change(via, id, (task) => ({ op: 'SignalTask', task, name, value: jsonOf('signal', value, stepLimits.signalLength) }), options),
@@ -172,6 +175,13 @@ function change(via: Requester, id: string, commandOf: (task: TaskId) => SingleC
       },
     };
   });
+}
+
+/** Goes over HTTP, where the node also gives a change a new base. */
+async function retryFromBase(via: Requester, id: string, options: WriteOptions): Promise<Changed> {
+  const task = taskNamed(id);
+  const answer = await via.send<TaskAnswer>('POST', `/v1/tasks/${inPath(id)}/retry`, { from: baseStep }, options);
+  return { ...answer, ok: true, value: { kind: 'task', task, state: answer.state, created: false } };
 }
 
 /** A report with the fields that release 0.1.0 doesn't know, if it has any. */

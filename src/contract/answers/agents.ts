@@ -19,6 +19,7 @@ export const agentAnswer = named(
     id: text,
     generation: z.int(),
     capabilities: z.array(text),
+    repository: z.string().optional().describe('the id of the git repository to which it makes changes'),
     steps: z.literal(true).optional().describe('it has the capability quorate.steps, which the list leaves out'),
     swarms: z.array(text),
     status: z.enum(['available', 'busy', 'draining', 'suspect', 'down']),

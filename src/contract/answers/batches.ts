@@ -3,6 +3,7 @@ import { batchStates } from '../../tasks/batches.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { gapsAnswer } from '../history.ts';
 import { changeSummary } from '../reviews.ts';
+import { sourceAnswer } from '../source.ts';
 import { answerParts } from './parts.ts';
 import { refusalAnswer } from './tasks.ts';
 
@@ -16,6 +17,7 @@ export const batchAnswer = named(
     id: text,
     state: z.enum(batchStates).describe('submitting: rows have yet to arrive; ended: all have ended'),
     paused: z.boolean(),
+    source: sourceAnswer.optional().describe('the repository and the base of its rows, if they are changes'),
     type: text.describe('of its first row'),
     queue: text.describe('of its first row'),
     columns: z.array(text).describe("the fields of its payloads, in the input's order; empty if that was no table"),

@@ -7,7 +7,7 @@ export const waitingAnswer = listOf(
   named(
     'Waiting',
     z.object({
-      gate: z.enum(['approval', 'after', 'budget', 'task-budget', 'batch-budget', 'outage', 'paused', 'agent', 'rest']),
+      gate: z.enum(['approval', 'after', 'budget', 'task-budget', 'batch-budget', 'batch', 'outage', 'paused', 'agent', 'rest']),
       agent: text.optional().describe('the agent that rests'),
       queue: text,
       batch: text.optional().describe('the batch that waits as a whole'),

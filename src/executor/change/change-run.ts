@@ -1,33 +1,29 @@
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, WorkerUnavailableError } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import type { Change } from '../../contract/change.ts';
-import type { Driver, Workspace } from '../drivers/driver.ts';
-import { plainTextOf } from '../drivers/prompt.ts';
+import { plainTextOf } from '../../contract/prompt.ts';
+import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
-import { changedPaths, sizeOf } from '../git/diff.ts';
+import { changedPaths, sizeOf, someOf } from '../git/diff.ts';
 import { branchOf, branchRef, saveRef } from '../git/refs.ts';
-import type { Repository } from '../git/repository.ts';
 import { openVote } from './approval.ts';
+import { reportIfBaseFails } from './base-faults.ts';
 import type { ChangeWorkspace } from './change-workspace.ts';
 import { checkCommit } from './check.ts';
-import { type CommandEnd, reasonOf } from './flag-command.ts';
+import { reasonOf } from './flag-command.ts';
 import { handIn } from './hand-in.ts';
-import { checkFeedback, commitMessage, earlierWorkText } from './messages.ts';
-import type { ChangeOptions } from './options.ts';
+import { checkFeedback, commitMessage, earlierWorkText, wholeSummary } from './messages.ts';
+import type { ChangeParts } from './options.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
 import { stepOf } from './run-step.ts';
-
-export interface ChangeParts {
-  readonly options: ChangeOptions;
-  readonly repository: Repository;
-  readonly driver: Driver;
-}
+import type { TrialOutcome } from './trial.ts';
 
 /** The value of a check's step. Its fence names the branch, so a run that repeats the end makes no second one. */
-interface Verdict extends CommandEnd {
+interface Verdict extends TrialOutcome {
   /** The worker that ends the task may have another `--check`. */
   readonly command: string | undefined;
   readonly commit: string;
@@ -39,6 +35,8 @@ interface Verdict extends CommandEnd {
 const roundsOfTry = 4;
 /** The summary is in the checkpoint, the commit and the result. The task's output has all of it. */
 const maxSummaryLength = 16_384;
+/** Lists show the answer of a tool that has changed nothing. */
+const maxAnswerLength = 1000;
 
 /**
  * One run of a task in its worktree. It begins in the phase that the checkpoint names.
@@ -48,14 +46,15 @@ const maxSummaryLength = 16_384;
 export class ChangeRun {
   readonly #parts: ChangeParts;
   readonly #execution: Execution;
-  readonly #workspace: ChangeWorkspace;
+  readonly #opened: ChangeWorkspace;
   readonly #keeper: ProgressKeeper;
   #verdict: Verdict | undefined;
 
-  constructor(parts: ChangeParts, execution: Execution, workspace: ChangeWorkspace, progress: ChangeProgress) {
-    [this.#parts, this.#execution, this.#workspace] = [parts, execution, workspace];
-    const ref = saveRef(workspace.origin.worktree, execution.context.fence);
-    this.#keeper = new ProgressKeeper({ execution, snapshots: workspace.snapshots, remote: parts.repository.target, ref }, progress);
+  constructor(parts: ChangeParts, execution: Execution, opened: ChangeWorkspace) {
+    const { progress } = opened;
+    [this.#parts, this.#execution, this.#opened] = [parts, execution, opened];
+    const ref = saveRef(opened.origin.worktree, execution.context.fence);
+    this.#keeper = new ProgressKeeper({ execution, snapshots: opened.snapshots, remote: parts.repository.target, ref }, progress);
   }
 
   /** Returns the task's result. */
@@ -74,23 +73,31 @@ export class ChangeRun {
   async #rounds(): Promise<unknown> {
     for (;;) {
       const { phase, round } = this.#keeper.progress;
-      const summary = phase.is === 'working' ? await this.#work(phase.request) : phase.summary;
+      const summary = phase.is === 'working' ? await this.#work(phase) : phase.summary;
       const verdict = (this.#verdict = await this.#check());
       if (verdict.failure === undefined) return await this.#finish(summary, verdict);
       this.#execution.note(`the check has failed: ${verdict.failure}`);
-      const isLast = round % roundsOfTry === 0;
+      const death = round % roundsOfTry === 0 ? await this.#deathBy(verdict) : undefined;
       // A retry by hand also grants another `--budget`.
-      if (isLast) this.#execution.checkpoint.amend({ spent: undefined });
-      await this.#keeper.becomeWorking(checkFeedback(verdict));
-      if (isLast) throw new FatalTaskError(`the check still fails after ${roundsOfTry - 1} rounds of mending: ${reasonOf(verdict)}`);
+      if (death !== undefined) this.#execution.checkpoint.amend({ spent: undefined });
+      const wasFresh = this.#parts.options.checkIn === 'fresh-checkout' && verdict.failedAt !== undefined;
+      await this.#keeper.becomeWorking(checkFeedback(verdict, wasFresh ? await this.#opened.snapshots.files.leftOut() : []));
+      if (death !== undefined) throw death;
     }
   }
 
-  /** Gives the tool its turn, and returns its summary. */
-  async #work(request: string | undefined): Promise<string> {
+  async #deathBy(verdict: Verdict): Promise<FatalTaskError> {
+    const base = this.#opened.origin.commit;
+    const isRed = verdict.failedAt === 'check' && (await reportIfBaseFails(this.#parts, this.#execution, base));
+    const hint = isRed ? `the base fails too (${base.slice(0, 12)}), and ` : '';
+    return new FatalTaskError(`${hint}the check still fails after ${roundsOfTry - 1} rounds of mending: ${reasonOf(verdict)}`);
+  }
+
+  /** Gives the tool its turn, and returns the summary of the whole change. */
+  async #work({ request, summary: earlier }: ChangeProgress['phase'] & { is: 'working' }): Promise<string> {
     const { options, repository, driver } = this.#parts;
     const { stop } = this.#execution.host;
-    const { origin } = this.#workspace;
+    const { origin } = this.#opened;
     const workspace = await this.#workspaceFor(request);
     const { round, commit } = this.#keeper.progress;
     const earlierWork = earlierWorkText(origin.commit, await changedPaths(repository.git, origin.commit, commit));
@@ -105,51 +112,59 @@ export class ChangeRun {
     });
     // A command that was killed may still exit with 0.
     this.#execution.ended.throwIfAborted();
-    const summary = shortenedText(plainTextOf(answer ?? '').trim(), maxSummaryLength);
+    const summary = shortenedText(wholeSummary(earlier, plainTextOf(answer ?? '').trim()), maxSummaryLength);
     await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary));
     return summary;
   }
 
   async #workspaceFor(request: string | undefined): Promise<Workspace> {
-    const { place, worktree } = this.#workspace;
+    const { workspace, worktree } = this.#opened;
     const { round } = this.#keeper.progress;
     const file = join(worktree.lock.scratch, 'feedback.txt');
+    // The tool may have removed the folder of `--dir` in an earlier round.
+    if (this.#parts.subfolder !== '') await mkdir(workspace.folder, { recursive: true });
     if (request !== undefined) await writeFile(file, `${request.trimEnd()}\n`);
-    const env = { ...place.env, QUORATE_ROUND: `${round}`, QUORATE_FEEDBACK_FILE: request && file };
-    return { ...place, env, saveFiles: () => this.#keeper.save() };
+    const env = { ...workspace.env, QUORATE_ROUND: `${round}`, QUORATE_FEEDBACK_FILE: request && file };
+    return { ...workspace, env, saveFiles: () => this.#keeper.save() };
   }
 
-  #check(): Promise<Verdict> {
+  async #check(): Promise<Verdict> {
     const { options, repository } = this.#parts;
-    const { snapshots, runCommand, origin } = this.#workspace;
+    // The tool's answer is saved by now, so a key that is locked costs no second turn.
+    const unsigned = this.#keeper.progress.commit;
+    if (unsigned !== this.#opened.origin.commit) await this.#keeper.replaceCommit(await repository.signed(unsigned));
     const { round, commit } = this.#keeper.progress;
-    return stepOf(this.#execution, `check-${round}-${commit.slice(0, 12)}`, async () => {
+    return await stepOf(this.#execution, `check-${round}-${commit.slice(0, 12)}`, async () => {
       if (options.check !== undefined) this.#execution.note(`check ${round}: ${options.check}`);
-      const end = await checkCommit({ options, git: repository.git, snapshots, runCommand }, origin.commit, commit);
+      const end = await checkCommit(this.#parts, this.#execution, this.#opened, commit);
       return { command: options.check, commit, round, fence: this.#execution.context.fence, ...end };
     });
   }
 
   async #finish(summary: string, verdict: Verdict): Promise<unknown> {
     const { repository, options } = this.#parts;
-    const { origin, worktree } = this.#workspace;
+    const { origin, worktree } = this.#opened;
     const { note, ended } = this.#execution;
     ended.throwIfAborted();
-    await repository.publish(verdict.commit, branchRef(origin.worktree, verdict.fence));
-    const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch: branchOf(origin.worktree, verdict.fence) };
+    const branch = branchOf(repository.branchPrefix, origin.worktree, verdict.fence);
+    await repository.publish(verdict.commit, branchRef(branch));
+    const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch };
     // Without a changed file the commit is the base, which no judge is shown.
     const vote = options.vote && change.files > 0 ? await openVote(this.#execution, change) : undefined;
-    await handIn(this.#execution, repository.git, { ...change, vote }, verdict);
-    const { branch, base, commit, files, added, removed } = change;
+    const answer = change.files === 0 ? shortenedText(summary, maxAnswerLength) : undefined;
+    await handIn(this.#execution, repository.git, { ...change, vote, answer }, verdict);
+    const { base, commit, files, added, removed } = change;
+    const leftOut = await this.#opened.snapshots.files.leftOut();
+    if (leftOut.length > 0) note(`git ignores these new files, so the commit lacks them: ${someOf(leftOut)}`);
     note(files === 0 ? `no file has changed, so ${branch} is the base` : `${branch} has the change`);
-    await this.#workspace.keepSession();
+    await this.#keepSession();
     await worktree.remove().catch((error: unknown) => note(`the worktree stays: ${messageOf(error)}`));
     return { summary, branch, base, commit, files, added, removed, vote };
   }
 
   /** Saves the work of a run that has not succeeded. It may be the task's last, so it shows its diff. */
   async #leave(error: unknown): Promise<void> {
-    await this.#workspace.keepSession();
+    await this.#keepSession();
     await this.#keeper.save();
     if (this.#execution.context.signal.aborted || error instanceof WorkerUnavailableError) return;
     const { git } = this.#parts.repository;
@@ -160,12 +175,17 @@ export class ChangeRun {
 
   async #changeOf(commit: string, verdict: Verdict | undefined): Promise<Change> {
     const { repository } = this.#parts;
-    const { worktree, commit: base } = this.#workspace.origin;
+    const { worktree, commit: base } = this.#opened.origin;
     const check =
       verdict?.command === undefined
         ? undefined
         : { command: verdict.command, passed: verdict.failure === undefined, rounds: verdict.round };
     return { repository: repository.name, worktree, base, commit, ...(await sizeOf(repository.git, base, commit)), check };
+  }
+
+  /** Keeps the tool's session for a revision. */
+  #keepSession(): Promise<void> {
+    return this.#opened.worktree.update({ session: this.#execution.checkpoint.read('session', z.unknown()) });
   }
 
   readonly #noteUnsaved = (error: unknown): void => {

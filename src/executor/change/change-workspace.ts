@@ -1,68 +1,74 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import * as z from 'zod';
+import { FatalTaskError } from '../../client/index.ts';
+import { isThere } from '../../storage/files.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
-import { changedPaths, someOf } from '../git/diff.ts';
-import { noGitPlace } from '../git/git.ts';
-import type { Repository } from '../git/repository.ts';
 import type { WorktreeSnapshots } from '../git/snapshots.ts';
+import { bareBaseline, type Baseline } from '../git/worktree-files.ts';
 import type { LockHolder } from '../git/worktree-lock.ts';
 import { Worktree } from '../git/worktree.ts';
-import { flagCommandsIn, reasonOf, type RunFlagCommand } from './flag-command.ts';
+import { ruleOutSetupFault, setupFault } from './base-faults.ts';
+import { briefReasonOf, type CommandEnd, runFlagCommand, workspaceIn } from './flag-command.ts';
+import { conflictRequest, summaryIn } from './messages.ts';
+import type { ChangeParts } from './options.ts';
 import { type Origin, revisionOf } from './origin.ts';
 import { type ChangeProgress, progressSchema } from './progress.ts';
 
-const setupTimeoutMs = 3_600_000;
-
-/** The worktree as one run uses it. `enter` gives it the newest files of the task that this machine can get. */
-export class ChangeWorkspace {
+/** The worktree of a change, as one execution uses it. */
+export interface ChangeWorkspace {
   readonly origin: Origin;
   readonly worktree: Worktree;
+  readonly workspace: Workspace;
   readonly snapshots: WorktreeSnapshots;
-  readonly place: Workspace;
-  readonly runCommand: RunFlagCommand;
-  readonly #repository: Repository;
-  readonly #execution: Execution;
-  readonly #holder: LockHolder;
+  /** The point from which the execution goes on. */
+  readonly progress: ChangeProgress;
+}
 
-  constructor(repository: Repository, execution: Execution, origin: Origin) {
+/** Gives a change's worktree the newest files of its task that this machine can get. */
+export class WorkspaceOpener {
+  readonly worktree: Worktree;
+  readonly #parts: ChangeParts;
+  readonly #execution: Execution;
+  readonly #origin: Origin;
+  readonly #holder: LockHolder;
+  readonly #workspace: Workspace;
+
+  constructor(parts: ChangeParts, execution: Execution, origin: Origin) {
     const { task, context } = execution;
-    [this.#repository, this.#execution, this.origin] = [repository, execution, origin];
+    [this.#parts, this.#execution, this.#origin] = [parts, execution, origin];
     this.#holder = { task: `${task.id}/${task.createdIndex}`, fence: context.fence };
-    const { folder, lock } = (this.worktree = new Worktree(repository, origin.worktree, this.#holder));
-    this.snapshots = this.worktree.snapshots(origin.commit, context.fence);
-    const env = { ...noGitPlace, PWD: folder, QUORATE_CHECKOUT: repository.root, QUORATE_BASE: origin.commit };
-    this.place = { folder, env, onStart: lock.onStart, leftovers: 'end' };
-    this.runCommand = flagCommandsIn(this.place, execution);
+    this.worktree = new Worktree(parts.repository, origin.worktree, this.#holder);
+    this.#workspace = workspaceIn(parts, this.worktree, origin.commit);
   }
 
-  /** Takes the lock, and returns the point from which the run goes on. */
-  async enter(setup: string | undefined): Promise<ChangeProgress> {
-    const { checkpoint, note } = this.#execution;
+  /** Takes the worktree's lock. The caller releases it, also after an error. */
+  async open(): Promise<ChangeWorkspace> {
+    const [{ checkpoint, note }, { worktree }, origin] = [this.#execution, this, this.#origin];
     await this.#lock();
     const saved = checkpoint.read('change', progressSchema);
-    const { user, session } = (await this.worktree.record()) ?? {};
+    const { user, session } = (await worktree.record()) ?? {};
     const found = saved && (await this.#reachable(saved));
     const progress = { ...(found ?? (await this.#beginning())), fence: this.#holder.fence };
+    let baseline = user?.baseline;
     // A later fence has worked on another machine.
     if (user?.task === this.#holder.task && user.fence >= (found?.fence ?? 0)) {
-      note(`going on in ${this.worktree.folder}`);
-      await this.worktree.unlockIndex();
+      note(`going on in ${worktree.folder}`);
+      await worktree.unlockIndex();
     } else {
-      note(`${startText(saved, found)} ${progress.commit.slice(0, 12)}, in ${this.worktree.folder}`);
-      await this.#build(progress.commit, setup);
+      note(`${startText(saved, found)} ${progress.commit.slice(0, 12)}, in ${worktree.folder}`);
+      baseline = await this.#build(progress.commit);
       // The task's own session remembers edits that these files lack. A revision takes that of the task before it.
       await checkpoint.save({ session: saved === undefined ? session : undefined });
     }
-    if (progress.phase.is === 'checking') await this.snapshots.restore(progress.commit);
-    await this.worktree.update({ user: { ...this.#holder, base: this.origin.commit } });
-    return progress;
+    const snapshots = this.#snapshots(baseline);
+    if (progress.phase.is === 'checking') await snapshots.files.restore(progress.commit);
+    await worktree.update({ user: { ...this.#holder, base: origin.commit, baseline } });
+    return { origin, worktree, workspace: this.#workspace, snapshots, progress };
   }
 
-  /** Keeps the tool's session for a revision. */
-  keepSession(): Promise<void> {
-    return this.worktree.update({ session: this.#execution.checkpoint.read('session', z.unknown()) });
+  #snapshots(baseline: Baseline | undefined): WorktreeSnapshots {
+    return this.worktree.snapshots(this.#origin.commit, this.#holder.fence, baseline);
   }
 
   async #lock(): Promise<void> {
@@ -74,7 +80,7 @@ export class ChangeWorkspace {
   }
 
   async #has(commit: string): Promise<boolean> {
-    return (await this.#repository.find(commit, this.origin.worktree)) !== undefined;
+    return (await this.#parts.repository.find(commit, this.#origin.worktree)) !== undefined;
   }
 
   /** The newest save that this machine has, or can fetch. */
@@ -86,33 +92,46 @@ export class ChangeWorkspace {
   }
 
   async #beginning(): Promise<Omit<ChangeProgress, 'fence'>> {
+    const { repository } = this.#parts;
     const revision = revisionOf(this.#execution.task);
-    const { commit } = revision ?? this.origin;
-    if (!(await this.#has(commit)))
-      throw new Error(`${this.#repository.root} lacks the commit ${commit}; workers in several clones need --push`);
-    const request = revision && `A reviewer has read the change, and asks for this:\n\n${revision.request}`;
-    return { commit, round: 1, phase: { is: 'working', request } };
+    const { commit } = revision ?? this.#origin;
+    if (!(await this.#has(commit))) throw new Error(`${repository.root} lacks the commit ${commit}; workers in several clones need --push`);
+    if (revision === undefined) return { commit, round: 1, phase: { is: 'working', request: conflictRequest(this.#origin.conflicts) } };
+    const request = `A reviewer has read the change, and asks for this:\n\n${revision.request}`;
+    const summary = commit === revision.base ? undefined : summaryIn((await repository.read(commit)).message);
+    return { commit, round: 1, phase: { is: 'working', request, summary } };
   }
 
-  async #build(commit: string, setup: string | undefined): Promise<void> {
-    const base = this.origin.commit;
+  /** Makes the worktree with the files of a commit, and runs the setup. */
+  async #build(commit: string): Promise<Baseline> {
+    const [{ setup, setupFiles }, { note }, base] = [this.#parts.options, this.#execution, this.#origin.commit];
+    const { files } = this.#snapshots(bareBaseline);
     await this.worktree.create(base);
-    if (commit !== base) await this.snapshots.restore(commit);
-    if (setup === undefined) return;
-    this.#execution.note(`setup: ${setup}`);
-    const end = await this.runCommand(setup, setupTimeoutMs);
-    if (end.failure === undefined) return await this.#noteFilesOfSetup(commit);
-    if (commit === base) throw new Error(`--setup has failed: ${reasonOf(end)}`);
-    // A save may have caught a manifest in mid-edit. Only the tool can mend that.
-    this.#execution.note('the setup fails on the saved files, so it runs on the base');
-    await this.#build(base, setup);
-    await this.snapshots.restore(commit);
+    if (!(await isThere(this.#workspace.folder)))
+      throw new FatalTaskError(`the base ${base.slice(0, 12)} has no folder ${this.#parts.subfolder}, which --dir names`);
+    if (commit !== base) await files.restore(commit);
+    if (setup === undefined) return bareBaseline;
+    note(`setup: ${setup}`);
+    const end = await runFlagCommand(setup, this.#execution, this.#workspace);
+    if (end.failure !== undefined && commit !== base) {
+      // A save may have caught a manifest in mid-edit. Only the tool can mend that.
+      note('the setup fails on the saved files, so it runs on the base');
+      const baseline = await this.#build(base);
+      await this.#snapshots(baseline).files.restore(commit);
+      return baseline;
+    }
+    if (end.failure !== undefined) await this.#onFailedSetup(end);
+    const baseline = await files.baselineFrom(commit);
+    return setupFiles === 'committed' ? { ...baseline, edits: [] } : baseline;
   }
 
-  async #noteFilesOfSetup(commit: string): Promise<void> {
-    const left = await changedPaths(this.#repository.git, commit, await this.snapshots.tree());
-    if (left.length > 0)
-      this.#execution.note(`git doesn't ignore these files of the setup, so they are part of the change: ${someOf(left)}`);
+  /** Returns only if the tool may be able to mend the cause. */
+  async #onFailedSetup(end: CommandEnd): Promise<void> {
+    const { commit, sourceCommit = commit, conflicts } = this.#origin;
+    if (commit === sourceCommit) throw setupFault(this.#execution, commit, end);
+    await ruleOutSetupFault(this.#parts, this.#execution, this.#origin);
+    if (conflicts === undefined) throw new Error(`--setup has failed on the task's base ${commit.slice(0, 12)}: ${briefReasonOf(end)}`);
+    this.#execution.note('the setup fails on the merge of the predecessors, so the tool begins without it');
   }
 }
 

@@ -1,39 +1,69 @@
+import { dirname, join, resolve } from 'node:path';
+import type { Execution } from '../execution/execution.ts';
 import { changedPaths, pathspecsOf, someOf } from '../git/diff.ts';
-import type { Git } from '../git/git.ts';
-import { submodulesIn, type WorktreeSnapshots } from '../git/snapshots.ts';
-import type { CommandEnd, RunFlagCommand } from './flag-command.ts';
-import type { ChangeOptions } from './options.ts';
+import { editsBetween, isSymlink, objectIdOf } from '../git/edits.ts';
+import { isBelow } from '../git/file-system.ts';
+import { unresolvedIn } from '../git/merge.ts';
+import { readablePath } from '../git/quoted-path.ts';
+import type { Repository } from '../git/repository.ts';
+import { submodulesIn } from '../git/worktree-files.ts';
+import { ruleOutSetupFault } from './base-faults.ts';
+import type { ChangeWorkspace } from './change-workspace.ts';
+import type { ChangeParts } from './options.ts';
+import { runCheck, runTrial, type TrialOutcome, undisturbed } from './trial.ts';
 
-export interface CheckParts {
-  readonly options: Pick<ChangeOptions, 'check' | 'checkTimeoutMs' | 'protect'>;
-  readonly git: Git;
-  readonly snapshots: WorktreeSnapshots;
-  readonly runCommand: RunFlagCommand;
+/** Judges the commit of a change. Nothing that the check writes becomes part of the change. */
+export async function checkCommit(
+  parts: ChangeParts,
+  execution: Execution,
+  opened: ChangeWorkspace,
+  commit: string,
+): Promise<TrialOutcome> {
+  const { setup, check, checkIn } = parts.options;
+  const {
+    origin,
+    workspace,
+    snapshots: { files },
+  } = opened;
+  const objection = await objectionTo(parts, opened, commit);
+  if (objection !== undefined || (setup ?? check) === undefined) return { failure: objection, output: '' };
+  if (checkIn === 'worktree')
+    return await undisturbed(parts, execution, () =>
+      runCheck(parts, execution, { workspace, files, commit }).finally(() => files.restore(commit)),
+    );
+  const outcome = await undisturbed(parts, execution, () =>
+    runTrial(parts, execution, { commit, base: origin.commit, shownFolder: opened.worktree.folder, upTo: 'check' }),
+  );
+  if (outcome.failedAt === 'setup') await ruleOutSetupFault(parts, execution, origin);
+  return outcome;
 }
 
-/**
- * Judges a commit whose files are in the worktree. Afterwards the worktree has these files again, so that no report of
- * the check becomes part of the change.
- */
-export async function checkCommit(parts: CheckParts, base: string, commit: string): Promise<CommandEnd> {
-  const { options, git, snapshots, runCommand } = parts;
-  const objection = await objectionTo(parts, base, commit);
-  if (objection !== undefined || options.check === undefined) return { failure: objection, output: '' };
-  const { failure, output } = await runCommand(options.check, options.checkTimeoutMs);
-  // The filter leaves out the files that the check has added.
-  const changed = await changedPaths(git, commit, await snapshots.restore(commit), '--diff-filter=a');
-  const why = failure ?? (changed.length > 0 ? `it changed tracked files, which is undone: ${someOf(changed)}` : undefined);
-  return { failure: why && `\`${options.check}\`: ${why}`, output };
-}
-
+/** A reason for which the commit fails, whatever the check would say. */
 async function objectionTo(
-  { options: { protect }, git, snapshots }: CheckParts,
-  base: string,
+  { options: { protect }, repository }: ChangeParts,
+  { origin, snapshots }: ChangeWorkspace,
   commit: string,
 ): Promise<string | undefined> {
+  const [{ git }, { commit: base, conflicts = [] }] = [repository, origin];
   const touched = protect.length === 0 ? [] : await changedPaths(git, base, commit, '--', ...pathspecsOf(protect));
   if (touched.length > 0) return `protected files must be as in commit ${base.slice(0, 12)}, but these differ: ${someOf(touched)}`;
-  // The check would see their files, and the commit would lack them.
-  const nested = [...submodulesIn(await git.lines(['diff-tree', '-r', base, commit])), ...(await snapshots.unsaved())];
-  return nested.length === 0 ? undefined : `changes in a submodule or a nested repository can't be saved: ${someOf([...new Set(nested)])}`;
+  const nested = [...submodulesIn(await git.lines(['diff-tree', '-r', base, commit])), ...(await snapshots.files.unsaved())];
+  if (nested.length > 0) return `changes in a submodule or a nested repository can't be saved: ${someOf([...new Set(nested)])}`;
+  const unresolved = await unresolvedIn(git, commit, conflicts);
+  if (unresolved.length > 0) return `these files still have conflict markers: ${someOf(unresolved)}`;
+  const links = await localLinks(repository, base, commit);
+  return links.length === 0 ? undefined : `these links lead to folders of this machine, and would be broken in a clone: ${someOf(links)}`;
+}
+
+/** The new symbolic links that leave the repository and lead into the user's checkout or a worktree. */
+async function localLinks({ git, root, workFolder }: Repository, base: string, commit: string): Promise<string[]> {
+  const links: string[] = [];
+  // Stands for any worktree.
+  const top = join(workFolder, commit);
+  for (const [path, { after }] of await editsBetween(git, base, commit)) {
+    if (!isSymlink(after)) continue;
+    const target = resolve(top, dirname(readablePath(path)), await git.run(['cat-file', 'blob', objectIdOf(after)]));
+    if (!isBelow(top, target) && (isBelow(root, target) || isBelow(workFolder, target))) links.push(path);
+  }
+  return links;
 }

@@ -1,13 +1,20 @@
+import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import type { Environment } from '../../core/environment.ts';
+import { isThere } from '../../storage/files.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { hasEndedWithWorker } from '../execution/host.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
+import { noGitPlace } from '../git/git.ts';
+import type { Worktree } from '../git/worktree.ts';
 import { runBounded } from '../process/bounded-run.ts';
-import { ExitError } from '../process/exit-error.ts';
+import { exitText } from '../process/exit-error.ts';
+import type { ChangeParts } from './options.ts';
 
 /** The end of a command's output that is kept, and that goes back to the tool. */
 const tailBytes = 8192;
+const setupTimeoutMs = 3_600_000;
 
 export interface CommandEnd {
   /** Such as "exit 1". Undefined if it has succeeded. */
@@ -16,38 +23,64 @@ export interface CommandEnd {
   readonly output: string;
 }
 
-/** Runs the command of `--setup` or `--check`. None of its processes outlasts it. */
-export type RunFlagCommand = (command: string, timeoutMs: number) => Promise<CommandEnd>;
+/** The one for which a setup or check runs: an execution, or the worker at its start. */
+export interface CommandOwner extends Pick<Execution, 'host' | 'env' | 'ended' | 'note'> {
+  readonly context: Pick<Execution['context'], 'output'>;
+}
 
-export const flagCommandsIn =
-  ({ folder: cwd, env, onStart }: Workspace, execution: Execution): RunFlagCommand =>
-  async (command, timeoutMs) => {
-    let tail = '';
-    const onText = (text: string): void => {
-      execution.context.output(text);
-      // With room for colours, which are dropped below.
-      tail = `${tail}${text}`.slice(-4 * tailBytes);
-    };
-    const streams = { stdin: '', onStdout: onText, onStderr: onText };
-    const { ended } = await runBounded({
-      command,
-      cwd,
-      env: { ...execution.env, ...env },
-      onStart,
-      ...streams,
-      timeoutMs,
-      signal: execution.ended,
-      leftovers: 'end',
-    });
-    if (ended !== undefined && hasEndedWithWorker(execution.host, ended)) throw new WorkerBrokenError('the worker stops');
-    if (tail !== '' && !tail.endsWith('\n')) execution.context.output('\n');
-    const output = Buffer.from(stripVTControlCharacters(tail))
-      .subarray(-tailBytes)
-      .toString()
-      .replace(/^\uFFFD+/, '');
-    if (ended === undefined) return { failure: `timed out after ${timeoutMs / 1000} s`, output };
-    return { failure: ended.exit === 0 ? undefined : new ExitError(ended, execution.task.id).exit, output };
+/** Adds a port to the variables. It also keeps a command's own `git checkout` from converting line ends. */
+export const changeEnv = (env: Environment, port: number): Environment => ({
+  ...env,
+  QUORATE_PORT: `${port}`,
+  // Not `GIT_CONFIG_KEY_0`, because tools hide variables with KEY in their names from their commands.
+  GIT_CONFIG_PARAMETERS: `${env['GIT_CONFIG_PARAMETERS'] ?? ''} 'core.autocrlf=false'`.trim(),
+});
+
+/** The folder and the variables with which setup, tool and check run in a worktree. */
+export function workspaceIn({ repository, subfolder }: ChangeParts, { folder: top, lock }: Worktree, base: string): Workspace {
+  const folder = join(top, subfolder);
+  return {
+    folder,
+    env: { ...noGitPlace, PWD: folder, QUORATE_CHECKOUT: repository.root, QUORATE_BASE: base },
+    onStart: lock.onStart,
+    leftovers: 'end',
   };
+}
+
+/** Runs the command of `--setup` or `--check`. None of its processes outlasts it. */
+export async function runFlagCommand(
+  command: string,
+  owner: CommandOwner,
+  { folder: cwd, env, onStart }: Workspace,
+  timeoutMs = setupTimeoutMs,
+): Promise<CommandEnd> {
+  if (!(await isThere(cwd))) return { failure: `the folder ${cwd} is missing`, output: '' };
+  let tail = '';
+  const onText = (text: string): void => {
+    owner.context.output(text);
+    // With room for colours, which are dropped below.
+    tail = `${tail}${text}`.slice(-4 * tailBytes);
+  };
+  const streams = { stdin: '', onStdout: onText, onStderr: onText };
+  const { ended } = await runBounded({
+    command,
+    cwd,
+    env: { ...owner.env, ...env },
+    onStart,
+    ...streams,
+    timeoutMs,
+    signal: owner.ended,
+    leftovers: 'end',
+  });
+  if (ended !== undefined && hasEndedWithWorker(owner.host, ended)) throw new WorkerBrokenError('the worker stops');
+  if (tail !== '' && !tail.endsWith('\n')) owner.context.output('\n');
+  const output = Buffer.from(stripVTControlCharacters(tail))
+    .subarray(-tailBytes)
+    .toString()
+    .replace(/^\uFFFD+/, '');
+  if (ended === undefined) return { failure: `timed out after ${timeoutMs / 1000} s`, output };
+  return { failure: ended.exit === 0 ? undefined : exitText(ended.exit), output };
+}
 
 /** The failure with the last lines of the output, short enough for a task's error. */
 export const reasonOf = ({ failure, output }: CommandEnd): string =>
@@ -55,3 +88,15 @@ export const reasonOf = ({ failure, output }: CommandEnd): string =>
     .trim()
     .slice(-1500)
     .replace(/^\p{Cs}/u, '')}`.trim();
+
+/** The failure with its likely cause, in one line. Package managers print the cause before pages of help. */
+export function briefReasonOf({ failure, output }: CommandEnd): string {
+  const lines = output
+    .split(/[\n\r]+/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
+  const first = lines.findIndex((line) => /^(npm )?(error|err[!_]|fatal)/i.test(line));
+  const cause = (first < 0 ? lines.slice(-3) : lines.slice(first, first + 5)).map((line) => line.replace(/^npm (error|ERR!)/, ''));
+  const text = Array.from(cause.join(' ').replaceAll(/\s+/g, ' ').trim()).slice(0, 400).join('');
+  return text === '' ? `${failure}` : `${failure}: ${text}`;
+}

@@ -1,24 +1,48 @@
 import type { WorkerTask } from '../../client/index.ts';
-import { promptOf } from '../drivers/prompt.ts';
+import { shortenedText } from '../../client/worker/outcome.ts';
+import { splitPayload } from '../../contract/prompt.ts';
 import { someOf } from '../git/diff.ts';
 import type { CommandEnd } from './flag-command.ts';
 
 // The texts that a worker writes for the tool and into commits.
 
-export const checkFeedback = ({ failure, output }: CommandEnd): string =>
-  `The check of your change has failed: ${failure}\nMend the cause, and the check will run again.${output === '' ? '' : ` Its output ends with:\n\n${output}`}`;
+/** `leftOut` has the files of the tool that git ignores. A check often fails because the commit lacks one of them. */
+export function checkFeedback({ failure, output }: CommandEnd, leftOut: readonly string[]): string {
+  const ignored =
+    leftOut.length === 0 ? '' : ` It runs in a fresh checkout, which lacks these files because git ignores them: ${someOf(leftOut)}.`;
+  return `The check of your change has failed: ${failure}\nMend the cause, and the check will run again.${ignored}${output === '' ? '' : ` Its output ends with:\n\n${output}`}`;
+}
+
+export const conflictRequest = (conflicts: readonly string[] = []): string | undefined =>
+  conflicts.length === 0
+    ? undefined
+    : `This folder is a merge of the earlier tasks' changes, which conflict in: ${someOf(conflicts)}. First resolve the conflicts so that all these changes keep their purpose, and remove the conflict markers. Then do the task.`;
+
+/** A tool's later answers describe only what it has mended, so the summary of a change has all its answers. */
+export const wholeSummary = (earlier: string | undefined, answer: string): string =>
+  `\n\n${earlier ?? ''}\n\n`.includes(`\n\n${answer}\n\n`) ? (earlier ?? '') : `${earlier ?? ''}\n\n${answer}`.trim();
 
 export const earlierWorkText = (base: string, paths: readonly string[]): string | undefined =>
   paths.length === 0
     ? undefined
     : `This folder has earlier work on this task, which may be unfinished. These files differ from commit ${base.slice(0, 12)}: ${someOf(paths)}. Read them, and go on from there.`;
 
-/** The subject is the prompt's first line, cut to 72 characters. */
+const maxPromptLength = 4096;
+
+/** Cuts a line to 72 characters, after a word if it has spaces. */
+const subjectOf = (line: string): string => line.replace(/^(?=.{73})(.{0,70}\S(?=\s)|.{71}).*/su, '$1…');
+
+/** The summary in a message that `commitMessage` has written. */
+export const summaryIn = (message: string): string =>
+  /^[^\n]*\n\n(?:(?:>[^\n]*\n)+\n)?(.*)Quorate-Task: /s.exec(message)?.[1]?.trim() ?? '';
+
+/** The subject is the prompt's first line. If the prompt is longer than the subject, the body quotes it. */
 export function commitMessage(task: WorkerTask, summary: string): string {
-  const [line = ''] = promptOf({ ...task, after: [] })
-    .trim()
-    .split('\n', 1);
-  const parts = [line.trim().replace(/^(.{71}).{2,}/su, '$1…'), summary, `Quorate-Task: ${task.id}`];
+  const { payload, type } = task;
+  const prompt = (splitPayload(payload).prompt.trim() || type).replaceAll(/\r\n?/g, '\n');
+  const subject = subjectOf(prompt.replace(/\s*\n.*/s, ''));
+  const quote = subject === prompt ? '' : shortenedText(prompt, maxPromptLength).replaceAll(/^/gm, '> ').replaceAll(/ +$/gm, '');
+  const parts = [subject, quote, summary, `Quorate-Task: ${task.id}`];
   // `git log` prints control characters as they are.
   return parts
     .filter((part) => part !== '')

@@ -2,12 +2,26 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { FatalTaskError, type WorkerTask } from '../../client/index.ts';
 import { commitSchema, type Revision, revisionSchema, slugSchema } from '../../contract/change.ts';
+import { inAnyCase } from '../../contract/prompt.ts';
 import { isThere } from '../../storage/files.ts';
-import { inAnyCase } from '../drivers/prompt.ts';
+import type { Execution } from '../execution/execution.ts';
+import { unavailable } from '../execution/unavailable.ts';
+import { mergeCommits } from '../git/merge.ts';
+import { saveRef } from '../git/refs.ts';
 import type { Repository } from '../git/repository.ts';
 
+const slugOf = (text: string): string => text.replaceAll(/[^\w-]/g, '-').replace(/^[-_]+/, '');
+
 /** The value of the step `base`: the commit from which a change begins, and the name of its worktree. */
-export const originSchema = z.object({ commit: commitSchema, worktree: slugSchema });
+export const originSchema = z.object({
+  commit: commitSchema,
+  // Release 1.1.0 saved an invalid name for an id that begins with a brace.
+  worktree: z.string().transform(slugOf).pipe(slugSchema),
+  /** The commit of the task's source, if the task's payload or predecessors have chosen another base. */
+  sourceCommit: commitSchema.optional(),
+  /** Set if the base is a merge of several predecessors. */
+  conflicts: z.array(z.string()).readonly().optional(),
+});
 export type Origin = z.infer<typeof originSchema>;
 
 const fieldsSchema = z
@@ -25,24 +39,51 @@ export function revisionOf({ payload }: WorkerTask): Revision | undefined {
   throw new FatalTaskError(`the payload's revision has no valid ${error.issues[0]?.path.join('.')}`);
 }
 
-/** @throws FatalTaskError if the base is not valid, or unknown. */
-export async function originOf(task: WorkerTask, repository: Repository): Promise<Origin> {
+/**
+ * The base is the first of these: that of a revision, the `base` of the payload, the merged commits of the task's
+ * predecessors, and the commit of the task's source.
+ *
+ * @throws FatalTaskError if the base is not valid, or unknown.
+ */
+export async function originOf({ task, context }: Execution, repository: Repository, sourceCommit: string): Promise<Origin> {
   const revision = revisionOf(task);
   if (revision !== undefined) return { commit: revision.base, worktree: revision.worktree };
-  const name = baseNameOf(task);
+  const names = baseNamesOf(task);
   const worktree = await freeSlugFor(task, repository);
-  const commit = await repository.find(name, worktree);
-  if (commit === undefined) throw new FatalTaskError(`the base ${name} is unknown in ${repository.name}, also after a fetch`);
-  return { commit, worktree };
+  if (names.length === 0) {
+    if ((await repository.find(sourceCommit, worktree)) !== undefined) return { commit: sourceCommit, worktree };
+    throw unavailable(
+      task,
+      `${repository.root} lacks the base ${sourceCommit.slice(0, 12)}; push it from the checkout in which the task was submitted`,
+    );
+  }
+  const commits: string[] = [];
+  for (const name of names) {
+    const commit = await repository.find(name, worktree);
+    if (commit === undefined) throw new FatalTaskError(`the base ${name} is unknown in ${repository.name}, also after a fetch`);
+    commits.push(commit);
+  }
+  const { commit, conflicts } = await mergeCommits(repository, commits, `Merge the predecessors of ${task.id}`);
+  const origin = { commit, worktree, sourceCommit: (await repository.resolve(sourceCommit)) ?? (await repository.head()).commit };
+  if (commits.includes(commit)) return origin;
+  // The step will name the merge, so every worker that may go on needs it.
+  await repository.publish(commit, saveRef(worktree, context.fence));
+  return { ...origin, conflicts };
 }
 
-function baseNameOf({ payload, after }: WorkerTask): string {
+function commitsOf(after: WorkerTask['after']): string[] {
+  const unread = after.find(({ omitted }) => omitted);
+  if (unread !== undefined)
+    throw new Error(`the result of ${unread.id} may name this task's base; the worker's token needs the scope read for it`);
+  return after.flatMap(({ result }) => z.object({ commit: commitSchema }).safeParse(result).data?.commit ?? []);
+}
+
+function baseNamesOf({ payload, after }: WorkerTask): string[] {
   const { base } = fieldsSchema.parse(payload);
   // An empty cell of a table names none.
-  if ((base ?? '') === '')
-    return (after.length === 1 ? z.object({ commit: commitSchema }).safeParse(after[0]?.result).data?.commit : undefined) ?? 'HEAD';
+  if ((base ?? '') === '') return commitsOf(after);
   const { data } = baseSchema.safeParse(typeof base === 'string' ? base.trim() : base);
-  if (data !== undefined) return data;
+  if (data !== undefined) return [data];
   throw new FatalTaskError(
     `the base ${JSON.stringify(base).slice(0, 100)} is not valid: name a branch, tag or commit as text, with no - in front`,
   );
@@ -50,7 +91,7 @@ function baseNameOf({ payload, after }: WorkerTask): string {
 
 /** An earlier cluster, or this task before `retry --from base`, may have used the plain name. */
 async function freeSlugFor({ id, createdIndex }: WorkerTask, repository: Repository): Promise<string> {
-  const plain = `${id.replaceAll(/[^\w-]/g, '-').slice(0, 80)}-${createdIndex}`;
+  const plain = slugOf(`${id.replaceAll(/[{}]/g, '').slice(0, 80)}-${createdIndex}`);
   for (let count = 1; ; count++) {
     const slug = count === 1 ? plain : `${plain}_${count}`;
     if (!(await isThere(join(repository.workFolder, slug))) && !(await repository.hasRefsOf(slug))) return slug;

@@ -16,7 +16,8 @@ export const progressSchema = z.object({
   pushed: commitSchema.optional(),
   round: z.number(),
   phase: z.discriminatedUnion('is', [
-    z.object({ is: z.literal('working'), request: z.string().optional() }),
+    // `summary` has the tool's answers in the earlier rounds.
+    z.object({ is: z.literal('working'), request: z.string().optional(), summary: z.string().optional() }),
     z.object({ is: z.literal('checking'), summary: z.string() }),
   ]),
 });
@@ -66,8 +67,18 @@ export class ProgressKeeper {
     });
   }
 
+  /** Replaces the commit to check by one with the same files. */
+  replaceCommit(commit: string): Promise<void> {
+    return this.#advance(async () =>
+      commit === this.#progress.commit ? {} : { commit, pushed: await this.#push((await this.#parts.snapshots.keep(commit)).tip) },
+    );
+  }
+
   becomeWorking(request: string): Promise<void> {
-    return this.#advance(() => ({ round: this.#progress.round + 1, phase: { is: 'working', request } }));
+    return this.#advance(() => ({
+      round: this.#progress.round + 1,
+      phase: { is: 'working', request, summary: this.#progress.phase.summary },
+    }));
   }
 
   async #advance(changes: () => Promise<Partial<ChangeProgress>> | Partial<ChangeProgress>): Promise<void> {

@@ -6,6 +6,7 @@ import type { Execution } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
 import { GitError } from '../git/git.ts';
 import { RemoteDownError } from '../git/remote.ts';
+import { SigningError } from '../git/repository.ts';
 
 /**
  * Awaits a call of the run's context. One that pauses the run never settles, and the pause waits for the run. So this
@@ -28,7 +29,7 @@ const noRoom = /No space left on device|Disk quota exceeded|Out of diskspace/;
 /** Gives the task back without an attempt if the remote or the disk is at fault, or if git was killed. */
 export function errorOfAttempt({ task }: Execution, error: unknown): unknown {
   const isMachines = error instanceof GitError ? typeof error.exit === 'string' || noRoom.test(error.message) : isDiskFull(error);
-  if (isMachines || error instanceof RemoteDownError) return unavailable(task, messageOf(error));
+  if (isMachines || error instanceof RemoteDownError || error instanceof SigningError) return unavailable(task, messageOf(error));
   // The frames are this program's, and say nothing about the task.
   if (error instanceof Error) delete error.stack;
   return error;

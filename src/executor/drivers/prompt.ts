@@ -1,26 +1,12 @@
-import * as z from 'zod';
 import type { WorkerTask } from '../../client/index.ts';
-
-/** Text as it is, and other values as JSON. */
-export const plainTextOf = (payload: unknown): string => (typeof payload === 'string' ? payload : JSON.stringify(payload));
+import { plainTextOf, splitPayload } from '../../contract/prompt.ts';
 
 /** Limit of the predecessors' results in a prompt. The tools refuse or cut a prompt of some megabytes. */
 const maxResultsLength = 600_000;
 
-/** Spells a field of a payload as `name`, because the column of a spreadsheet may be `Prompt` or `BASE`. */
-export const inAnyCase =
-  (name: string) =>
-  (payload: unknown): unknown => {
-    const fields = z.looseObject({}).safeParse(payload).data;
-    if (fields === undefined || name in fields) return payload;
-    return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key.toLowerCase() === name ? name : key, value]));
-  };
-
-const withPrompt = z.preprocess(inAnyCase('prompt'), z.looseObject({ prompt: z.string() }));
-
 /** The payload as text, and then the results of the task's predecessors. A task without a payload has only its type. */
 export function promptOf({ type, payload, after }: Pick<WorkerTask, 'type' | 'payload' | 'after'>): string {
-  const { prompt, ...rest } = withPrompt.safeParse(payload).data ?? { prompt: plainTextOf(payload ?? '') };
+  const { prompt, rest } = splitPayload(payload);
   const whole = [
     prompt.trim() === '' ? type : prompt,
     ...(Object.keys(rest).length === 0 ? [] : [plainTextOf(rest)]),

@@ -1,6 +1,7 @@
 import type { Change } from '../../contract/change.ts';
 import { fileBounds } from '../../state/bounds.ts';
 import type { Git } from './git.ts';
+import { readablePath } from './quoted-path.ts';
 
 // `diff-tree` ignores the user's settings for colours, prefixes and drivers, any of which would break `git apply`.
 
@@ -31,4 +32,4 @@ export const pathspecsOf = (globs: readonly string[]): string[] =>
 const maxNamed = 10;
 
 export const someOf = (paths: readonly string[]): string =>
-  `${paths.slice(0, maxNamed).join(', ')}${paths.length > maxNamed ? ` and ${paths.length - maxNamed} more` : ''}`;
+  `${paths.slice(0, maxNamed).map(readablePath).join(', ')}${paths.length > maxNamed ? ` and ${paths.length - maxNamed} more` : ''}`;

@@ -6,7 +6,7 @@ import type { Printed } from '../process/subprocess.ts';
 const timeoutMs = 600_000;
 
 /** Overrides of the user's settings: a call runs no hook, starts nothing in the background, and sees all files. */
-const settings = [
+const overrides = [
   'core.hooksPath=/dev/null',
   'core.fsmonitor=false',
   'gc.auto=0',
@@ -15,10 +15,15 @@ const settings = [
   'core.sparseCheckout=false',
   'core.splitIndex=false',
   'core.ignoreStat=false',
+  'core.trustctime=true',
+  'core.checkStat=default',
+  'core.untrackedCache=false',
   'core.safecrlf=false',
+  'core.quotePath=true',
+  'i18n.commitEncoding=UTF-8',
   // A checkpoint may name only a commit that is on the disk. Git knows this from 2.36.
   'core.fsync=objects,reference',
-].flatMap((each) => ['-c', each]);
+];
 
 /** Hides the variables that would lead git from a worktree to the user's checkout. Git sets them for its hooks. */
 export const noGitPlace: Environment = {
@@ -44,19 +49,26 @@ export class GitError extends Error {
 export class Git {
   readonly #cwd: string;
   readonly #env: Environment;
+  readonly #settings: readonly string[];
 
-  constructor(cwd: string, env: Environment) {
+  constructor(cwd: string, env: Environment, settings: readonly string[] = overrides) {
+    this.#settings = settings;
     this.#cwd = cwd;
     this.#env = { ...env, LC_ALL: 'C', GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', GIT_LITERAL_PATHSPECS: undefined };
   }
 
   in(cwd: string, env: Environment = {}): Git {
-    return new Git(cwd, { ...this.#env, ...env });
+    return new Git(cwd, { ...this.#env, ...env }, this.#settings);
+  }
+
+  /** The same git with further settings, such as `core.fileMode=true`. */
+  with(settings: readonly string[]): Git {
+    return new Git(this.#cwd, this.#env, [...this.#settings, ...settings]);
   }
 
   /** @throws GitError unless it exits with 0. */
   async printed(args: readonly string[], stdin = ''): Promise<Printed> {
-    const command = ['git', ...settings, ...args];
+    const command = ['git', ...this.#settings.flatMap((each) => ['-c', each]), ...args];
     // A cache of credentials or a shared connection of ssh is meant to stay.
     const { ended } = await runBounded({ command, stdin, env: this.#env, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
     if (ended?.exit === 0) return ended.stdout;
@@ -66,11 +78,13 @@ export class Git {
 
   /** Its output without the last line break. */
   async run(args: readonly string[], stdin?: string): Promise<string> {
-    return (await this.printed(args, stdin)).bytes.toString().replace(/\n$/, '');
+    const { bytes, droppedBytes } = await this.printed(args, stdin);
+    if (droppedBytes > 0) throw new Error(`git ${args[0]} lists over 8 MiB of files; add generated folders to .gitignore`);
+    return bytes.toString().replace(/\n$/, '');
   }
 
-  async lines(args: readonly string[]): Promise<string[]> {
-    return (await this.run(args)).split('\n').filter((line) => line !== '');
+  async lines(args: readonly string[], stdin?: string): Promise<string[]> {
+    return (await this.run(args, stdin)).split('\n').filter((line) => line !== '');
   }
 
   /** The paths that git neither tracks nor ignores. That of a nested repository ends with a slash. */

@@ -2,5 +2,5 @@
 // present one.
 
 export const saveRef = (slug: string, fence: number | '*'): string => `refs/quorate/${slug}/${fence}`;
-export const branchOf = (slug: string, fence: number | '*'): string => `quorate/${slug}-${fence}`;
-export const branchRef = (slug: string, fence: number | '*'): string => `refs/heads/${branchOf(slug, fence)}`;
+export const branchOf = (prefix: string, slug: string, fence: number | '*'): string => `${prefix}${slug}-${fence}`;
+export const branchRef = (branch: string): string => `refs/heads/${branch}`;

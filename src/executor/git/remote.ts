@@ -3,6 +3,16 @@ import { type Git, GitError } from './git.ts';
 /** The remote doesn't answer, or doesn't let this machine in. No task is at fault. */
 export class RemoteDownError extends Error {}
 
+/** Hosts report their own faults as rejections too. */
+const hostFault =
+  /internal (server )?error|internal API|bad gateway|unavailable|\b(HTTP|status|error|code):? (429|5\d\d)\b|timed? ?out\b|temporar|try again (later|in)|rate limit|too many requests|maintenance|read-only|no space left|unpacker error|(cannot|failed to|unable to) (lock|update ref|migrate|write)|\((failure|failed)\)/i;
+
+/** Whether the remote objects to what was pushed. Only its own words count, because a branch may have any name. */
+function isRefusal(message: string): boolean {
+  const words = message.match(/remote: .*|(?<=rejected].*)\(.*/g)?.join('\n') ?? '';
+  return /^ *! \[(remote )?rejected]/m.test(message) && !hostFault.test(words.replaceAll(/\S*\/\S*/g, ''));
+}
+
 /** Another repository. Nothing is pushed to it by force, and a fetch from it changes no ref. */
 export class Remote {
   readonly #git: Git;
@@ -44,7 +54,7 @@ export class Remote {
     try {
       return await this.#git.run([...command, '--end-of-options', this.#name, ...names], stdin);
     } catch (error) {
-      if (!(error instanceof GitError) || /^ *! \[(remote )?rejected]/m.test(error.message)) throw error;
+      if (!(error instanceof GitError) || isRefusal(error.message)) throw error;
       throw new RemoteDownError(error.message, { cause: error });
     }
   }

@@ -1,19 +1,20 @@
-import { readdir, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { readdir, stat } from 'node:fs/promises';
 import { messageOf } from '../../client/answers.ts';
 import { dayMs } from '../../state/bounds.ts';
 import { isThere } from '../../storage/files.ts';
 import type { Repository } from './repository.ts';
-import { Worktree } from './worktree.ts';
+import { isScratch, Worktree } from './worktree.ts';
 
 /** Time after its last run for which a worktree stays. Its record then stays for a revision, as long as the history. */
 const [folderMs, recordMs] = [7 * dayMs, 30 * dayMs];
 
-/** Removes the worktrees of tasks that have not succeeded and not come back, and old records. */
+/** Removes the worktrees of tasks that have not succeeded and not come back, abandoned checkouts, and old records. */
 export async function sweep(repository: Repository, nowMs: number, log: (text: string) => void): Promise<void> {
   for (const slug of await readdir(repository.recordsFolder).catch((): string[] => [])) {
     const worktree = new Worktree(repository, slug, { task: '', fence: 0 });
-    await removeIfOld(worktree, nowMs).catch((error: unknown) => log(`the old worktree ${worktree.folder} stays: ${messageOf(error)}`));
+    await (isScratch(slug) ? removeIfUnused(worktree) : removeIfOld(worktree, nowMs)).catch((error: unknown) =>
+      log(`the old worktree ${worktree.folder} stays: ${messageOf(error)}`),
+    );
   }
 }
 
@@ -23,9 +24,12 @@ async function removeIfOld(worktree: Worktree, nowMs: number): Promise<void> {
   const [hasFolder, { mtimeMs }] = [await isThere(folder), await stat(recordFile)];
   if (nowMs - mtimeMs < (hasFolder ? folderMs : recordMs) || !(await lock.take())) return;
   try {
-    await worktree.remove();
-    if (!hasFolder) await rm(dirname(recordFile), { recursive: true });
+    await (hasFolder ? worktree.remove() : worktree.erase());
   } finally {
     await lock.release();
   }
+}
+
+async function removeIfUnused(worktree: Worktree): Promise<void> {
+  if ((await isThere(worktree.recordFile)) && (await worktree.lock.take())) await worktree.erase().finally(() => worktree.lock.release());
 }

@@ -1,5 +1,6 @@
+import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { commitSchema } from '../../contract/change.ts';
 import { jsonIn } from '../../core/parse-json.ts';
@@ -8,11 +9,12 @@ import { saveRef } from './refs.ts';
 import { removeFolder } from './remove-folder.ts';
 import type { Repository } from './repository.ts';
 import { WorktreeSnapshots } from './snapshots.ts';
+import { type Baseline, baselineSchema } from './worktree-files.ts';
 import { type LockHolder, WorktreeLock } from './worktree-lock.ts';
 
 const recordSchema = z.object({
   /** The last run that worked in the folder. Absent while that is made or removed, and has no work to lose. */
-  user: z.object({ task: z.string(), fence: z.number(), base: commitSchema }).optional(),
+  user: z.object({ task: z.string(), fence: z.number(), base: commitSchema, baseline: baselineSchema.optional() }).optional(),
   /** The tool's session, for a revision. It outlasts the folder. */
   session: z.unknown().optional(),
 });
@@ -50,14 +52,21 @@ export class Worktree {
     await writeDurably(this.recordFile, JSON.stringify({ ...(await this.record()), ...changes }));
   }
 
-  snapshots(base: string, fence: number): WorktreeSnapshots {
+  snapshots(base: string, fence: number, baseline: Baseline | undefined): WorktreeSnapshots {
     const index = join(this.lock.scratch, 'index');
-    return new WorktreeSnapshots({ repository: this.#repository, folder: this.folder, index, base, ref: saveRef(this.#slug, fence) });
+    return new WorktreeSnapshots({
+      repository: this.#repository,
+      folder: this.folder,
+      index,
+      base,
+      baseline,
+      ref: saveRef(this.#slug, fence),
+    });
   }
 
   /** Replaces the folder by a checkout of the base. It is on no branch, so a commit of the tool moves none. */
   async create(base: string): Promise<void> {
-    const { git, exclusively } = this.#repository;
+    const { exactGit: git, exclusively } = this.#repository;
     await this.remove();
     await exclusively(() => git.run(['worktree', 'add', '--quiet', '--detach', '--no-checkout', this.folder, base]));
     await git.in(this.folder).run(['read-tree', '--reset', '-u', base]);
@@ -69,16 +78,42 @@ export class Worktree {
     if (own !== undefined) await rm(join(own, 'index.lock'), { force: true });
   }
 
+  /** Removes the folder, and then its record and its locks. */
+  async erase(): Promise<void> {
+    await this.remove();
+    await rm(dirname(this.recordFile), { recursive: true });
+  }
+
   async remove(): Promise<void> {
     const { git, exclusively } = this.#repository;
     const record = await this.record();
     if (record === undefined && (await isThere(this.folder)))
       throw new Error(`${this.folder} exists, and no worker of this repository has made it; move it away`);
-    if (record?.user !== undefined) await this.snapshots(record.user.base, record.user.fence).save();
+    if (record?.user !== undefined) await this.snapshots(record.user.base, record.user.fence, record.user.baseline).save();
     await this.update({ user: undefined });
     if (record === undefined) return;
     await removeFolder(this.folder);
     // Not `prune`, which would also forget a worktree of the user on a disk that is unplugged.
     await exclusively(() => git.ask(['worktree', 'remove', '--force', '--force', this.folder]));
+  }
+}
+
+/** The slug of a task ends with a digit. */
+const scratchSuffix = '-scratch';
+export const isScratch = (slug: string): boolean => slug.endsWith(scratchSuffix);
+
+/** Runs `use` in a new checkout of a commit, and removes the checkout. After a crash, the next sweep does. */
+export async function withScratchWorktree<Value>(
+  repository: Repository,
+  commit: string,
+  use: (worktree: Worktree) => Promise<Value>,
+): Promise<Value> {
+  const worktree = new Worktree(repository, `${randomUUID().slice(-12)}${scratchSuffix}`, { task: '', fence: 0 });
+  await worktree.lock.take();
+  try {
+    await worktree.create(commit);
+    return await use(worktree);
+  } finally {
+    await worktree.erase().catch(() => worktree.lock.release());
   }
 }

@@ -7,6 +7,8 @@ export interface Exit {
   readonly stderr: Printed | undefined;
 }
 
+export const exitText = (exit: Exit['exit']): string => (typeof exit === 'number' ? `exit ${exit}` : `exit by signal ${exit}`);
+
 /** A command has ended with another exit code than 0. */
 export class ExitError extends Error {
   /** Such as "exit 3". */
@@ -14,7 +16,7 @@ export class ExitError extends Error {
 
   constructor({ exit, stderr }: Exit, taskId: string) {
     const { bytes = Buffer.of(), droppedBytes = 0 } = stderr ?? {};
-    const how = typeof exit === 'number' ? `exit ${exit}` : `exit by signal ${exit}`;
+    const how = exitText(exit);
     const cut = droppedBytes === 0 ? '' : `[${droppedBytes} bytes of stderr are cut; \`quorate task output ${taskId}\` has more] `;
     const said = `${cut}${stripVTControlCharacters(bytes.toString('utf8')).trim()}`;
     super(said === '' ? how : `${how}: ${said}`);

@@ -3,7 +3,7 @@ import { closedGateAnswer, refusalAnswer, taskAnswer, taskChangeAnswer } from '.
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { rerunOf } from '../../contract/rerun.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { withoutSteps } from '../../core/steps.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
@@ -12,7 +12,7 @@ import { batchWork, endedWork, workStats } from './past-work.ts';
 const { id, ids, limit, part } = toolFields;
 
 /** A model needn't know the capability for steps, because `join` adds it. */
-export const needsField = z.array(z.string()).transform(withoutSteps);
+export const needsField = z.array(z.string()).transform(withoutBuiltIn);
 
 const summarySchema = pickFields(taskAnswer, 'id', 'type', 'title', 'state', 'agent', 'requires', 'swarm', 'waitsFor').extend({
   requires: needsField,

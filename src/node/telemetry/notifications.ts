@@ -89,7 +89,7 @@ export class Notifications {
 
   #onTask(event: TaskChange): void {
     const { state, reason, fence } = event;
-    if (event.ran?.usage !== undefined && !this.#parts.isOld(event)) this.#noteBatchBudget(event);
+    if ((event.ran?.usage !== undefined || event.state === 'dead') && !this.#parts.isOld(event)) this.#noteBatch(event);
     if (state === 'assigned' || state === 'running' || state === 'succeeded' || this.#parts.isOld(event)) return;
     const { tasks } = this.#parts.state();
     const task = tasks.get(event.task);
@@ -112,12 +112,12 @@ export class Notifications {
     this.#parts.send({ name, ts, itemOf: () => waitingAtPayer(this.#parts.state(), payer, this.#ts)[0] });
   }
 
-  #noteBatchBudget({ task: id, ts }: TaskChange): void {
+  #noteBatch({ task: id, ts }: TaskChange): void {
     const { tasks, batches } = this.#parts.state();
     const task = tasks.get(id);
     const batch = task && batches.owning(task);
-    if (batch?.budget === undefined || waitingAtBatch(batch).length === 0) return;
-    const name = `batch ${batch.id} ${batch.createdIndex} budget ${Object.values(batch.budget.limits).join()}`;
+    if (batch === undefined || waitingAtBatch(batch).length === 0) return;
+    const name = `batch ${batch.id} ${batch.createdIndex} budget ${Object.values(batch.budget?.limits ?? {}).join()} base ${batch.source?.commit}`;
     if (this.#budgets.has(name)) return;
     this.#budgets.set(name, true);
     this.#parts.send({ name, ts, itemOf: () => waitingAtBatch(this.#parts.state().batches.get(batch.id))[0] });

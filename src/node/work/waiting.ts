@@ -2,6 +2,7 @@ import { taskArgument } from '../../core/ids.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { exhaustionOf } from '../../tasks/gates/batch-budget.ts';
+import { whyPausedByBase } from '../../tasks/gates/batch.ts';
 import { budgetGate, isExhausted } from '../../tasks/gates/budget.ts';
 import { type ClosedGate, reasonsOf, restText } from '../../tasks/gates/explain.ts';
 import type { GateReason } from '../../tasks/gates/gate.ts';
@@ -10,6 +11,7 @@ import { pausedGate } from '../../tasks/gates/paused.ts';
 import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
 import type { Queue } from '../../tasks/queues.ts';
 import { restAt } from '../../tasks/resting.ts';
+import { isPausedByBase } from '../../tasks/sources.ts';
 import { isFailure, type Task } from '../../tasks/task.ts';
 
 /** A closed gate that a person has to open, or the rest of an agent. */
@@ -61,9 +63,10 @@ export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): r
 
 /** One item stands for all rows of a batch. */
 export function waitingAtBatch(batch: StoredBatch | undefined): readonly WaitingItem[] {
-  const reason = exhaustionOf(batch);
-  if (batch === undefined || reason === undefined || batch.counts.waiting === 0) return [];
-  return [{ gate: 'batch-budget', ...reason, batch: batch.id, queue: batch.queue }];
+  if (batch === undefined || batch.counts.waiting === 0) return [];
+  const [whole, exhaustion] = [{ batch: batch.id, queue: batch.queue }, exhaustionOf(batch)];
+  if (exhaustion !== undefined) return [{ gate: 'batch-budget', ...exhaustion, ...whole }];
+  return isPausedByBase(batch) ? [{ gate: 'batch', ...whyPausedByBase(batch), ...whole }] : [];
 }
 
 /** One item stands for all tasks under a budget. */

@@ -1,6 +1,7 @@
 import { taskId } from '../../core/ids.ts';
 import type { BatchInput, RowCounts, StoredBatch } from '../../tasks/batches.ts';
 import { asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
+import { orderedSource, storedSourceField } from '../source-fields.ts';
 
 export const writeBatch = ({ input, counts, budget, failures, ...batch }: StoredBatch): SnapshotRecord => [
   'batch',
@@ -21,6 +22,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
   ...trimmed([
     budget === undefined ? null : [Object.entries(budget.limits), budget.peak === undefined ? null : [...budget.peak]],
     failures === undefined ? null : [failures.attempts, failures.lastTasks],
+    batch.source === undefined ? null : JSON.stringify(orderedSource(batch.source)),
   ]),
 ];
 
@@ -41,6 +43,7 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   changedTs: fields.number(),
   budget: fields.within((budget) => ({ limits: Object.fromEntries(asAmounts(budget)), peak: budget.maybe(asAmounts) })),
   failures: fields.within((failures) => ({ attempts: failures.number(), lastTasks: failures.texts().map(taskId) })),
+  source: fields.maybe((source) => source.field(storedSourceField)),
 });
 
 const readInput = (fields: RecordFields): BatchInput => ({

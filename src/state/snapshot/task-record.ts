@@ -6,6 +6,7 @@ import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
 import { defaultQueue, dismissals, historyItem, maxTasksPerCommand, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
 import { json } from '../json-field.ts';
+import { orderedSource } from '../source-fields.ts';
 import { optionsShape } from '../work-fields.ts';
 import { logbookRecords } from './logbook-records.ts';
 import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
@@ -179,6 +180,7 @@ function optionsText(options: TaskOptions = {}): string {
     batch: options.batch,
     budget: options.budget,
     race: options.race,
+    source: options.source && orderedSource(options.source),
   });
 }
 

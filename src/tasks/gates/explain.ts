@@ -1,6 +1,6 @@
 import { dateAt } from '../../core/dates.ts';
 import { taskArgument } from '../../core/ids.ts';
-import { withoutSteps } from '../../core/steps.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';
@@ -88,8 +88,8 @@ function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
     if ((looked += needs.length) > maxLooked) break;
   }
   if (closest === undefined) return 'no agent is up';
-  // No user has asked for the capability for steps, so it is named only if nothing else is missing.
-  const named = withoutSteps(closest.lacks).length === 0 ? [needs, closest.lacks] : [needs, closest.lacks].map(withoutSteps);
+  // No user has asked for a built-in capability, so it is named only if nothing else is missing.
+  const named = withoutBuiltIn(closest.lacks).length === 0 ? [needs, closest.lacks] : [needs, closest.lacks].map(withoutBuiltIn);
   const [all, missing] = named.map((names) => names.join(' and '));
   return `no agent has ${all}; closest: ${closest.id} lacks ${missing}`;
 }

@@ -1,6 +1,6 @@
 import { defined } from '../../core/assert.ts';
 import { taskArgument } from '../../core/ids.ts';
-import { withoutSteps } from '../../core/steps.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
 import { maxTakerLookups } from '../limits.ts';
 import { joinedChildren, type OpenWait } from '../logbook.ts';
 import { isWaiting, logbookOf, type Task } from '../task.ts';
@@ -33,7 +33,7 @@ function awaitedRunners({ tasks, registry }: GateTables, race: Task, ts: number)
   const textOf = (runner: Task): string => {
     const isStranded =
       runner.state === 'pending' && registry.able(runner.requires, runner.swarm, { lookups: maxTakerLookups }).next().done === true;
-    return isStranded ? `no agent with ${withoutSteps(runner.requires).join(' and ')} is up` : whereText(runner, ts);
+    return isStranded ? `no agent with ${withoutBuiltIn(runner.requires).join(' and ')} is up` : whereText(runner, ts);
   };
   const waiting = runners.find(({ state }) => isWaiting(state));
   return {

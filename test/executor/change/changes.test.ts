@@ -2,59 +2,28 @@ import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from
 import { join } from 'node:path';
 import { expect } from 'chai';
 import * as z from 'zod';
-import { createClient, createWorker, type QuorateClient, type TaskSubmission } from '../../../src/client/index.ts';
+import { createWorker } from '../../../src/client/index.ts';
 import { changeSchema } from '../../../src/contract/change.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { createExecutor } from '../../../src/executor/executor.ts';
 import { startOf } from '../../../src/executor/process/process-list.ts';
 import { WorkerProcess } from '../../agents/worker-process.ts';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
+import { localNode } from '../../api/local-node.ts';
 import { run } from '../../daemon/run.ts';
 import { json, until } from '../../end-to-end/dev-cluster.ts';
-import { Shop } from '../shop.ts';
+import { client, diffOf, endOf, fileOf, idOf, node, outputOf, resultOf, shop, start, submit, textIn, useWorkshop } from './workshop.ts';
 
-const resultSchema = z.looseObject({ branch: z.string(), base: z.string(), commit: z.string(), summary: z.string() });
 const savedSchema = z.object({ saved: z.object({ 'quorate.worker': z.object({ change: z.object({ commit: z.string() }) }) }) });
 /** Edits and hangs in its first run. A later one adds a line to what it finds. */
 const halfDone = 'if [ -e "$ROOT/pid" ]; then echo rest >> work.txt; else echo half > work.txt; echo $$ > "$ROOT/pid"; exec sleep 600; fi';
 
-const idOf = (worker: WorkerProcess) => until('a registration', () => /agent (\S+) registered/.exec(worker.log)?.[1]);
+/** Logs a word when it runs for a task, and not when the worker tries the base at its start. */
+const logged = (word: string) => `[ -z "$QUORATE_TASK_ID" ] || echo ${word} >> "$ROOT/log"`;
 
 describe('agent run --worktree @slow', function () {
   this.timeout(60_000);
-  let node: LocalNode;
-  let client: QuorateClient;
-  let shop: Shop;
-  const workers: WorkerProcess[] = [];
-  beforeEach(async () => {
-    [node, shop] = [await localNode(), new Shop()];
-    client = createClient({ endpoints: [node.base] });
-  });
-  afterEach(async () => {
-    await Promise.all(workers.splice(0).map((each) => each.stop('SIGKILL')));
-    client.close();
-    await node.stop();
-    shop.remove();
-  });
+  useWorkshop();
 
-  function start(cwd: string, exec: string, ...flags: string[]): WorkerProcess {
-    const worker = new WorkerProcess(node.base, ['--worktree', '--exec', exec, ...flags], { cwd, env: shop.env });
-    workers.push(worker);
-    return worker;
-  }
-  const submit = (id: string, more: Partial<TaskSubmission> = {}) =>
-    client.tasks.submit({ id, type: 'fix', payload: 'Raise the price.', ...more });
-  const endOf = (id: string) =>
-    until(`the end of ${id}`, async () => [await client.tasks.get(id)].find(({ state }) => state === 'succeeded' || state === 'dead'));
-  async function resultOf(id: string) {
-    const { state, error, result } = await endOf(id);
-    expect(state, error).to.equal('succeeded');
-    return resultSchema.parse(result);
-  }
-  const fileOf = async (id: string, name: string) => Buffer.from(await client.tasks.file(id, name));
-  const outputOf = async (id: string) => (await run('task', 'output', id, '--endpoints', node.base)).out;
-  const diffOf = async (id: string) => (await run('task', 'diff', id, '--endpoints', node.base)).out;
-  const textIn = async (clone: string, id: string, path: string) => shop.git(clone, 'show', `${(await resultOf(id)).branch}:${path}`);
   const untilSaved = (id: string) =>
     until('a save with the first edit', async () => {
       const commit = savedSchema.safeParse(await json(`${node.base}/v1/tasks/${id}/steps`)).data?.saved['quorate.worker'].change.commit;
@@ -76,6 +45,7 @@ describe('agent run --worktree @slow', function () {
     const branch = `quorate/fix---1-lock-${createdIndex}-${fence}`;
     const commit = shop.git(shop.remote, 'rev-parse', branch);
     expect(result).to.deep.equal({ summary: 'Raised.', branch, base: shop.base, commit, files: 4, added: 2, removed: 1 });
+    await worker.says('passes --setup and --check');
     expect(shop.git(shop.first, 'log', '-1', '--format=%P %s', branch)).to.equal(`${shop.base} Raise the price.`);
     writeFileSync(join(shop.root, 'patch'), await fileOf('fix:..1.lock', 'change.patch'));
     shop.git(shop.second, 'apply', '--index', join(shop.root, 'patch'));
@@ -87,13 +57,13 @@ describe('agent run --worktree @slow', function () {
     ]);
     expect(readdirSync(`${shop.first}.work`)).to.deep.equal([]);
     expect(shop.git(shop.first, 'worktree', 'list')).to.not.contain('.work');
-    expect(worker.log).to.contain('has changes that are not committed');
+    expect(worker.log).to.contain('has changes that are not committed').and.contain("can't sign").and.contain('add --dir test');
   });
 
   it('hands the end of a failed check to the command, keeps its steps, and adds up its usage', async () => {
     const exec = `quorate step run once -- sh -c 'echo once >> "$ROOT/log"'; echo $QUORATE_ROUND > price.txt; echo '{"usd": 0.25}' > "$QUORATE_USAGE_FILE"
       [ -z "$QUORATE_FEEDBACK_FILE" ] || cp "$QUORATE_FEEDBACK_FILE" "$ROOT/feedback"`;
-    start(shop.first, exec, '--setup', 'echo setup >> "$ROOT/log"', '--check', 'seq 5000 | tee report.txt; grep 2 price.txt');
+    start(shop.first, exec, '--setup', logged('setup'), '--check-in-worktree', '--check', 'seq 5000 | tee report.txt; grep 2 price.txt');
 
     await submit('t');
 
@@ -172,7 +142,7 @@ describe('agent run --worktree @slow', function () {
   });
 
   it('goes on with unsaved files after a restart, without a second setup', async () => {
-    const flags = ['--setup', 'echo setup >> "$ROOT/log"'];
+    const flags = ['--setup', logged('setup'), '--check-in-worktree'];
     const killed = start(shop.first, halfDone, ...flags);
     await submit('t').then(() => shop.written('pid'));
 
@@ -201,7 +171,11 @@ describe('agent run --worktree @slow', function () {
 
   const moves: Record<string, [flags: string[], text: string, says: string]> = {
     'from the last pushed save': [['--push', 'origin'], 'half\nrest', 'going on from the save'],
-    'from a save on which the setup fails': [['--push', 'origin', '--setup', '! test -e work.txt'], 'half\nrest', 'runs on the base'],
+    'from a save on which the setup fails': [
+      ['--push', 'origin', '--setup', '! test -e work.txt || grep rest work.txt'],
+      'half\nrest',
+      'runs on the base',
+    ],
     'from the base if nothing was pushed': [[], 'rest', 'starting again from the base'],
   };
   for (const [from, [flags, text, says]] of Object.entries(moves))
@@ -233,7 +207,7 @@ describe('agent run --worktree @slow', function () {
   });
 
   it('repeats neither the work nor the check, and makes one branch, if the worker dies after its push', async () => {
-    const flags = ['--id', 'a', '--push', 'origin', '--check', 'echo check >> "$ROOT/log"'];
+    const flags = ['--id', 'a', '--push', 'origin', '--check', logged('check')];
     const killed = start(shop.first, 'echo work | tee -a "$ROOT/log" price.txt', ...flags);
     writeFileSync(join(shop.remote, 'hooks/post-receive'), `#!/bin/sh\ngrep -q refs/heads && kill -9 ${killed.child.pid}`, { mode: 0o755 });
 
@@ -300,12 +274,13 @@ describe('agent run --worktree @slow', function () {
     expect(worker.log).to.not.match(/warning/i);
   });
 
-  it('fails an attempt whose setup fails, before the command runs', async () => {
-    start(shop.first, 'touch "$ROOT/ran"', '--setup', 'echo no lock file >&2; exit 2');
+  it('fails an attempt whose setup fails only on its own base, before the command runs', async () => {
+    shop.commit(shop.first, { lock: '' });
+    start(shop.first, 'touch "$ROOT/ran"', '--setup', 'test -e lock || { echo no lock file >&2; exit 2; }');
 
-    await submit('t', { maxAttempts: 1 });
+    await submit('t', { maxAttempts: 1, payload: { base: shop.base } });
 
-    expect((await endOf('t')).error).to.equal('--setup has failed: exit 2\nno lock file');
+    expect((await endOf('t')).error).to.equal(`--setup has failed on the task's base ${shop.base.slice(0, 12)}: exit 2: no lock file`);
     expect(existsSync(join(shop.root, 'ran'))).to.equal(false);
   });
 

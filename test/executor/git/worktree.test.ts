@@ -2,7 +2,8 @@ import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { openRepository, type Repository } from '../../../src/executor/git/repository.ts';
+import { openRepository } from '../../../src/executor/git/open-repository.ts';
+import type { Repository } from '../../../src/executor/git/repository.ts';
 import { sweep } from '../../../src/executor/git/sweep.ts';
 import { Worktree } from '../../../src/executor/git/worktree.ts';
 import { newMark, ProcessFamily } from '../../../src/executor/process/process-family.ts';
@@ -15,7 +16,7 @@ describe('agent run: a worktree @slow', () => {
   let repository: Repository;
   beforeEach(async () => {
     shop = new Shop();
-    repository = await openRepository(shop.first, undefined, shop.env);
+    repository = await openRepository(shop.first, {}, shop.env);
   });
   afterEach(() => shop.remove());
 
@@ -69,7 +70,7 @@ describe('agent run: a worktree @slow', () => {
 
   it('drops a saved file from the change once git ignores it', async () => {
     const worktree = await used('w');
-    const snapshots = worktree.snapshots(shop.base, 7);
+    const snapshots = worktree.snapshots(shop.base, 7, undefined);
     await snapshots.save();
 
     writeFileSync(join(worktree.folder, '.gitignore'), 'unsaved');
@@ -103,6 +104,6 @@ describe('agent run: a worktree @slow', () => {
   it('names its repository without credentials', async () => {
     shop.git(shop.first, 'remote', 'set-url', 'origin', 'https://robot:hu@sh@example.org/shop.git');
 
-    expect((await openRepository(shop.first, undefined, shop.env)).name).to.equal('https://example.org/shop.git');
+    expect((await openRepository(shop.first, {}, shop.env)).name).to.equal('https://example.org/shop.git');
   });
 });

@@ -129,6 +129,15 @@ function addSteps(log: Writer): void {
   log.add(work('rewound'));
   const other = { ...assign(log, 'stepper', generation, ['rewound'])('rewound'), usage: undefined };
   log.add(
+    {
+      op: 'BindTask',
+      task: other.task,
+      fence: other.fence,
+      offer: { repository: 'shop-1', name: 'shop', commit: 'a'.repeat(40) },
+      adopt: false,
+    },
+    { op: 'ReportBaseFailure', task: other.task, fence: other.fence, commit: 'a'.repeat(40) },
+    { op: 'MoveSource', of: 'task', id: other.task, to: undefined },
     { op: 'SaveStep', ...other, name: 'base', value: '1', error: undefined, ms: 0 },
     { op: 'WaitTask', ...other, name: 'nap', kind: 'sleep', names: [], ms: dayMs },
     { op: 'RewindTask', task: other.task, from: 'base' },

@@ -31,6 +31,8 @@ describe('invariants of tables', () => {
       'paused-rows-wait',
       'batch-budgets-hold',
       'grouping-keeps-choices',
+      'batches-keep-their-source',
+      'red-bases-pause',
       'indexes-match',
       'choices-are-right',
       'no-pair-is-left',

@@ -139,6 +139,8 @@ const floors: Readonly<Record<string, number>> = {
   'rows-run-once': 50,
   'paused-rows-wait': 50,
   'batch-budgets-hold': 1,
+  'batches-keep-their-source': 50,
+  'red-bases-pause': 50,
   'quiet-again': 1,
   'reads-match-log': 500,
   'relays-bridge': 5,

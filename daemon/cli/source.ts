@@ -1,0 +1,62 @@
+import { existsSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { agentAnswer } from '../../src/contract/answers/agents.ts';
+import { pageWith, pickFields } from '../../src/contract/lenient.ts';
+import { baseStep, claimsType, sourceHeader, type TaskSource } from '../../src/core/source.ts';
+import { Git, noGitPlace } from '../../src/executor/git/git.ts';
+import { sourceAt } from '../../src/executor/git/source.ts';
+import { type BatchAnswer, readBatch } from './answers/batches.ts';
+import type { Context } from './context.ts';
+import type { Session } from './session.ts';
+
+// A command that submits or retries tasks tells the cluster in which git checkout it runs (docs/guide/coding.md).
+
+const agentsSchema = pageWith(pickFields(agentAnswer, 'repository', 'labels'));
+
+const isInCheckout = (folder: string): boolean =>
+  existsSync(join(folder, '.git')) || (dirname(folder) !== folder && isInCheckout(dirname(folder)));
+
+/** The repository and the `HEAD` of the checkout in which the command runs. */
+export async function sourceOfCommand({ folder, env }: Context): Promise<TaskSource | undefined> {
+  const path = folder === undefined ? undefined : await realpath(folder).catch(() => undefined);
+  // A Mac without developer tools opens a dialog at each call of git.
+  return path !== undefined && isInCheckout(path) ? await sourceAt(new Git(path, { ...env, ...noGitPlace })) : undefined;
+}
+
+export const sourceHeaders = (source: TaskSource | undefined): Record<string, string> =>
+  source === undefined ? {} : { [sourceHeader]: new URLSearchParams({ ...source }).toString() };
+
+/** A retry from the step `base` moves changes to the commit that the user has checked out. */
+export const retryHeaders = async (from: string | undefined, context: Context): Promise<Record<string, string>> =>
+  from === baseStep ? sourceHeaders(await sourceOfCommand(context)) : {};
+
+export const sourceText = ({ name, commit }: NonNullable<BatchAnswer['source']>): string =>
+  `repository ${name}, base ${commit?.slice(0, 12) ?? "the next worker's HEAD"}`;
+
+interface Submitted {
+  readonly source: TaskSource | undefined;
+  readonly type?: string | undefined;
+  readonly batch?: string | undefined;
+}
+
+/** Says where submitted tasks will be made, if they may be changes. Best effort, because it needs the scope `read`. */
+export async function noteSource({ source: own, type, batch }: Submitted, session: Session): Promise<void> {
+  const { http, printer, context } = session;
+  if (context.folder === undefined) return;
+  const listed = await http.request('GET', '/v1/agents', { query: { limit: 200, consistency: 'local' } }).catch(() => undefined);
+  const agents = (agentsSchema.safeParse(listed).data?.items ?? []).filter(
+    ({ labels = {} }) => type === undefined || claimsType(labels, type),
+  );
+  const served = [...new Set(agents.flatMap(({ repository }) => repository ?? []))];
+  // The worker of a batch is often started in the same breath, and has not registered yet.
+  if (served.length === 0 && (agents.length > 0 || batch === undefined)) return;
+  // A batch that is continued keeps its first source.
+  const source = (batch === undefined ? undefined : (await readBatch(batch, session).catch(() => undefined))?.source) ?? own;
+  if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}`);
+  if (served.length === 0 || (own !== undefined && served.includes(own.repository))) return;
+  const why = own === undefined ? 'this folder is in no git repository' : `no worker runs in the repository ${own.name} yet`;
+  printer.note(
+    `warning: ${why}, so changes may be made in ${served.join(' or ')}, at its worker's HEAD. Submit in the checkout that you mean, while its worker runs`,
+  );
+}

@@ -1,0 +1,33 @@
+import * as z from 'zod';
+import { maxSourceName, repositoryPattern } from '../core/source.ts';
+import { commitSchema } from './change.ts';
+
+export const sourceBody = z.strictObject({
+  repository: z.string().regex(repositoryPattern).describe('an id that is equal in all clones'),
+  name: z.string().min(1).max(maxSourceName).describe("the remote's URL, or else the folder's name"),
+  commit: commitSchema,
+});
+
+export const sourceAnswer = z.object({
+  ...sourceBody.shape,
+  commit: commitSchema.optional().describe('absent until the next worker has brought its own'),
+});
+
+const fence = z.int().min(0);
+
+export const bindingBody = z.strictObject({
+  fence,
+  offer: sourceBody.describe("the worker's repository, and its HEAD"),
+  adopt: z.boolean().default(false).describe('the offer may replace a source that no worker serves'),
+});
+
+export const bindingAnswer = z.object({
+  outcome: z
+    .enum(['here', 'elsewhere', 'unserved'])
+    .describe("elsewhere: release the task; unserved: no worker has the source's repository"),
+  source: sourceAnswer,
+});
+export type BindingAnswer = z.infer<typeof bindingAnswer>;
+
+export const baseFailureBody = z.strictObject({ fence, commit: commitSchema });
+export const baseFailureAnswer = z.object({ paused: z.boolean().describe("whether the task's batch is paused now") });

@@ -1,0 +1,30 @@
+import type { Execution } from '../execution/execution.ts';
+import type { Repository } from '../git/repository.ts';
+import { unlessPaused } from './run-step.ts';
+
+/** Time for a worker that was started together with the submission to register. */
+const registrationMs = 5000;
+
+/**
+ * Has the cluster bind the task to a repository, and returns the commit of its source. If the task belongs to another
+ * repository than this one, the execution ends with a wait, after which a worker of that repository gets the task.
+ */
+export async function bindToRepository(execution: Execution, repository: Repository): Promise<string> {
+  const { task, context, host, note, ended: signal } = execution;
+  const offer = await repository.head();
+  const bind = (adopt: boolean) => host.client.sources.bind(task.id, { fence: context.fence, offer, adopt }, { signal });
+  const wait = (name: string, ms: number): Promise<void> => unlessPaused(execution, () => context.sleep(name, ms));
+  let binding = await bind(false);
+  if (binding?.outcome === 'unserved') {
+    await wait('find-repository', registrationMs);
+    const submittedIn = binding.source.name;
+    binding = await bind(true);
+    if (binding?.outcome === 'here')
+      note(`warning: it was submitted in ${submittedIn}, where no worker takes it, so it changes ${offer.name}`);
+  }
+  if (binding?.outcome === 'elsewhere') {
+    note(`it is left to the workers of ${binding.source.name}`);
+    await wait(`to-repository-${context.fence}`, 1);
+  }
+  return binding?.source.commit ?? offer.commit;
+}

@@ -1,0 +1,69 @@
+import { randomInt, randomUUID } from 'node:crypto';
+import { mkdir, readdir, rm, stat, truncate, utimes, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { codeOf } from '../../core/errors.ts';
+
+// A reader-writer lock among the checks of all workers in one clone. Each check writes a file `PID.UUID.MODE` before it
+// looks for others, so of two that come together at least one sees the other. A file that isn't empty has had company.
+
+export type CheckMode = 'shared' | 'alone';
+
+/** A holder touches its file, so that a frozen worker, or a pid from before a reboot, holds up no other worker. */
+const [touchMs, staleMs] = [2000, 20_000];
+
+/** Runs `use` under the lock in `folder`, and tells whether another check ran at the same time. */
+export async function withCheckLock<Value>(
+  folder: string,
+  mode: CheckMode,
+  signal: AbortSignal,
+  use: () => Promise<Value>,
+): Promise<{ readonly value: Value; readonly hadCompany: boolean }> {
+  const own = join(folder, `${process.pid}.${randomUUID()}.${mode}`);
+  await mkdir(folder, { recursive: true });
+  const timer = setInterval(() => void utimes(own, new Date(), new Date()).catch(() => {}), touchMs).unref();
+  try {
+    while (!(await tryToEnter(folder, own, mode))) await pause(randomInt(50, 250), undefined, { signal });
+    const value = await use();
+    return { value, hadCompany: (await stat(own).catch(() => undefined))?.size !== 0 };
+  } finally {
+    clearInterval(timer);
+    await rm(own, { force: true });
+  }
+}
+
+async function tryToEnter(folder: string, own: string, mode: CheckMode): Promise<boolean> {
+  await writeFile(own, '');
+  const others = (await holdersIn(folder)).filter((file) => file !== own);
+  if (others.length === 0) return true;
+  if (others.some((file) => file.endsWith('.alone'))) {
+    await rm(own, { force: true });
+    return false;
+  }
+  // Its file stays, so no further check begins while it waits.
+  if (mode === 'alone') return false;
+  // Another check may have ended meanwhile.
+  await Promise.allSettled([own, ...others].map((file) => truncate(file, 1)));
+  return true;
+}
+
+/** Lists the files of living holders, and removes the others. */
+async function holdersIn(folder: string): Promise<string[]> {
+  const holders: string[] = [];
+  for (const name of await readdir(folder)) {
+    const [file, pid] = [join(folder, name), Number.parseInt(name, 10)];
+    const touched = await stat(file).catch(() => undefined);
+    if (touched === undefined) continue;
+    if (exists(pid) && Date.now() - touched.mtimeMs < staleMs) holders.push(file);
+    else await rm(file, { force: true });
+  }
+  return holders;
+}
+
+function exists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return codeOf(error) === 'EPERM';
+  }
+}

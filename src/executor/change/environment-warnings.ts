@@ -1,0 +1,65 @@
+import { realpath } from 'node:fs/promises';
+import { delimiter, isAbsolute } from 'node:path';
+import type { Environment } from '../../core/environment.ts';
+import { isBelow } from '../git/file-system.ts';
+import type { Repository } from '../git/repository.ts';
+import { runBounded } from '../process/bounded-run.ts';
+import type { ChangeParts } from './options.ts';
+
+// A fresh checkout still inherits the worker's variables. If they lead into the user's checkout, a check may run the
+// checkout's code, and pass whatever the change is.
+
+/** Prints the folders from which Python imports projects: those on its path, and those of editable installs. */
+const listPythonProjects = `
+import importlib.metadata, json, sys, urllib.parse
+for path in sys.path:
+    if not path.startswith((sys.prefix + "/lib", sys.base_prefix + "/lib")): print(path)
+for package in importlib.metadata.distributions():
+    origin = json.loads(package.read_text("direct_url.json") or "{}")
+    if origin.get("dir_info", {}).get("editable"): print(urllib.parse.unquote(urllib.parse.urlparse(origin["url"]).path))
+`;
+
+const ownEnvironment =
+  "give each worktree its own: --setup 'python3 -m venv .venv && .venv/bin/pip install -e .' --check '.venv/bin/python -m pytest'";
+const searchPaths = ['PYTHONPATH', 'NODE_PATH', 'RUBYLIB', 'PERL5LIB', 'CLASSPATH', 'GOWORK', 'BUNDLE_GEMFILE'];
+
+/** The ways in which setup and check may reach other code than that of the commit which they judge. */
+export async function environmentWarnings(
+  { options: { setup = '', check }, repository }: ChangeParts,
+  env: Environment,
+): Promise<string[]> {
+  if (check === undefined) return [];
+  const { root } = repository;
+  const effect = `points into the checkout ${root}, so the check may test that code in place of a change`;
+  const warnings: string[] = [];
+  for (const name of searchPaths)
+    if (await leadsInto(root, env[name]?.split(delimiter) ?? [])) warnings.push(`$${name} ${effect}; unset it, or make its paths relative`);
+  if (await leadsInto(root, await pythonProjects(repository, env)))
+    warnings.push(`the Python environment has an editable install that ${effect}; deactivate it, and ${ownEnvironment}`);
+  if (/\bpip3? install\b[^;&|]* (-e|--editable|["']?\.)/.test(setup) && !/venv|virtualenv|--target|--prefix/.test(setup))
+    warnings.push(`--setup installs each change into one Python environment, so a check may test another change; ${ownEnvironment}`);
+  if (/\bln\b[^;&|]*node_modules/.test(setup))
+    warnings.push(
+      "--setup links node_modules, so the check sees no change of a dependency or of a workspace's package; use --setup 'npm ci'",
+    );
+  return warnings;
+}
+
+async function leadsInto(root: string, paths: readonly string[]): Promise<boolean> {
+  const real = await Promise.all(paths.filter((path) => isAbsolute(path)).map((path) => realpath(path).catch(() => path)));
+  return real.some((path) => isBelow(root, path));
+}
+
+async function pythonProjects({ git, workFolder }: Repository, env: Environment): Promise<string[]> {
+  if ((await git.run(['ls-files', '--', '*.py'])) === '') return [];
+  const command = ['python3', '-c', listPythonProjects];
+  const { ended } = await runBounded({
+    command,
+    stdin: '',
+    cwd: workFolder,
+    env: { ...env, PYTHONPATH: undefined },
+    timeoutMs: 10_000,
+    leftovers: 'end',
+  });
+  return ended?.stdout.bytes.toString().split('\n') ?? [];
+}

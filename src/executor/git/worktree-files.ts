@@ -1,0 +1,182 @@
+import { lstat, stat, writeFile } from 'node:fs/promises';
+import * as z from 'zod';
+import { isThere } from '../../storage/files.ts';
+import { editsBetween, type FileEdits, isAbsent, isPlainFile, objectIdOf, type TreeEntry, treeWith } from './edits.ts';
+import { hasSpelling } from './file-system.ts';
+import type { Git } from './git.ts';
+import { readablePath, unquoted } from './quoted-path.ts';
+import type { Repository } from './repository.ts';
+
+/** The state of a worktree between its setup and the tool's first turn. Whatever is still so is not the tool's work. */
+export const baselineSchema = z.object({
+  /** The edits of the setup. */
+  edits: z.array(z.tuple([z.string(), z.object({ before: z.string(), after: z.string() })])),
+  /** The files that git ignored. The path of a folder ends with a slash. */
+  ignored: z.array(z.string()),
+  /** By the file system's clock. */
+  atMs: z.number(),
+});
+export type Baseline = z.infer<typeof baselineSchema>;
+
+export interface WorktreeFilesOptions {
+  readonly repository: Repository;
+  readonly folder: string;
+  /** The path of an index that nothing else uses. Paths that begin with it are used too. */
+  readonly index: string;
+  readonly base: string;
+  /** Undefined in a worktree of release 1.1.0, which was checked out with the user's settings. */
+  readonly baseline: Baseline | undefined;
+}
+
+type Entries = (readonly [path: string, entry: TreeEntry])[];
+
+/** The baseline of a folder in which no setup has run. */
+export const bareBaseline: Baseline = { edits: [], ignored: [], atMs: 0 };
+
+/**
+ * Turns the files of a worktree into a git tree, and back. The tree differs from the base by exactly the tool's work.
+ * The worktree's own index and `HEAD` belong to the tool, and can hide nothing. Calls must not overlap.
+ */
+export class WorktreeFiles {
+  readonly #options: WorktreeFilesOptions;
+  readonly #baseline: Baseline;
+  /** With an index that mirrors the folder. */
+  readonly #git: Git;
+  /** With an index for building trees. */
+  readonly #builder: Git;
+  /** With the worktree's own index. */
+  readonly #tools: Git;
+
+  constructor(options: WorktreeFilesOptions) {
+    const { repository, folder, index, baseline } = (this.#options = options);
+    const git = baseline === undefined ? repository.git : repository.exactGit;
+    this.#baseline = baseline ?? bareBaseline;
+    this.#git = git.in(folder, { GIT_DIR: repository.gitFolder, GIT_WORK_TREE: folder, GIT_INDEX_FILE: index });
+    this.#builder = this.#git.in(folder, { GIT_INDEX_FILE: `${index}.builder` });
+    this.#tools = git.in(folder, { GIT_DIR: '.git', GIT_WORK_TREE: folder });
+  }
+
+  /** The base with the tool's work. */
+  async tree(): Promise<string> {
+    const all = await this.#allFiles();
+    return await treeWith(this.#builder, all.tree, [...(await this.#untouched(all.edits)), ...(await this.#setupUndone(all.tree))]);
+  }
+
+  /** Describes the folder as it is now. It had the files of `commit` before the setup ran. */
+  async baselineFrom(commit: string): Promise<Baseline> {
+    const clock = `${this.#options.index}.clock`;
+    const [edits, ignored] = [await editsBetween(this.#git, commit, (await this.#allFiles()).tree), await this.#ignored()];
+    await writeFile(clock, '');
+    return { edits: [...edits], ignored, atMs: (await stat(clock)).ctimeMs };
+  }
+
+  /** Makes a commit the tool's work. Ignored files and those of the setup stay. */
+  async restore(commit: string): Promise<void> {
+    const edits = await editsBetween(this.#git, await this.tree(), commit);
+    if (edits.size === 0) return;
+    const wanted = await treeWith(
+      this.#builder,
+      await this.#git.run(['write-tree']),
+      Array.from(edits, ([path, { after }]) => [path, after]),
+    );
+    await this.#git.run(['read-tree', '--reset', '-u', wanted]);
+    await addPaths(
+      this.#tools,
+      (await forcedIn(this.#git)).filter((path) => edits.has(path)),
+    );
+  }
+
+  /** The submodules and nested repositories with changes that no tree has. It follows `tree` or `restore`. */
+  async unsaved(): Promise<string[]> {
+    const changed = await this.#git.lines(['diff-files', '--raw', '--ignore-submodules=untracked']);
+    const nested = (await this.#nestedRepositories()).filter((path) => !this.#baseline.ignored.includes(`${path}/`));
+    return [...submodulesIn(changed), ...nested];
+  }
+
+  /** The files and folders that have appeared since the setup, and that git ignores. It follows `tree` or `restore`. */
+  async leftOut(): Promise<string[]> {
+    const known = new Set(this.#baseline.ignored);
+    return (await this.#ignored()).filter((path) => !known.has(path));
+  }
+
+  /** Fills the index with the files that the base tracks, that git doesn't ignore, or that the tool has forced in. */
+  async #allFiles(): Promise<{ readonly tree: string; readonly edits: FileEdits }> {
+    const { base } = this.#options;
+    // From the base each time, so that a file drops out once the tool has added it to `.gitignore`.
+    await this.#git.run(['read-tree', '--reset', base]);
+    // Git would add no file at all if one of them has no commit.
+    const excluded = (await this.#nestedRepositories()).map((path) => `:(exclude,literal)${path}`);
+    await this.#git.run(['add', '--all', '--', ...excluded]);
+    await addPaths(this.#git, await forcedIn(this.#tools));
+    for (;;) {
+      const tree = await this.#git.run(['write-tree']);
+      const edits = await editsBetween(this.#git, base, tree);
+      const stale = await this.#formerSpellings(edits);
+      if (stale.length === 0) return { tree, edits };
+      await this.#git.run(['update-index', '--force-remove', '--stdin'], `${stale.join('\n')}\n`);
+    }
+  }
+
+  /** The paths of the index that the tool has renamed to another case, on a file system that ignores case. */
+  async #formerSpellings(edits: FileEdits): Promise<string[]> {
+    const { folder } = this.#options;
+    const folded = (path: string): string => readablePath(path).toLowerCase();
+    const added = new Set([...edits].flatMap(([path, { before }]) => (isAbsent(before) ? folded(path) : [])));
+    if (added.size === 0 || !(await isThere(`${folder}/.GIT`))) return [];
+    const stale: string[] = [];
+    for (const path of await this.#git.lines(['ls-files']))
+      if (added.has(folded(path)) && !(await hasSpelling(folder, readablePath(path)))) stale.push(path);
+    return stale;
+  }
+
+  /** The base's entries for files that differ only because a rule of `.gitattributes` or `.gitignore` is newer. */
+  async #untouched(edits: FileEdits): Promise<Entries> {
+    const { ignored, atMs } = this.#baseline;
+    const modified = [...edits].filter(([, { before, after }]) => isPlainFile(before) && isPlainFile(after));
+    const paths = modified.map(([path]) => `${path}\n`).join('');
+    const ids = paths === '' ? [] : await this.#git.lines(['hash-object', '--no-filters', '--stdin-paths'], paths);
+    const entries: Entries = modified
+      .filter(([, { before }], at) => ids[at] === objectIdOf(before))
+      .map(([path, { before, after }]) => [path, after.replace(objectIdOf(after), objectIdOf(before))]);
+    for (const [path, { before }] of edits) {
+      const name = readablePath(path);
+      if (!isAbsent(before) || !ignored.some((each) => (each.endsWith('/') ? name.startsWith(each) : name === each))) continue;
+      const { ctimeMs } = await lstat(Buffer.concat([Buffer.from(`${this.#options.folder}/`), unquoted(path)]));
+      if (ctimeMs <= atMs) entries.push([path, before]);
+    }
+    return entries;
+  }
+
+  /** The entries from before the setup, for the paths that only the setup has changed. */
+  async #setupUndone(tree: string): Promise<Entries> {
+    const { edits } = this.#baseline;
+    if (edits.length === 0) return [];
+    const asSetUp = await treeWith(
+      this.#builder,
+      tree,
+      edits.map(([path, { after }]) => [path, after]),
+    );
+    const touched = await editsBetween(this.#git, asSetUp, tree);
+    return edits.filter(([path]) => !touched.has(path)).map(([path, { before }]) => [path, before]);
+  }
+
+  async #ignored(): Promise<string[]> {
+    const paths = await this.#git.lines(['ls-files', '--others', '--ignored', '--exclude-standard', '--directory']);
+    return [...paths.map(readablePath), ...(await this.#nestedRepositories()).map((path) => `${path}/`)];
+  }
+
+  async #nestedRepositories(): Promise<string[]> {
+    return (await this.#git.untracked()).filter((path) => path.endsWith('/')).map((path) => path.slice(0, -1));
+  }
+}
+
+/** The ignored files that an index has, as after `git add --force`. The tool may have destroyed its own index. */
+const forcedIn = async (git: Git): Promise<string[]> =>
+  ((await git.ask(['ls-files', '--cached', '--ignored', '--exclude-standard'])) ?? '').split('\n').filter((path) => path !== '');
+
+async function addPaths(git: Git, paths: readonly string[]): Promise<void> {
+  if (paths.length > 0) await git.run(['update-index', '--add', '--remove', '--replace', '--stdin'], `${paths.join('\n')}\n`);
+}
+
+/** The paths in the lines of a raw diff that now are submodules, or repositories of their own. */
+export const submodulesIn = (lines: readonly string[]): string[] => lines.flatMap((line) => /^:\d+ 160000 .*?\t(.*)/.exec(line)?.[1] ?? []);

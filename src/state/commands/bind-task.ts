@@ -1,0 +1,81 @@
+import { claimsType, isSameRepository, repositoryCapability, type TaskSource } from '../../core/source.ts';
+import { servesQueue } from '../../tasks/gates/agent.ts';
+import { ownNeedsOf } from '../../tasks/passing.ts';
+import { signatureOf } from '../../tasks/signature.ts';
+import { type SourcePlace, sourcePlaceOf, wantedSourceOf } from '../../tasks/sources.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import type { StoredSource } from '../../tasks/task.ts';
+import { command } from '../command.ts';
+import { flag } from '../field.ts';
+import { holding, isRefusal } from '../holding.ts';
+import { done, type Machine } from '../machine.ts';
+import { writableTask } from '../saving.ts';
+import { sourceField } from '../source-fields.ts';
+
+/**
+ * A worker that is about to make a task a change offers its repository. Afterwards the task requires the workers of its
+ * source, which may be others. A task without a source gets the offer, and so do all rows of its batch. If no worker
+ * serves the task's source, the offer replaces that source only with `adopt`.
+ */
+export const bindTask = command({
+  op: 'BindTask',
+  number: 120,
+  since: 7,
+  fields: { ...holding, offer: sourceField, adopt: flag },
+  growth: 'little',
+  subject: (held) => ({ held: [held] }),
+  cell: ({ task }) => ({ name: task }),
+  sender: 'member',
+  streamScope: 'never',
+  steps: 'usual',
+  check: 'none',
+  apply(machine, { offer, adopt, ...held }) {
+    const task = writableTask(machine, held);
+    if (isRefusal(task)) return task;
+    const [place, wanted] = [sourcePlaceOf(machine, task), wantedSourceOf(machine, task)];
+    const boundIndex = wanted?.boundIndex ?? machine.index;
+    if (wanted === undefined || isSameRepository(wanted, offer)) {
+      keep(machine, place, { ...wanted, ...offer, commit: wanted?.commit ?? offer.commit, boundIndex });
+      bindToHolder(machine, task, offer);
+    } else if (isSettled(place) || isServed(machine, place.owner, wanted)) {
+      keep(machine, place, { ...wanted, boundIndex });
+      addNeed(machine, task, repositoryCapability(wanted));
+    } else if (adopt) {
+      keep(machine, hasEqualRows(place) ? place : { ...place, batch: undefined }, { ...offer, boundIndex: machine.index });
+      bindToHolder(machine, task, offer);
+    }
+    return done;
+  },
+});
+
+/** The rows of a batch of whole tasks may each ask for other workers, and so for other repositories. */
+const hasEqualRows = ({ batch }: SourcePlace): boolean => batch?.input !== undefined;
+
+/** Once work has begun in a repository, the rest waits for that repository's workers, even if all of them have left. */
+const isSettled = (place: SourcePlace): boolean =>
+  place.source?.boundIndex !== undefined && (place.batch === undefined || hasEqualRows(place));
+
+/** Whether an agent of the repository could take the task, now or once the agent is up again. */
+function isServed({ registry }: Machine, task: StoredTask, source: StoredSource): boolean {
+  const all = [...ownNeedsOf(task), repositoryCapability(source)];
+  for (const agent of registry.query({ all, any: [], none: [], swarm: task.swarm }, undefined))
+    if (servesQueue(agent, task.queue) && claimsType(agent.labels, task.type)) return true;
+  return false;
+}
+
+function keep({ tasks, batches }: Machine, { owner, batch }: SourcePlace, source: StoredSource): void {
+  if (batch === undefined) tasks.move(owner, { extras: { ...owner.extras, source } });
+  else batches.put({ ...batch, source });
+}
+
+function bindToHolder(machine: Machine, task: StoredTask, offer: TaskSource): void {
+  const capability = repositoryCapability(offer);
+  // An agent that hasn't registered its repository could never get the task again.
+  if (task.agent !== undefined && machine.registry.satisfies(task.agent, [capability], undefined)) addNeed(machine, task, capability);
+}
+
+function addNeed({ tasks }: Machine, task: StoredTask, capability: string): void {
+  if (task.requires.includes(capability)) return;
+  const requires = [...task.requires, capability];
+  tasks.move(task, { requires, signature: signatureOf(task.with({ requires })) });
+}
