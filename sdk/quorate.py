@@ -25,6 +25,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import heapq
 import http.client
 import inspect
 import json
@@ -36,15 +37,17 @@ import re
 import signal
 import socket
 import ssl
+import sys
 import threading
 import time
 import traceback
 import uuid
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Coroutine, Iterable, Iterator, Sequence
-from concurrent.futures import CancelledError, ThreadPoolExecutor
-from contextvars import ContextVar
+from concurrent.futures import CancelledError, Future, ThreadPoolExecutor
+from contextvars import ContextVar, copy_context
 from datetime import datetime, timedelta
+from decimal import Decimal
 from functools import partial
 from itertools import accumulate
 from typing import Any, Callable, NoReturn
@@ -82,10 +85,13 @@ _RERUN_FIELDS = (
     "race",
 )
 _STEPS_CAPABILITY = "quorate.steps"
-_NAME = "^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$"
+_NAME = r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,256}"
+_NAME_RULE = "one line of 1 to 256 characters"
 _SECONDS_IN = {"ms": 0.001, "s": 1, "min": 60, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
 _MAX_CAPABILITIES = 64
 _MAX_VALUE_LENGTH = 256 * 1024
+_MAX_DETAILS_LENGTH = 64 * 1024
+_MAX_STEP_ATTEMPTS = 1000
 _MAX_WAIT = 365 * 86400
 _MAX_BODY_BYTES = 1024 * 1024
 _MAX_PAYLOAD_BYTES = 256 * 1024
@@ -109,6 +115,10 @@ _REPORT = 60.0
 _ROOM = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
 _PATIENCE = 10.0
+# Time for which a handler's own error waits for its open steps. The error may be its timeout for one that hangs.
+_OPEN_STEPS = 5.0
+# Turns of an event loop in which a handler reacts to one step. Each level of nested tasks takes about three.
+_REACTION_TURNS = 48
 # Time for which a worker that stops waits for the cluster to take its tasks back.
 _LEAVE = 4.0
 # Time in which one signal may arrive twice: from the terminal, and passed on by a program that has started this one.
@@ -154,7 +164,10 @@ class NoResultError(QuorateError, AttributeError):
 
 
 class Fatal(Exception):
-    """Raised by a handler if another attempt would not help. The task is dead."""
+    """Raised by a handler if another attempt would not help. The task is dead.
+
+    A failed step raises a plain Fatal in each run. It has the attributes of the original error, whose class is `name`.
+    """
 
 
 class Retry(Exception):
@@ -846,12 +859,26 @@ class Context:
             self._stop("paused")
         return self._why is not None
 
-    def step(self, name: str, run: Callable[..., Any]) -> Any:
+    def step(
+        self,
+        name: str,
+        run: Callable[..., Any],
+        *,
+        attempts: int | None = None,
+        backoff: float | str | timedelta | None = None,
+        timeout: float | str | timedelta | None = None,
+    ) -> Any:
         """Calls `run`, with a `Step` if it needs an argument, and returns its value once that is saved as JSON.
 
         `Fatal` is saved too, and raised in each run. Any other exception ends the attempt, and can't be caught.
+        With `attempts` or `timeout`, the last exception is saved like a `Fatal`. `backoff` is the pause after the first
+        failure, by default 1 s. It doubles up to a minute.
         """
-        return _for_caller(self._steps.step(name, run))
+        return _for_caller(self._steps.step(name, run, partial(_RetryPolicy, attempts, backoff, timeout)))
+
+    def on_cancel(self, name: str, task: dict[str, Any] | None) -> Any:
+        """Saves a task that the cluster submits once if this task is cancelled or expires. None withdraws it."""
+        return _for_caller(self._steps.on_cancel(name, task))
 
     def save(self, value: Any, *, stay: bool = False) -> Any:
         """Replaces the task's one checkpoint. With `stay`, the task prefers this agent after a wait or a restart."""
@@ -1007,9 +1034,16 @@ class Context:
 class Step:
     """The argument of a step's function. A step runs again if its worker dies before the save, with the same `key`."""
 
-    def __init__(self, ctx: Context, name: str) -> None:
-        self.name, self._ctx = name, ctx
-        self.key = f"{ctx._task.id}/{ctx._task.created_index}/{ctx._task.get('rewinds', 0)}/{name}"
+    def __init__(self, ctx: Context, name: str, attempt: int = 1) -> None:
+        self.name, self.attempt, self._ctx = name, attempt, ctx
+        self._has_timed_out = False
+        encoded = quote(name, safe=":@!*'()")
+        self.key = f"{ctx._task.id}/{ctx._task.created_index}/{ctx._task.get('rewinds', 0)}/{encoded}"
+
+    @property
+    def cancelled(self) -> bool:
+        """True after the step's timeout, and whenever `ctx.cancelled` is."""
+        return self._has_timed_out or self._ctx.cancelled
 
     def spend(self, **amounts: float) -> None:
         """Adds to the attempt's usage, which is saved with the step: `step.spend(usd=0.02)`."""
@@ -1022,6 +1056,50 @@ class Step:
 
 # The step whose function is running.
 _enclosing: ContextVar[Step | None] = ContextVar("quorate_step", default=None)
+
+
+class _RetryPolicy:
+    """The checked options of a step. Without any, `attempts` is None: an error then fails the attempt of the task."""
+
+    def __init__(self, attempts: int | None, backoff: object, timeout: object) -> None:
+        if attempts is None and backoff is not None:
+            raise ValueError("its backoff needs attempts")
+        if attempts is not None and not (isinstance(attempts, int) and 1 <= attempts <= _MAX_STEP_ATTEMPTS):
+            raise ValueError(f"its attempts are {attempts!r}; give a whole number from 1 to {_MAX_STEP_ATTEMPTS}")
+        self.attempts = attempts if timeout is None else attempts or 1
+        self.timeout_ms = None if timeout is None else _wait_ms(timeout)
+        if self.timeout_ms == 0:
+            raise ValueError(f"its timeout is {timeout}; give at least 1 ms")
+        self._first_pause = 1.0 if backoff is None else _wait_ms(backoff) / 1000
+
+    def pause_after(self, failures: int) -> float:
+        return min(self._first_pause * 2.0 ** (failures - 1), max(self._first_pause, 60))
+
+
+class _StepOrder:
+    """Hands the outcomes of steps to the tasks of one event loop, in the order in which they were saved.
+
+    The handler has reacted to one outcome before it gets the next, so `asyncio.wait` has the same winner in all runs.
+    """
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._waiting: list[tuple[int, asyncio.Future[None]]] = []
+
+    def turn_of(self, position: int) -> asyncio.Future[None]:
+        if not self._waiting:
+            self._loop.call_soon(self._hand_out, _REACTION_TURNS)
+        turn = self._loop.create_future()
+        heapq.heappush(self._waiting, (position, turn))
+        return turn
+
+    def _hand_out(self, after_turns: int) -> None:
+        if after_turns == 0:
+            _, turn = heapq.heappop(self._waiting)
+            if not turn.cancelled():
+                turn.set_result(None)
+        if self._waiting:
+            self._loop.call_soon(self._hand_out, after_turns - 1 if after_turns else _REACTION_TURNS)
 
 
 class _Steps:
@@ -1042,24 +1120,98 @@ class _Steps:
         self._checkpoints = 0
         # The cluster's answer to the newest save.
         self._next = "continue"
+        # The failed attempts of the steps that are not saved yet.
+        self._failures: dict[str, int] = {}
+        # The number of saved steps, and one more than the highest position that the handler has got.
+        self._count = self._seen = 0
+        self._has_failed_step = False
+        # True once the handler has got `Paused`. Its next run would not take the branches that it takes from then on.
+        self._is_unwinding = False
+        self._orders: dict[asyncio.AbstractEventLoop, _StepOrder] = {}
+        # Writes go one after the other, so that their positions are known. Those of an event loop need a thread.
+        self._writing, self._writer = threading.Lock(), ThreadPoolExecutor(1, "quorate")
 
     @property
     def has_paused(self) -> bool:
         return self.report is not None and self._open == 0
 
+    @property
+    def _has_failed(self) -> bool:
+        """True if the run ends for another reason than a wait."""
+        return self.report is not None and self.report[0] != "wait"
+
+    @property
+    def _may_go_on(self) -> bool:
+        """Whether an open step may begin an attempt."""
+        return self._next == "continue" and not (self._has_failed or self._ctx._has_returned or self._ctx.cancelled)
+
     def load(self) -> None:
         ctx = self._ctx
         if ctx._task.get("steps") or ctx._task.get("hasCheckpoint"):
             answer = self._insist("GET", _path("tasks", ctx._task.id, f"/steps?fence={ctx.fence}"))
-            self._saved, ctx.saved = {step["name"]: step for step in answer["items"]}, answer.get("saved")
+            for position, step in enumerate(answer["items"]):
+                if step["kind"] == "join" and step["value"]:
+                    step["value"] = [self._whole(step["name"], child) for child in step["value"]]
+                self._saved[step["name"]] = {**step, "position": position}
+                self._has_failed_step |= "error" in step
+            self._failures = {retry["name"]: retry["attempts"] for retry in answer.get("retries", ())}
+            self._count, ctx.saved = len(self._saved), answer.get("saved")
             if ctx.cancelled:
                 raise Paused
 
-    async def step(self, name: str, run: Callable[..., Any]) -> Any:
-        return await self._once(name, "run", partial(self._run, name, run))
+    def close(self) -> None:
+        self._writer.shutdown(wait=False)
+
+    def read_input(self, other: str) -> Record:
+        """The outcome of a child or predecessor. A node before 1.2.0 shows it only to the scope `read`."""
+        rest = f"/inputs/{quote(other, safe='')}?fence={self._ctx.fence}"
+        try:
+            return self._insist("GET", _path("tasks", self._ctx._task.id, rest))
+        except QuorateError as error:
+            if error.code != "not_found":
+                raise
+        return self._insist("GET", _path("tasks", other))
+
+    def _whole(self, join: str, child: dict[str, Any]) -> dict[str, Any]:
+        if not child.pop("omitted", False):
+            return child
+        try:
+            found = self.read_input(child["id"])
+        except QuorateError as error:
+            raise Retry(f"step {join} lacks the outcome of its child {child['id']}: {error.detail}") from error
+        if child["state"] == "succeeded":
+            return {**child, "result": found.get("result")}
+        return {**child, "error": found.get("error", child["state"])}
+
+    async def after_error(self, error: BaseException) -> None:
+        """Saves the open steps before the handler's error is reported, because a retry would repeat them."""
+        is_saved = isinstance(error, Fatal) and self._has_failed_step and not self._is_unwinding
+        if not isinstance(error, Exception) or not (is_saved or (self._open and not self.report)):
+            return
+        with contextlib.suppress(Paused):
+            self._pause(*_logged_report_of(error, self._ctx))
+        await _until(lambda: self._ctx.cancelled, math.inf if self._has_failed_step else _OPEN_STEPS)
+        self._ctx._stop("paused")
+
+    async def step(self, name: str, run: Callable[..., Any], options: Callable[[], _RetryPolicy]) -> Any:
+        return await self._once(name, "run", partial(self._run, name, run, options))
+
+    async def on_cancel(self, name: str, task: dict[str, Any] | None) -> None:
+        async def write() -> dict[str, Any]:
+            # A `finally` block must not withdraw the clean-up that the cancel calls for.
+            if task is None and self._ctx.cancelled:
+                self._pause("release", {})
+            with _fatal_if_invalid(f"step {name}"):
+                body = None if task is None else _fields(**task)
+            return {**await self._write(f"step {name}", "cleanup", self._seen, name=name, task=body), "value": None}
+
+        await self._once(f"{name}:withdrawn" if task is None else name, "cleanup", write)
 
     async def save(self, value: Any, stay: bool) -> None:
         async with self._opened():
+            # The handler may have caught the end of its run, and moved its checkpoint beyond an unsaved step.
+            if self._is_unwinding and self._has_failed and self._enclosing_step() is None:
+                raise Paused
             with self._ctx._lock:
                 seq = self._checkpoints = self._checkpoints + 1
             value = _after_json("the checkpoint", value)
@@ -1083,8 +1235,9 @@ class _Steps:
         async def submit() -> dict[str, Any]:
             with _fatal_if_invalid(f"step {name}"):
                 bodies = [_fields(**task) for task in tasks]
-            answer = await self._write(f"step {name}", "children", name=name, tasks=bodies, detached=detached)
-            return {"value": answer.ids}
+            fields = {"name": name, "tasks": bodies, "detached": detached}
+            saved = await self._write(f"step {name}", "children", self._seen, **fields)
+            return {**saved, "value": saved.ids}
 
         return await self._once(name, "spawn", submit)
 
@@ -1102,8 +1255,6 @@ class _Steps:
         if answer.state != "succeeded":
             advice = f"to ask again, retry the task with --from {name}"
             raise Fatal(f"step {name} got no answer: its question is {answer.state}; {advice}")
-        if "omitted" in answer:
-            answer = await _beside_loop(partial(self._insist, "GET", _path("tasks", answer.id)))
         return answer.result
 
     async def _wait(self, name: str, kind: str, terms: Callable[[], dict[str, Any]]) -> Any:
@@ -1121,18 +1272,25 @@ class _Steps:
         async with self._opened():
             step = self._take(name, kind)
             if step is None:
-                # A wait costs nothing, so it may always begin.
-                if kind in ("run", "spawn") and (self.report or self._next != "continue" or self._ctx.cancelled):
+                if self._is_unwinding:
+                    raise Paused
+                # A wait or a clean-up task costs nothing, so it may always begin.
+                if kind in ("run", "spawn") and (self.report or not self._may_go_on):
                     self._pause("release", {})
                 step = await make()
+            if _is_in_loop():
+                loop = asyncio.get_running_loop()
+                await self._orders.setdefault(loop, _StepOrder(loop)).turn_of(step["position"])
+            with self._ctx._lock:
+                self._seen = max(self._seen, step["position"] + 1)
         if "error" in step:
-            raise Fatal(step["error"])
+            raise _saved_error(step["error"], step["value"])
         return step["value"]
 
     def _take(self, name: str, kind: str) -> dict[str, Any] | None:
         """Uses up the name, and returns its saved step."""
         if not isinstance(name, str) or not re.fullmatch(_NAME, name):
-            raise Fatal(f"the name of a step must match {_NAME}: {name!r}")
+            raise Fatal(f"the name of a step must be {_NAME_RULE}: {name!r}")
         with self._ctx._lock:
             if name in self._names:
                 raise Fatal(f"step {name} occurs twice in one run; in a loop, add a number to its name")
@@ -1146,37 +1304,71 @@ class _Steps:
         step = _enclosing.get()
         return step.name if step is not None and step._ctx is self._ctx else None
 
-    async def _run(self, name: str, run: Callable[..., Any]) -> dict[str, Any]:
+    async def _run(self, name: str, run: Callable[..., Any], options: Callable[[], _RetryPolicy]) -> dict[str, Any]:
         if not callable(run):
             raise Fatal(f"step {name} needs a function: ctx.step(name, lambda step: …)")
-        step, began = Step(self._ctx, name), _now()
-        outside = _enclosing.set(step)
-        try:
-            value = run(step) if _needs_argument(run) else run()
-            if inspect.isawaitable(value):
-                value = await value if _is_in_loop() else asyncio.run(_without_exit(value))
-        except Fatal as error:
-            # After a stop, the error may only say that the step was interrupted.
-            if self._ctx.cancelled:
-                raise
-            end = {"error": _report_of(error)[1]["error"]}
-        else:
-            end = {"value": _after_json(f"step {name}", value)}
-        finally:
-            _enclosing.reset(outside)
-        await self._write(f"step {name}", "steps", name=name, ms=round(1000 * (_now() - began)), **end)
-        return end
+        with _fatal_if_invalid(f"step {name}"):
+            policy = options()
+        began, seen = _now(), self._seen
+        # A semaphore lets its next step in while the error of its last is still on its way out of the handler.
+        for _ in range(_REACTION_TURNS if self._has_failed_step and _is_in_loop() else 0):
+            await asyncio.sleep(0)
+        end = await self._attempt_all(name, run, policy)
+        saved = await self._write(f"step {name}", "steps", seen, name=name, ms=round(1000 * (_now() - began)), **end)
+        return {**saved, **end}
 
-    async def _write(self, what: str, verb: str, **fields: Any) -> Record:
-        ctx = self._ctx
-        body = {"fence": ctx.fence, **fields, **_fields(usage=ctx._news.get("usage"))}
+    async def _attempt_all(self, name: str, run: Callable[..., Any], policy: _RetryPolicy) -> dict[str, Any]:
+        """Returns the outcome to save, or raises an error that fails the attempt of the task."""
+        attempt = self._failures.get(name, 0)
+        while True:
+            await _until(lambda: not self._may_go_on, attempt and policy.pause_after(attempt))
+            if not self._may_go_on:
+                self._pause("release", {})
+            attempt += 1
+            step = Step(self._ctx, name, attempt)
+            try:
+                value = await (_call_within(policy.timeout_ms, step, run) if policy.timeout_ms else _call(step, run))
+            except Exception as error:
+                attempts = attempt if isinstance(error, Fatal) else policy.attempts
+                # After a stop, the error may only say that the step was interrupted.
+                if attempts is None or self._ctx.cancelled or isinstance(error, WorkerUnavailableError):
+                    raise
+                text = _report_of(error)[1]["error"]
+                if attempt >= attempts:
+                    return {"error": text, "value": _details_of(error)}
+                await self._write(f"step {name}", "step-failures", name=name, attempt=attempt, error=text)
+            else:
+                return {"value": _after_json(f"step {name}", value)}
+
+    async def _write(self, what: str, verb: str, seen: int | None = None, **fields: Any) -> Record:
+        """A write with `seen` adds a step. Its answer has the `position` of that step."""
+        send = partial(self._send, what, verb, seen, fields)
         try:
-            with _fatal_if_invalid(what):
-                data = _json_body(body)
-            answer = await _beside_loop(partial(self._insist, "POST", _path("tasks", ctx._task.id, f"/{verb}"), data))
+            # The effect has happened, so the write goes on if its caller is cancelled.
+            return await asyncio.shield(asyncio.wrap_future(self._writer.submit(send))) if _is_in_loop() else send()
         except QuorateError as error:
             raise (Retry if error.is_temporary else Fatal)(f"{what} can't be saved: {error.detail}") from error
-        self._next = answer.next
+
+    def _send(self, what: str, verb: str, seen: int | None, fields: dict[str, Any]) -> Record:
+        ctx = self._ctx
+
+        def post(**newer: Any) -> Record:
+            with _fatal_if_invalid(what):
+                data = _json_body({"fence": ctx.fence, **fields, **_fields(usage=ctx._news.get("usage"), **newer)})
+            return self._insist("POST", _path("tasks", ctx._task.id, f"/{verb}"), data)
+
+        with self._writing:
+            try:
+                answer = post(seen=seen) if self._has_failed_step else post()
+            except QuorateError as error:
+                # A cluster before state version 7 doesn't know `seen`.
+                if not self._has_failed_step or error.code not in ("invalid_argument", "upgrade_unfinished"):
+                    raise
+                answer = post()
+            if seen is not None:
+                answer["position"], self._count = self._count, self._count + 1
+                self._has_failed_step |= "error" in fields
+            self._next = answer.next
         if answer.next == "cancel":
             ctx._stop("cancelled")
         return answer
@@ -1216,15 +1408,22 @@ class _Steps:
                 with ctx._lock:
                     self._open -= 1
         except Paused:
+            # The other calls of this turn are heard first.
+            if _is_in_loop():
+                await asyncio.sleep(0)
             # asyncio would cancel the other open steps as the handler unwinds. Threads go on by themselves.
-            while _is_in_loop() and not ctx.cancelled:
+            while _is_in_loop() and not ctx.cancelled and not ctx._has_returned:
                 await asyncio.sleep(_LOOK)
+            self._is_unwinding = True
             raise
 
     def _pause(self, verb: str, body: dict[str, Any]) -> NoReturn:
         """Of several reasons, a failure outranks a wait, and a wait a plain release."""
         with self._ctx._lock:
             first, before = self.report or ("release", {})
+            # The loser of a race may outlast its handler.
+            if self._ctx._has_returned:
+                raise Paused
             if first == verb == "wait":
                 both = f"the waits {before['name']} and {body['name']} are open at once"
                 self.report = _report_of(Fatal(f"{both}; call one after the other, or give wait_for or join a list"))
@@ -1251,22 +1450,90 @@ def _for_caller(call: Coroutine[Any, Any, Any]) -> Any:
     raise AssertionError("a step suspends only in an event loop")
 
 
-async def _beside_loop(job: Callable[[], Record]) -> Record:
-    """Keeps a request from blocking the event loop, if there is one. Long steps may fill the loop's own threads."""
-    if not _is_in_loop():
-        return job()
-    thread = ThreadPoolExecutor(1, "quorate")
+async def _until(is_met: Callable[[], bool], seconds: float) -> None:
+    """Waits for a condition, up to a time. The time passes in slices, so a pause of the process uses up only one."""
+    pause = 0.001
+    while seconds > 0 and not is_met():
+        began = _now()
+        if _is_in_loop():
+            await asyncio.sleep(min(pause, seconds))
+        else:
+            time.sleep(min(pause, seconds))
+        seconds, pause = seconds - min(_now() - began, 5 * _LOOK), min(2 * pause, _LOOK)
+
+
+async def _call(step: Step, run: Callable[..., Any]) -> Any:
+    outside = _enclosing.set(step)
     try:
-        return await asyncio.wrap_future(thread.submit(job))
+        value = run(step) if _needs_argument(run) else run()
+        if not inspect.isawaitable(value):
+            return value
+        return await value if _is_in_loop() else asyncio.run(_without_exit(value))
     finally:
-        thread.shutdown(wait=False)
+        _enclosing.reset(outside)
+
+
+async def _call_within(timeout_ms: int, step: Step, run: Callable[..., Any]) -> Any:
+    """After the timeout, cancels a coroutine. The function of a plain handler goes on in a thread of its own."""
+    call: asyncio.Future[Any] | Future[Any]
+
+    def in_thread() -> None:
+        try:
+            call.set_result(_for_caller(_call(step, run)))
+        except BaseException as error:
+            call.set_exception(error)
+
+    if _is_in_loop():
+        call = asyncio.ensure_future(_without_exit(_call(step, run)))
+    else:
+        call = Future()
+        call.set_running_or_notify_cancel()
+        _start(copy_context().run, in_thread)
+    try:
+        await _until(call.done, timeout_ms / 1000)
+        if call.done():
+            return call.result()
+        step._has_timed_out = True
+        raise TimeoutError(f"step {step.name} timed out after {timeout_ms} ms")
+    finally:
+        call.cancel()
+
+
+def _details_of(error: Exception) -> dict[str, Any] | None:
+    """The name and the attributes of an error. Only a Fatal keeps nested ones: others may hold credentials."""
+    details: dict[str, Any] = {} if type(error) is Fatal else {"name": type(error).__name__}
+    for name, value in vars(error).items():
+        if name.startswith("_") or (isinstance(value, (dict, list, tuple)) and not isinstance(error, Fatal)):
+            continue
+        with contextlib.suppress(Fatal):
+            # A node refuses an integer that doesn't fit into a float, and with it the whole step.
+            text = json.dumps({**details, name: _after_json(name, value)})
+            if len(text) <= _MAX_DETAILS_LENGTH:
+                details = json.loads(text, parse_int=lambda digits: int(digits) if abs(int(digits)) < 2**53 else digits)
+    return details or None
+
+
+def _saved_error(message: str, details: object) -> Fatal:
+    """The error that the handler gets for a failed step. It is made from what is saved, also in the first run."""
+    error = Fatal(message)
+    vars(error).update({"name": "Fatal", **(details if isinstance(details, dict) else {})})
+    return error
+
+
+def _signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    """Python 3.14 would evaluate the annotations, whose names may be imported only under TYPE_CHECKING."""
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        return inspect.signature(function, annotation_format=Format.STRING)
+    return inspect.signature(function)
 
 
 def _needs_argument(function: Callable[..., Any]) -> bool:
     # Some built-in functions, such as `time.time`, have no signature.
     with contextlib.suppress(ValueError):
         try:
-            inspect.signature(function).bind()
+            _signature_of(function).bind()
         except TypeError:
             return True
     return False
@@ -1282,22 +1549,27 @@ def _fatal_if_invalid(what: str) -> Iterator[None]:
 
 
 def _after_json(what: str, value: Any) -> Any:
-    """The value as later runs get it: a tuple is a list, and 2.0 is 2."""
+    """The value as later runs get it: a tuple is a list, 2.0 is 2, and keys that are numbers come first, sorted."""
 
     def number(text: str) -> float:
-        return int(text[:-2]) if text.endswith(".0") else float(text)
+        return int(Decimal(text)) if float(text).is_integer() and abs(float(text)) < 1e21 else float(text)
+
+    def place(field: tuple[str, Any]) -> int:
+        """A node orders the fields of an object as JavaScript does."""
+        last = 2**32 - 1
+        return min(int(field[0]), last) if re.fullmatch("0|[1-9][0-9]{0,9}", field[0]) else last
 
     with _fatal_if_invalid(what):
         text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
         if (length := len(text.encode("utf-16-le")) // 2) > _MAX_VALUE_LENGTH:
             raise ValueError(f"the value has {length} characters of JSON; the limit is {_MAX_VALUE_LENGTH}")
-        return json.loads(text, parse_float=number)
+        return json.loads(text, parse_float=number, object_pairs_hook=lambda fields: dict(sorted(fields, key=place)))
 
 
 def _names(given: str | Sequence[str]) -> list[str]:
     names = [given] if isinstance(given, str) else list(given)
     if not all(isinstance(name, str) and re.fullmatch(_NAME, name) for name in names):
-        raise ValueError(f"each of {names} must match {_NAME}")
+        raise ValueError(f"each of {names} must be {_NAME_RULE}")
     return names
 
 
@@ -1630,6 +1902,7 @@ class Worker:
             self._report(ctx, verb, body)
         finally:
             ctx._is_reported = True
+            ctx._steps.close()
             if handler is not None and handler.is_alive():
                 _log.warning("the handler of task %s ignores ctx.cancelled, and takes up a slot", ctx._task.id)
                 # Not beyond its timeout, because one handler that hangs could stop a whole list.
@@ -1651,23 +1924,23 @@ class Worker:
             # `asyncio.run` cancels all that still runs when its program ends.
             if self._is_stopping and isinstance(error, CancelledError):
                 ctx._stop("released")
+            _for_caller(ctx._steps.after_error(error))
             return ctx._steps.report or _logged_report_of(error, ctx)
 
     def _with_result(self, before: dict[str, Any], ctx: Context) -> dict[str, Any]:
         """Reads the result of a predecessor if it didn't fit into the claim. If that is refused, it stays `omitted`."""
-        failures = 0
-        while before.get("omitted"):
-            try:
-                result = self._nodes.ask("GET", _path("tasks", before["id"])).get("result")
-                return {"id": before["id"], "state": before["state"], "result": result}
-            except QuorateError as error:
-                if not error.is_temporary:
-                    _log.warning("task %s lacks the result of %s: %s", ctx._task.id, before["id"], error)
-                    break
-                failures += 1
-                if not ctx.sleep(_pause(failures)):
-                    raise
-        return before
+        if not before.get("omitted"):
+            return before
+        try:
+            result = ctx._steps.read_input(before["id"]).get("result")
+        except QuorateError as error:
+            if error.code != "forbidden":
+                raise
+            _log.warning("task %s lacks the result of %s: %s", ctx._task.id, before["id"], error)
+            return before
+        if ctx.cancelled:
+            raise Paused
+        return {"id": before["id"], "state": before["state"], "result": result}
 
     def _await(self, coroutine: Any) -> Any:
         return asyncio.run(coroutine)
@@ -1683,7 +1956,7 @@ class Worker:
             except QuorateError as error:
                 if verb == "complete" and error.status in (400, 413) and not error.is_temporary:
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
-                if verb == "wait" and error.code in ("invalid_argument", "step_conflict"):
+                if verb == "wait" and error.code in ("invalid_argument", "step_conflict", "upgrade_unfinished"):
                     return self._refuse(ctx, f"step {body['name']} can't be saved: {error.detail}")
                 if error.code in ("invalid_argument", "upgrade_unfinished") and body.keys() & {"stack", "rest"}:
                     return self._report(ctx, "fail", _plain_failure(body))
@@ -1756,6 +2029,10 @@ async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
     watching = loop.create_task(watch())
     try:
         return await running
+    except Exception as error:
+        # `asyncio.run` would cancel the open steps.
+        await ctx._steps.after_error(error)
+        raise
     finally:
         watching.cancel()
 

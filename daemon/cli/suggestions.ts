@@ -20,6 +20,7 @@ const gateSteps = [
   'explain task NAME',
   'task budget NAME NAME=\\d+',
   'task signal NAME NAME',
+  "task signal NAME '\\w[\\w .:@-]*'",
   'task retry NAME',
   'task retry --batch NAME --from base',
   'task open NAME --gate after',

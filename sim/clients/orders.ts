@@ -1,6 +1,7 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskSubmission } from '../../src/client/types.ts';
 import { FatalTaskError, type TaskContext } from '../../src/client/worker/handler.ts';
+import type { StepRun } from '../../src/client/worker/step-context.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, agentId } from '../../src/core/ids.ts';
@@ -32,7 +33,7 @@ const [maxOpen, ttlMs] = [6, 3000];
 /** Orders that are submitted before the upgrade. They fail, and more would open breakers. */
 const maxEarly = 2;
 
-const taskOf = (type: 'order' | 'offer'): TaskSubmission => ({
+const taskOf = (type: 'order' | 'offer' | 'release'): TaskSubmission => ({
   type,
   requires: ['orders'],
   leaseMs: 2000,
@@ -57,11 +58,15 @@ export class Orders {
   }
 
   get open(): readonly Diary[] {
-    return [...this.#ports.steps.diaries.live].filter(({ last: { type } }) => type === 'order' || type === 'offer');
+    return [...this.#ports.steps.diaries.live].filter(({ last: { type } }) => type === 'order' || type === 'offer' || type === 'release');
   }
 
   get #hasSteps(): boolean {
     return this.#ports.steps.version >= versionWith.steps;
+  }
+
+  get #hasStepRetries(): boolean {
+    return this.#ports.steps.version >= versionWith.stepRetries;
   }
 
   async #serve({ tasks }: QuorateClient): Promise<never> {
@@ -93,7 +98,13 @@ export class Orders {
     const worker = new Worker({ client: clientOf(id, uplink), agent, onError: (error) => onError(`worker ${id}`, error) });
     const stepOf = (task: string, context: TaskContext) => (name: string) => this.#step(task, context, name, () => disturb(id, uplink));
     worker.onTask('order', (task, context) => this.#order(task.id, context, stepOf(task.id, context)));
-    worker.onTask('offer', (task, context) => stepOf(task.id, context)('price').then(() => task.id));
+    worker.onTask('offer', async (task, context) => {
+      // The loser of a race is cancelled.
+      if (this.#hasStepRetries) await context.onCancel('Release the offer', taskOf('release'));
+      await stepOf(task.id, context)('price');
+      return task.id;
+    });
+    worker.onTask('release', (task) => Promise.resolve(task.id));
     while (!(await call(`start ${id}`, () => worker.start().then(() => true)))) await pause(500);
   }
 
@@ -114,16 +125,19 @@ export class Orders {
 
   async #step(id: string, { step, fence }: TaskContext, name: string, disturb: () => void): Promise<void> {
     const { steps, below, pause } = this.#ports;
-    const value = await step(name, async ({ key, spend }) => {
+    const options = name === 'reserve' && this.#hasStepRetries ? { attempts: 4, backoff: 20 } : undefined;
+    const run = async ({ key, attempt, spend }: StepRun): Promise<string> => {
+      this.#check(() => steps.holders.onAttempt(fence, name, attempt));
       this.#check(() => hold(this.#hasSteps, 'steps-can-be-saved', () => `step ${name} of ${id} runs before the upgrade`));
       this.#check(() => steps.holders.onRun(fence, name, key));
       await pause(below(200));
       spend({ usd: 1 });
       disturb();
       if (below(8) === 0) throw below(2) === 0 ? new FatalTaskError('declined') : new Error('the step failed');
+      if (options !== undefined && below(4) === 0) throw new Error('busy');
       return `${id} ${name}`;
-    });
-    this.#expect(id, value, `${id} ${name}`);
+    };
+    this.#expect(id, await step(name, run, options), `${id} ${name}`);
   }
 
   /** Reads like a worker that has changed its node since its claim. */

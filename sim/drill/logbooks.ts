@@ -2,7 +2,7 @@ import { taskId } from '../../src/core/ids.ts';
 import { stepsCapability } from '../../src/core/steps.ts';
 import type { CommandOf } from '../../src/state/commands.ts';
 import { batchOfCalls, joinedCalls } from '../../src/state/joining.ts';
-import { logbookOf, type Task } from '../../src/tasks/task.ts';
+import { isTerminal, logbookOf, type Task } from '../../src/tasks/task.ts';
 import { put } from '../clients/work/steering.ts';
 import { queues } from '../clients/work/tenants.ts';
 import type { Write } from '../invariants/steps/diaries.ts';
@@ -42,6 +42,8 @@ export function logbookMix(bench: Bench): readonly (readonly [share: number, ste
     [2, () => submitRoot(bench)],
     [2, () => changeBudget(bench)],
     [2, () => retry(bench)],
+    [1, () => cancel(bench)],
+    [1, () => failInParallel(bench)],
     [2, () => register(bench)],
     [1, () => put(bench, bench.pick(queues), { maxWaiting: bench.pick([4, 40, 40]) })],
   ];
@@ -77,16 +79,31 @@ function drawWrite(bench: Bench, task: Task): Write {
   const { index } = bench.state;
   const usage = bench.maybe(3, { [bench.pick(['usd', 'USD'])]: bench.below(4) / 4 });
   const held = { task: task.id, fence: task.fence - Number(bench.oneIn(12)), usage };
-  const name = bench.maybe(12, bench.one(steps)?.name) ?? `step-${steps.length}`;
+  const name = bench.maybe(12, bench.one(steps)?.name) ?? `step ${steps.length}`;
   const spawns = steps.filter(({ kind }) => kind === 'spawn').map((step) => step.name);
   const wait = { op: 'WaitTask', ...held, name, ms: bench.maybe(2, bench.below(3) * 1000) } as const;
   const kind =
     steps.at(-1)?.kind === 'spawn' && !bench.oneIn(3)
       ? 'join'
-      : bench.pick(['run', 'run', 'save', 'spawn', 'spawn', 'sleep', 'signal', 'join']);
+      : bench.pick(['run', 'run', 'save', 'spawn', 'spawn', 'sleep', 'signal', 'join', 'fail', 'cleanup', 'cleanup']);
   switch (kind) {
     case 'run':
-      return { op: 'SaveStep', ...held, name, value: `${index}`, error: bench.maybe(4, 'declined'), ms: 1 };
+      return {
+        op: 'SaveStep',
+        ...held,
+        name,
+        value: `${index}`,
+        error: bench.maybe(3, 'declined'),
+        ms: 1,
+        seen: bench.maybe(2, bench.below(steps.length + 1)),
+      };
+    case 'fail':
+      return { op: 'FailStep', ...held, name, attempt: 1 + bench.below(3), error: 'busy' };
+    case 'cleanup': {
+      const withdrawn = bench.maybe(2, bench.one(logbookOf(task).cleanUps)?.step);
+      const { op: _op, ...undo } = drawTask(bench, taskId(`undo-${index}-${task.fence}`), rarity);
+      return { op: 'SaveCleanUp', ...held, name: withdrawn ?? name, tasks: withdrawn === undefined ? [undo] : [] };
+    }
     case 'save':
       return { op: 'SaveCheckpoint', ...held, value: `${index}`, seq: bench.below(3), stay: bench.oneIn(3) };
     case 'spawn':
@@ -121,6 +138,30 @@ function changeBudget(bench: Bench): void {
   const payer = bench.one([...bench.state.tasks].filter(({ extras }) => extras?.charged !== undefined));
   const usd = (payer?.extras?.charged?.get('usd') ?? 0) / 1e6 + bench.below(6) / 2;
   if (payer !== undefined) bench.send({ op: 'PutTaskBudget', task: payer.id, budget: { usd } });
+}
+
+/** Three steps begin together. The task dies of those that fail, and a person retries it. */
+function failInParallel(bench: Bench): void {
+  const task = bench.one(bench.state.tasks.held());
+  if (task === undefined) return;
+  const [held, seen] = [{ task: task.id, fence: task.fence, usage: undefined }, logbookOf(task).steps.length];
+  for (let left = 3; left > 0; left--)
+    bench.send({
+      op: 'SaveStep',
+      ...held,
+      name: `branch ${bench.state.index}`,
+      value: 'null',
+      error: bench.maybe(2, 'declined'),
+      ms: 0,
+      seen,
+    });
+  bench.send({ op: 'FailTask', ...held, error: 'declined', retryable: false });
+  bench.send({ op: 'RetryTask', task: task.id });
+}
+
+function cancel(bench: Bench): void {
+  const task = bench.one([...bench.state.tasks].filter((each) => !isTerminal(each.state) && logbookOf(each).cleanUps.length > 0));
+  if (task !== undefined) bench.send({ op: 'CancelTask', task: task.id });
 }
 
 function retry(bench: Bench): void {

@@ -3,6 +3,7 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
+import { isStepRejection } from '../../src/client/worker/step-rejections.ts';
 import { type Ambient, placeHere, runAt, type Host, type Place } from './ambient.ts';
 
 /** Stands in for a function in simulated code. `real` calls the function itself. */
@@ -145,6 +146,7 @@ export function replaceGlobals(ambient: Ambient, mishaps: Mishaps): () => void {
 function takes([event, error, promise]: readonly unknown[], ambient: Ambient, mishaps: Mishaps): boolean {
   const place = event === 'unhandledRejection' ? ambient.placeOf(promise) : placeHere();
   if (place === undefined) return false;
+  if (event === 'unhandledRejection' && isStepRejection(error)) return true;
   if (event === 'unhandledRejection') mishaps.onUncaught(place, 'an unhandled rejection', error);
   else if (event === 'uncaughtException') mishaps.onUncaught(place, 'an uncaught exception', error);
   else if (event === 'warning') mishaps.onWarning(place, error);

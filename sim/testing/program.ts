@@ -149,7 +149,7 @@ export class Program {
     context.signal.addEventListener('abort', () =>
       hasEnded ? undefined : tell(`aborts the signal of ${task.id}: ${wordsOf(context.signal.reason)}`),
     );
-    // Then the handler's promise never settles.
+    // After a wait, the handler's promise never settles.
     context.onPause((why) => {
       end('other', `leaves ${task.id}, which ${why}`);
       return life.resumed();

@@ -7,6 +7,7 @@ import { agentId, type TaskId } from '../../src/core/ids.ts';
 import { stepsCapability } from '../../src/core/steps.ts';
 import type { CommandOf, SingleCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
+import { unansweredFailures } from '../../src/tasks/logbook.ts';
 import { defaultQueue, isHeld } from '../../src/tasks/task.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
 import { leaderOf } from '../world/leader-of.ts';
@@ -46,8 +47,9 @@ export class Reenactment {
     const { path, task } = this.#file;
     try {
       this.#submit();
-      const steps = task.state !== 'succeeded' && task.steps.at(-1)?.error !== undefined ? task.steps.slice(0, -1) : task.steps;
-      for (const step of steps) this.#save(step);
+      const steps = task.steps.map((step, at) => ({ ...step, startedTs: at, endedTs: at }));
+      const retried = task.state === 'succeeded' ? [] : unansweredFailures(steps);
+      for (const step of steps) if (!retried.includes(step)) this.#save(step);
       if (task.saved !== undefined) this.#send({ op: 'SaveCheckpoint', ...this.#hold(), value: textOf(task.saved), seq: 0, stay: false });
       for (const signal of task.signals ?? []) this.#signal(signal);
       const held = this.#hold();
@@ -95,6 +97,9 @@ export class Reenactment {
         return void this.#send({ op: 'SaveStep', ...this.#hold(), name, value: textOf(value), error, ms: 0 });
       case 'spawn':
         return this.#spawn(name);
+      // The file lacks the clean-up task, so the handler saves it again.
+      case 'cleanup':
+        return undefined;
       case 'sleep':
         return this.#wait(name, 'sleep', []);
       case 'signal': {

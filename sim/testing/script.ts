@@ -66,7 +66,7 @@ const timedLine = new RegExp(String.raw`^at ${time} ${blow} (\S+)$`);
 const aimedLine = new RegExp(
   String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))?(?: after ${time})? ${blow} worker$`,
 );
-const stepLine = new RegExp(String.raw`^((?:${stepMoments.join('|')}) step \S+)(?: call ([1-9]\d*))? ${blow} worker$`);
+const stepLine = new RegExp(String.raw`^((?:${stepMoments.join('|')}) step .+?)(?: call ([1-9]\d*))? ${blow} worker$`);
 
 /** True for a line that waits for a handler or a step. */
 export const isAimed = (line: string): boolean => stepMoments.some((word) => line.startsWith(`${word} `));

@@ -15,10 +15,10 @@ export interface StepWatch {
   onThrown(error: unknown): void;
 }
 
-type Watched = Pick<StepContext, 'step' | 'sleep' | 'waitFor' | 'ask' | 'spawn' | 'join'>;
+type Watched = Pick<StepContext, 'step' | 'sleep' | 'waitFor' | 'ask' | 'spawn' | 'join' | 'onCancel'>;
 
 /** The steps of a handler's context, with the moments at which a fault can stop them. */
-export function watchedSteps({ step, sleep, waitFor, ask, spawn, join }: Watched, watch: StepWatch): Watched {
+export function watchedSteps({ step, sleep, waitFor, ask, spawn, join, onCancel }: Watched, watch: StepWatch): Watched {
   const { life, place, known } = watch;
   const reach = (moment: StepMoment, name: string): void => (life.isOver ? undefined : watch.onMoment(moment, name));
 
@@ -65,9 +65,9 @@ export function watchedSteps({ step, sleep, waitFor, ask, spawn, join }: Watched
     };
 
   return {
-    async step(name, run) {
+    async step(name, run, options) {
       if (typeof run !== 'function') return await step(name, run);
-      const value = await inLibrary(() => step(name, (given) => runWatched(name, run, given)));
+      const value = await inLibrary(() => step(name, (given) => runWatched(name, run, given), options));
       if (!known.has(name)) reach('saved', name);
       known.add(name);
       await life.resumed();
@@ -78,5 +78,6 @@ export function watchedSteps({ step, sleep, waitFor, ask, spawn, join }: Watched
     ask: withoutFunction(ask),
     spawn: withoutFunction(spawn),
     join: withoutFunction(join),
+    onCancel: withoutFunction(onCancel),
   };
 }

@@ -6,7 +6,8 @@ import type { LargeValue } from '../intake/stream-room.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { Holding } from '../state/holding.ts';
 import { type Logbook, stepLength } from '../tasks/logbook.ts';
-import { isHeld, type Task } from '../tasks/task.ts';
+import { isHeld, logbookOf, type Task } from '../tasks/task.ts';
+import { withWholeJoins } from '../tasks/whole-joins.ts';
 import { lacksAssignment } from './callers.ts';
 import { shownJson } from './text.ts';
 
@@ -27,21 +28,27 @@ export function taskHeldBy(node: Reader, { task: id, fence }: Holding): Task {
 }
 
 /** The steps after the first `from`, as many as suit one reply of a stream. The first page has the checkpoint. */
-export function stepsPage({ steps, checkpoint }: Logbook, from: number): LargeValue {
+export function stepsPage(node: Reader, task: Task, from: number): LargeValue {
+  const { steps, checkpoint, retries: all } = logbookOf(task);
   const saved = from === 0 ? checkpoint?.value : undefined;
+  const retries = from === 0 ? all.map(({ name, attempts }) => ({ name, attempts })) : [];
   const items = [];
   let length = saved?.length ?? 0;
-  for (const { name, kind, value, error } of steps.slice(from)) {
+  for (const { name, kind, value, error, note } of withWholeJoins(node.state(), task, from, 2 * stepLimits.valueLength)) {
+    items.push({ name, kind, value, error, note });
+    length += stepLength({ name, value, error, note });
     if (length > stepLimits.valueLength) break;
-    items.push({ name, kind, value, error });
-    length += stepLength({ name, value, error });
   }
-  return [{ items, saved, total: steps.length }, length];
+  return [{ items, saved, retries, total: steps.length }, length];
 }
+
+/** The answer of `GET steps`. */
+export const wholeStepsView = (node: Reader, task: Task): z.infer<typeof stepsAnswer> =>
+  stepsView({ ...logbookOf(task), steps: [...withWholeJoins(node.state(), task, 0, stepLimits.length)] });
 
 const iso = (ts: number): string => new Date(ts).toISOString();
 
-export function stepsView({ steps, checkpoint, wait, inbox, children, ends }: Logbook): z.infer<typeof stepsAnswer> {
+export function stepsView({ steps, checkpoint, wait, inbox, children, ends, retries }: Logbook): z.infer<typeof stepsAnswer> {
   const states = new Map(ends.map(({ id, state }) => [id, state]));
   return {
     items: steps.map(({ value, startedTs, endedTs, ...step }) => ({
@@ -50,6 +57,7 @@ export function stepsView({ steps, checkpoint, wait, inbox, children, ends }: Lo
       startedAt: iso(startedTs),
       endedAt: iso(endedTs),
     })),
+    retries: retries.length === 0 ? undefined : [...retries],
     saved: checkpoint && shownJson(checkpoint.value),
     wait: wait && {
       name: wait.name,

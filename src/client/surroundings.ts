@@ -1,5 +1,6 @@
 import { randomFillSync } from 'node:crypto';
 import { uptime } from 'node:os';
+import { takeBackRequire } from './link/lent-require.ts';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
 import type { StreamSocket } from '../wire/stream.ts';
@@ -7,6 +8,8 @@ import { systemClock, systemTimers } from '../core/system-time.ts';
 import type { TaskHandler } from './worker/handler.ts';
 import { type HttpAnswer, type HttpInit, secureFetch } from './link/secure-fetch.ts';
 import type { ClientTls } from './types.ts';
+
+takeBackRequire();
 
 /**
  * Everything external that the client and the worker use: connections, time and randomness. Programs omit this argument

@@ -35,6 +35,23 @@ export function defineTask<Given = unknown, Payload = Given, Returned = unknown,
 
 const maxIssues = 10;
 
+interface ZodSchema<Output> {
+  safeParseAsync(value: unknown): Promise<{ readonly data: Output; readonly error?: { readonly issues: readonly SchemaIssue[] } }>;
+}
+
+const isZod = <Output>(schema: StandardSchema<unknown, Output>): schema is typeof schema & ZodSchema<Output> =>
+  Reflect.get(schema['~standard'], 'vendor') === 'zod' && 'safeParseAsync' in schema;
+
+/**
+ * The standard `validate` of zod first tries a schema synchronously, and drops the promise of an async check. If that
+ * check throws, its unhandled rejection ends the process.
+ */
+async function validation<Output>(schema: StandardSchema<unknown, Output>, value: unknown): Promise<Validation<Output>> {
+  if (!isZod(schema)) return await schema['~standard'].validate(value);
+  const { data, error } = await schema.safeParseAsync(value);
+  return error === undefined ? { value: data } : { issues: error.issues };
+}
+
 /**
  * The schema's output for a value as JSON carries it. So the sender finds each flaw that the receiver would.
  * @throws QuorateError that names the paths of the wrong fields.
@@ -46,10 +63,10 @@ export async function validated<Output>(
 ): Promise<Output> {
   const text = jsonOf(what, value, Infinity);
   if (schema === undefined) return JSON.parse(text);
-  const found = await schema['~standard'].validate(JSON.parse(text));
+  const found = await validation(schema, JSON.parse(text));
   if (found.issues === undefined) return found.value;
   // JSON has null for a missing value.
-  const absent = text === 'null' ? await schema['~standard'].validate(undefined) : found;
+  const absent = text === 'null' ? await validation(schema, undefined) : found;
   if (absent.issues === undefined) return absent.value;
   const pathOf = ({ path = [] }: SchemaIssue): string =>
     [what, ...Array.from(path, (part) => String(typeof part === 'object' ? part.key : part))].join('.');

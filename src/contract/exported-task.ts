@@ -29,7 +29,7 @@ export const exportedTask = endAnswer
     type: z.string(),
     endedAt: endAnswer.shape.endedAt.transform((time) => Date.parse(time)).optional(),
     state: z.enum(endStates),
-    steps: z.array(endLogbook.steps.unwrap().element.pick({ name: true, kind: true, value: true, error: true })).default([]),
+    steps: z.array(endLogbook.steps.unwrap().element.pick({ name: true, kind: true, value: true, error: true, seen: true })).default([]),
   });
 
 export type ExportedTask = z.infer<typeof exportedTask>;

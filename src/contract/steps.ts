@@ -6,11 +6,14 @@ import { answerParts } from './answers/parts.ts';
 import { requestParts } from './requests/parts.ts';
 import { amountsBody, completeBody, taskBody, taskParams } from './requests/tasks.ts';
 
-const { name, index, whole, count, consistency } = requestParts;
+const { stepName: name, index, whole, count, consistency } = requestParts;
 const { text, named } = answerParts;
 
 const holder = completeBody.pick({ fence: true, usage: true });
 const value = z.unknown().optional().describe('any JSON value; null if absent');
+const seen = whole(0, stepLimits.steps)
+  .optional()
+  .describe('how many leading steps had returned when this step began; a retry runs later failed steps again');
 const names = z.array(name).min(1).max(stepLimits.awaitedNames);
 
 export const stepsQuery = z.strictObject({
@@ -21,9 +24,30 @@ export const stepsQuery = z.strictObject({
 export const stepBody = holder.extend({
   name,
   value,
-  error: z.string().max(maxErrorLength).optional().describe('in place of a value, if the step would fail again'),
+  error: z
+    .string()
+    .max(maxErrorLength)
+    .optional()
+    .describe('set if the step would fail again; the value may then have the name and fields of the error'),
   ms: index.default(0).describe('how long it took'),
+  seen,
 });
+
+export const stepFailureBody = holder.extend({
+  name,
+  attempt: whole(1, stepLimits.attempts).describe('the number of the failed attempt of the step'),
+  error: z.string().max(maxErrorLength),
+});
+
+export const cleanUpBody = holder.extend({
+  name,
+  task: taskBody.nullable().describe('null withdraws the clean-up task of this name'),
+  seen,
+});
+
+export const inputParams = taskParams.extend({ other: taskParams.shape.id });
+export const inputQuery = z.strictObject({ fence: count(Number.MAX_SAFE_INTEGER) });
+export const inputAnswer = named('TaskInput', z.object({ id: text, state: text, result: z.unknown().optional(), error: text.optional() }));
 
 export const taskCheckpointBody = holder.extend({
   value,
@@ -35,6 +59,7 @@ export const childrenBody = holder.extend({
   name,
   tasks: z.array(taskBody).describe(`at most ${stepLimits.childrenAtOnce}`),
   detached: z.boolean().default(false).describe('they outlive their parent'),
+  seen,
 });
 
 export const waitBody = holder
@@ -59,6 +84,6 @@ export const savedAnswer = named(
     next: z
       .enum(movesAfterSave)
       .describe('release: its budget is used up, so release the task before a further step; cancel: it is cancelled'),
-    ids: z.array(text).optional().describe('of the children'),
+    ids: z.array(text).optional().describe('of the children, or of the clean-up task'),
   }),
 );

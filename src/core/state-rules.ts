@@ -173,4 +173,8 @@ export const versionWith = {
   extendedAttempts: 7,
   /** Tasks and batches have sources. */
   sources: 7,
+  /** `RetryTask` discards every failed step that the handler has not acted on. Before, it discards only a last one. */
+  parallelFailuresRetried: 7,
+  /** Steps have attempts of their own, clean-up tasks, and names of any text. */
+  stepRetries: 7,
 } as const;

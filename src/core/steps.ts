@@ -1,4 +1,5 @@
 import { type Cell, drawnId } from './cell.ts';
+import { isName } from './ids.ts';
 import { isRepositoryCapability } from './source.ts';
 
 // The words of steps that nodes, clients and tools share (docs/guide/steps.md).
@@ -10,13 +11,20 @@ export const stepsCapability = 'quorate.steps';
 export const withoutBuiltIn = (names: readonly string[]): string[] =>
   names.filter((name) => name !== stepsCapability && !isRepositoryCapability(name));
 
-/** A `run` has a value of the handler, and a `spawn` the ids of its children. The others are waits that have ended. */
-export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join'] as const;
+/**
+ * A `run` has a value of the handler, a `spawn` the ids of its children, and a `cleanup` the id of its clean-up task.
+ * The others are waits that have ended.
+ */
+export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join', 'cleanup'] as const;
 export type StepKind = (typeof stepKinds)[number];
 
 /** Lengths count UTF-16 code units. */
 export const stepLimits = {
   steps: 1000,
+  nameLength: 256,
+  attempts: 1000,
+  noteLength: 64,
+  cleanUps: 64,
   /** All text of a task's steps, signals, children and checkpoint. */
   length: 4 * 1024 * 1024,
   valueLength: 256 * 1024,
@@ -31,6 +39,18 @@ export const stepLimits = {
   family: 10_000,
 } as const;
 
+export const stepNameRule = `one line of 1 to ${stepLimits.nameLength} characters`;
+
+/** Whether the text may name a step or a signal. */
+export const isStepName = (text: unknown): text is string =>
+  typeof text === 'string' && text.length <= stepLimits.nameLength && /^[^\p{Cc}\p{Cs}]+$/u.test(text);
+
+/** The name of a step or signal as one word of a shell command. */
+export const stepArgument = (name: string): string => (isName(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`);
+
+/** The name of the step that withdraws the clean-up task of this step. */
+export const withdrawalOf = (name: string): string => `${name}:withdrawn`;
+
 /** Tells apart the tasks that have had one id, and the runs of a step before and after `retry --from`. */
 export interface StepOrigin {
   readonly taskId: string;
@@ -38,9 +58,9 @@ export interface StepOrigin {
   readonly rewinds?: number | undefined;
 }
 
-/** Equal for all runs of one step, and for no other step. */
+/** Equal for all runs of one step, and for no other step. The name is percent-encoded, so the key fits a header. */
 export const stepKeyOf = ({ taskId, createdIndex = 0, rewinds = 0 }: StepOrigin, name: string): string =>
-  `${taskId}/${createdIndex}/${rewinds}/${name}`;
+  `${taskId}/${createdIndex}/${rewinds}/${name.replaceAll(/[^:@]+/g, encodeURIComponent)}`;
 
 /** The id of a child that names none. `digest` is that of its step's key and its place, so a repeat has the same. */
 export function childIdOf(parent: string, digest: string, cells: Cell | undefined): string {

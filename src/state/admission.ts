@@ -72,6 +72,19 @@ export function readmit(machine: Machine, submissions: readonly Numbered[], pare
   return [...added.values()];
 }
 
+/** The queue in which the task would be now, or why the task is not valid. Room is not checked. */
+export function queueFor(machine: Machine, submission: Submission): CommandOutcome | string {
+  const task = planned(machine, submission, undefined, new TaskMaker(machine), (id) => machine.tasks.get(id));
+  return 'ok' in task ? task : task.queue;
+}
+
+/** Adds a task that the cluster has promised to add, also beyond its limits. `default` replaces a deleted queue. */
+export function admitPromised(machine: Machine, submission: Submission, parentage: Parentage): void {
+  const { tasks, queues, index } = machine;
+  const queue = defined(queues.get(submission.queue ?? defaultQueue) ?? queues.get(defaultQueue), 'the default queue exists');
+  enqueue(machine, [asChild(new TaskMaker(machine, tasks.nextPlace(index)).make(submission, queue), parentage)]);
+}
+
 /** Gives each submission its own outcome. Usually all are welcome, and enter as runs. */
 export function admitEach(machine: Machine, submissions: readonly Submission[]): readonly CommandOutcome[] {
   const runs = plan(machine, submissions);

@@ -1,3 +1,4 @@
+import { versionWith } from '../core/state-rules.ts';
 import { described, type Field, type Fields, Flaw, type ValuesOf } from './field.ts';
 
 /**
@@ -16,14 +17,20 @@ export function columnsOf<F extends Fields>(fields: F): Columns<ValuesOf<F>> {
   const entries = Object.entries(fields);
   const written = entries.filter(([, { size }]) => size > 0);
   const blank: AnyRow = Object.fromEntries(entries.map(([name, field]) => [name, field.size === 0 ? field.read([], 0) : undefined]));
+  // The fields that are newer than batches. Their empty columns are left out, because older releases reject them.
+  const least = written.filter(([, { added }]) => (added?.[0] ?? 1) <= versionWith.batches).length;
+  const countOf = (columns: readonly unknown[]): number => Math.max(least, columns.findLastIndex((column) => !isEmpty(column)) + 1);
   return {
-    write: (rows) => written.map(([name, field]) => writeColumn(rows, name, field)),
+    write(rows) {
+      const columns = written.map(([name, field]) => writeColumn(rows, name, field));
+      return least === columns.length ? columns : columns.slice(0, countOf(columns));
+    },
     read(columns, count) {
-      if (columns.length !== written.length)
-        return new Flaw(`${columns.length} columns; expected ${written.length}`, columns.length > written.length);
+      const expected = least === written.length ? least : Math.min(countOf(columns), written.length);
+      if (columns.length !== expected) return new Flaw(`${columns.length} columns; expected ${expected}`, columns.length > written.length);
       const shared = { ...blank };
       const differing: { readonly name: string; readonly values: readonly unknown[] }[] = [];
-      for (const [at, [name, field]] of written.entries()) {
+      for (const [at, [name, field]] of written.slice(0, expected).entries()) {
         const values = readColumn(columns[at], field, count);
         if (values instanceof Flaw) return values.in(name);
         shared[name] = values[0];
@@ -40,6 +47,8 @@ export function columnsOf<F extends Fields>(fields: F): Columns<ValuesOf<F>> {
     },
   };
 }
+
+const isEmpty = (column: unknown): boolean => Array.isArray(column) && column.every((value) => value === null);
 
 function writeColumn(rows: readonly Readonly<AnyRow>[], name: string, field: Field<unknown>): readonly unknown[] {
   const column: unknown[] = [];

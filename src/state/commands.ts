@@ -10,6 +10,8 @@ import { reviewChange } from './commands/review-change.ts';
 import { reviveRows } from './commands/revive-rows.ts';
 import { rewindTask } from './commands/rewind-task.ts';
 import { saveCheckpoint } from './commands/save-checkpoint.ts';
+import { failStep } from './commands/fail-step.ts';
+import { saveCleanUp } from './commands/save-clean-up.ts';
 import { saveStep } from './commands/save-step.ts';
 import { signalTask } from './commands/signal-task.ts';
 import { spawnTasks } from './commands/spawn-tasks.ts';
@@ -114,6 +116,8 @@ const types = [
   startTask,
   checkpointTask,
   saveStep,
+  failStep,
+  saveCleanUp,
   saveCheckpoint,
   spawnTasks,
   waitTask,

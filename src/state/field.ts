@@ -1,5 +1,6 @@
 import { isName, isTaskId, type TaskId } from '../core/ids.ts';
 import { isObject } from '../core/object-of.ts';
+import { isStepName, stepNameRule } from '../core/steps.ts';
 
 /** Why a value was rejected, and the limit. */
 export class Flaw {
@@ -95,6 +96,9 @@ export const taskName: Field<TaskId> = {
   ...plain((value): value is TaskId => typeof value === 'string' && isTaskId(value), 'a name: letters, digits and . _ : @ -, at most 128'),
   versionOf: (id) => (id.includes('{') || id.includes('}') ? 5 : 1),
 };
+
+/** The name of a step or signal. Before state version 7 it had to be a `name`. */
+export const stepName: Field<string> = { ...plain(isStepName, `a name: ${stepNameRule}`), versionOf: (given) => (isName(given) ? 1 : 7) };
 
 export const oneOf = <const T extends string>(choices: readonly T[]): Field<T> =>
   plain((value): value is T => choices.some((choice) => choice === value), choices.join(' or '));

@@ -8,7 +8,7 @@ import type { StoredTask } from '../tasks/stored-task.ts';
 import { isHeld, logbookOf, type TaskExtras } from '../tasks/task.ts';
 import { become } from '../tasks/transitions.ts';
 import { recordUsage, type UsageReport } from '../tasks/usage.ts';
-import { optional } from './field.ts';
+import { optional, since, whole } from './field.ts';
 import { heldTask, type Holding, holding, isRefusal } from './holding.ts';
 import { accepted, type CommandOutcome, type Machine, refused, wrongState } from './machine.ts';
 import { usageField } from './work-fields.ts';
@@ -17,6 +17,9 @@ import { usageField } from './work-fields.ts';
 
 /** The first fields of these commands. */
 export const saving = { ...holding, usage: optional(usageField) };
+
+/** See `SavedStep.seen`. */
+export const seenField = since(7, whole(0, stepLimits.steps));
 
 /** Their facts. */
 export const savingFacts = {
@@ -41,7 +44,7 @@ export function writableTask(machine: Machine, held: Holding): StoredTask | Comm
 /** Why the task can't have this logbook, in which `what` is new. An open wait counts as its step. */
 export function lackInLogbook(machine: Machine, task: StoredTask, next: Logbook, what: string): CommandOutcome | undefined {
   const growth = next.length - logbookOf(task).length;
-  if (next.steps.length + Number(next.wait !== undefined) > stepLimits.steps)
+  if (next.steps.length + next.retries.length + Number(next.wait !== undefined) > stepLimits.steps)
     return refused('too_large', `${what} exceeds the limit of ${stepLimits.steps} steps; use a checkpoint, or spawn a detached successor`);
   if (growth <= 0) return undefined;
   if (next.length > stepLimits.length)

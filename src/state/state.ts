@@ -189,6 +189,7 @@ export class ClusterState {
    */
   nextDueTs(): number | undefined {
     if (this.tasks.graph.due !== undefined || (this.version >= versionWith.backlogForTicks && tooMany(this) !== undefined)) return 0;
+    if (this.tasks.nextOwing !== undefined) return 0;
     const { oldest } = this.messages;
     const { oldestErasure, keepMs } = this.history;
     const memory = earliest(

@@ -31,6 +31,7 @@ import {
   decimal,
   type Field,
   flag,
+  Flaw,
   group,
   name,
   taskName,
@@ -208,4 +209,20 @@ export function hasDefault(submission: Pick<Submission, (typeof queuedFields)[nu
   if (field !== 'backoff') return submission[field] === usual.task[field];
   const { baseMs, factor, maxMs } = submission.backoff;
   return baseMs === usual.task.backoff.baseMs && factor === usual.task.backoff.factor && maxMs === usual.task.backoff.maxMs;
+}
+
+const submissionField = group(taskFields);
+
+/** A submission as the state keeps it for later: its fields in the layout of the log, as JSON text. */
+export function submissionText(submission: Submission): string {
+  const values: unknown[] = [];
+  submissionField.write(submission, values);
+  return JSON.stringify(values);
+}
+
+/** @throws RangeError or SyntaxError if the text is not from `submissionText`. */
+export function readSubmissionText(written: string): Submission {
+  const submission = submissionField.read([JSON.parse(written)].flat(), 0);
+  if (submission instanceof Flaw) throw new RangeError(`a stored submission is malformed: ${submission.detail}`);
+  return submission;
 }

@@ -48,6 +48,10 @@ export function dismiss(tables: Tables, parent: Task, children: readonly Spawned
 export const hasRoomForSteps = ({ tasks, limits }: Pick<TaskMachine, 'tasks' | 'limits'>, length: number): boolean =>
   tasks.liveText + tasks.liveOtherText + length <= limits.maxTaskText + limits.maxTerminalText;
 
+/** The error with which a join shows an ended child. */
+export const errorOfEnd = ({ state, error, history }: Task): string | undefined =>
+  state === 'succeeded' ? undefined : ((state === 'dead' ? error : undefined) ?? history.at(-1)?.reason ?? state);
+
 /** Copies the first end of a child into the logbook of its parent, and returns that parent. */
 export function tellParent(machine: TaskMachine, child: StoredTask): StoredTask | undefined {
   const { id, state, result } = child;
@@ -55,7 +59,7 @@ export function tellParent(machine: TaskMachine, child: StoredTask): StoredTask 
   if (parent === undefined) return undefined;
   const logbook = logbookOf(parent);
   if (!logbook.children.some((each) => each.id === id) || logbook.ends.some((each) => each.id === id)) return undefined;
-  const error = state === 'succeeded' ? undefined : ((state === 'dead' ? child.error : undefined) ?? child.history.at(-1)?.reason ?? state);
+  const error = errorOfEnd(child);
   const { length } = result ?? error ?? '';
   // Half of the room stays for the parent's own steps.
   const fits = logbook.length + length <= stepLimits.length / 2 && hasRoomForSteps(machine, length);

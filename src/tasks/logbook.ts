@@ -1,10 +1,10 @@
 import type { TaskId } from '../core/ids.ts';
-import { type StepKind, stepLimits } from '../core/steps.ts';
+import { type StepKind, stepLimits, withdrawalOf } from '../core/steps.ts';
 
 export interface SavedStep {
   readonly name: string;
   readonly kind: StepKind;
-  /** JSON text. */
+  /** JSON text. A failed step has the name and the fields of its error here, or null. */
   readonly value: string;
   /** Set if the step has failed, and would fail again. */
   readonly error: string | undefined;
@@ -12,6 +12,27 @@ export interface SavedStep {
   readonly fence: number;
   readonly startedTs: number;
   readonly endedTs: number;
+  /** The number of leading steps whose outcomes the handler had when this step began. It is sent after a failure. */
+  readonly seen?: number | undefined;
+  /** A short text of the worker, which it needs to replay the step. */
+  readonly note?: string | undefined;
+}
+
+/** The failed attempts of a step that has further ones, and so is not saved yet. */
+export interface StepRetry {
+  readonly name: string;
+  readonly attempts: number;
+  /** The error of the newest attempt. */
+  readonly error: string;
+}
+
+/** A task that the cluster submits if the task of the logbook is cancelled or expires. */
+export interface CleanUp {
+  /** The name of the step that saved it. */
+  readonly step: string;
+  /** The submission in the layout of the log, as JSON text. */
+  readonly submission: string;
+  readonly isSubmitted: boolean;
 }
 
 export interface UnreadSignal {
@@ -63,6 +84,8 @@ export interface Logbook {
   readonly inbox: readonly UnreadSignal[];
   readonly children: readonly SpawnedChild[];
   readonly ends: readonly ChildEnd[];
+  readonly retries: readonly StepRetry[];
+  readonly cleanUps: readonly CleanUp[];
   /** Set exactly while the task is blocked by it. */
   readonly wait: OpenWait | undefined;
   readonly checkpoint: SavedCheckpoint | undefined;
@@ -77,6 +100,8 @@ export const emptyLogbook: Logbook = {
   inbox: [],
   children: [],
   ends: [],
+  retries: [],
+  cleanUps: [],
   wait: undefined,
   checkpoint: undefined,
   rewinds: 0,
@@ -84,17 +109,19 @@ export const emptyLogbook: Logbook = {
 };
 
 export function amended(before: Logbook, changes: Partial<Omit<Logbook, 'length'>>): Logbook {
-  const { steps, inbox, children, ends, wait, checkpoint, rewinds } = { ...before, ...changes };
+  const { steps, inbox, children, ends, retries, cleanUps, wait, checkpoint, rewinds } = { ...before, ...changes };
   let length = (checkpoint?.value.length ?? 0) + (wait === undefined ? 0 : wait.name.length + wait.names.join('').length);
   for (const step of steps) length += stepLength(step);
   for (const { name, value } of inbox) length += name.length + value.length;
   for (const { id, spawn } of children) length += id.length + spawn.length;
   for (const { id, result = '', error = '' } of ends) length += id.length + result.length + error.length;
-  return { steps, inbox, children, ends, wait, checkpoint, rewinds, length };
+  for (const { name, error } of retries) length += name.length + error.length;
+  for (const { step, submission } of cleanUps) length += step.length + submission.length;
+  return { steps, inbox, children, ends, retries, cleanUps, wait, checkpoint, rewinds, length };
 }
 
-export const stepLength = ({ name, value, error = '' }: Pick<SavedStep, 'name' | 'value' | 'error'>): number =>
-  name.length + value.length + error.length;
+export const stepLength = ({ name, value, error = '', note = '' }: Pick<SavedStep, 'name' | 'value' | 'error' | 'note'>): number =>
+  name.length + value.length + error.length + note.length;
 
 export const stepNamed = ({ steps }: Logbook, name: string): SavedStep | undefined => steps.find((step) => step.name === name);
 
@@ -105,7 +132,28 @@ export function rewound(logbook: Logbook, count: number): Logbook {
   const children = logbook.children.filter(({ spawn }) => names.has(spawn));
   const ids = new Set(children.map(({ id }) => id));
   const checkpoint = (logbook.checkpoint?.steps ?? 0) <= count ? logbook.checkpoint : undefined;
-  return amended(logbook, { steps, children, ends: logbook.ends.filter(({ id }) => ids.has(id)), checkpoint });
+  const cleanUps = logbook.cleanUps.filter(({ step }) => names.has(step));
+  return amended(logbook, { steps, children, cleanUps, ends: logbook.ends.filter(({ id }) => ids.has(id)), checkpoint });
+}
+
+type Ordered = Pick<SavedStep, 'seen' | 'startedTs' | 'endedTs'> & { readonly error?: string | undefined };
+
+/**
+ * The failed steps that a retry runs again: those after which no step has begun. A step that began after a failure may
+ * be the handler's answer to it, such as a refund, so that failure has to stay.
+ */
+export function unansweredFailures<Step extends Ordered>(steps: readonly Step[]): readonly Step[] {
+  // Without `seen`, only failures that overlap in time count as parallel.
+  const seenBy = ({ seen, error, startedTs }: Step, at: number): number =>
+    seen ?? (error === undefined ? at : steps.findIndex(({ endedTs }) => endedTs >= startedTs));
+  return steps.slice(Math.max(0, ...steps.map(seenBy))).filter(({ error }) => error !== undefined);
+}
+
+/** The clean-up tasks that the handler has not withdrawn. */
+export function standingCleanUps({ steps, cleanUps }: Logbook): readonly CleanUp[] {
+  if (cleanUps.length === 0) return cleanUps;
+  const names = new Set(steps.filter(({ kind }) => kind === 'cleanup').map(({ name }) => name));
+  return cleanUps.filter(({ step }) => !names.has(withdrawalOf(step)));
 }
 
 /** The children that a wait is for. */
@@ -118,7 +166,7 @@ export function afterWait(logbook: Logbook, ts: number): Logbook | undefined {
   if (wait === undefined) return undefined;
   const { name, kind, names, fence, startedTs, untilTs = Infinity } = wait;
   const signal = kind === 'signal' ? inbox.find((each) => names.includes(each.name)) : undefined;
-  const met = signal === undefined ? joinText(logbook, wait) : `{"name":"${signal.name}","value":${signal.value}}`;
+  const met = signal === undefined ? joinText(logbook, wait) : `{"name":${JSON.stringify(signal.name)},"value":${signal.value}}`;
   if (met === undefined && ts < untilTs) return undefined;
   const step: SavedStep = {
     name,
@@ -142,7 +190,7 @@ function joinText(logbook: Logbook, wait: OpenWait): string | undefined {
   return ends.length < places.size ? undefined : endsText(ends.toSorted((a, b) => (places.get(a.id) ?? 0) - (places.get(b.id) ?? 0)));
 }
 
-/** Results and errors beyond the limit of a value are `omitted`. */
+/** Results and errors beyond the limit of a value are `omitted`. Readers fill them in (`whole-joins.ts`). */
 function endsText(ends: readonly ChildEnd[]): string {
   let room: number = stepLimits.valueLength;
   const texts = ends.map(({ id, state, result, error }) => {

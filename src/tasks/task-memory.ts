@@ -34,7 +34,7 @@ function extrasMemory({ queue, extras }: StoredTask): number {
     bytes +=
       extrasBytes +
       fieldBytes *
-        [logbook.steps, logbook.inbox, logbook.children, logbook.ends, logbook.wait?.names ?? []].reduce(
+        [logbook.steps, logbook.inbox, logbook.children, logbook.ends, logbook.retries, logbook.cleanUps, logbook.wait?.names ?? []].reduce(
           (sum, { length }) => sum + length,
           0,
         );

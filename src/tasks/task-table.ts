@@ -8,6 +8,7 @@ import { byText } from '../core/text-order.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { isRowOf, type StoredBatch } from './batches.ts';
+import { owesCleanUp } from './clean-ups.ts';
 import { EndedTasks } from './ended-tasks.ts';
 import { Families } from './families.ts';
 import { type Edge, TaskGraph } from './graph.ts';
@@ -128,6 +129,8 @@ export class TaskTable {
   readonly #pending = new PendingTasks();
   /** Pending races. They wait for a `Tick`, so the scheduler doesn't see them. */
   readonly #races = new SortedList<StoredTask>(byTurn);
+  /** Ended tasks whose clean-up tasks wait for a `Tick`. */
+  readonly #owing = inOrder();
   readonly #former = new Former<StoredTask, StoredTask>();
   #nowTs = 0;
   #live = 0;
@@ -328,6 +331,11 @@ export class TaskTable {
     return this.#races.first();
   }
 
+  /** The oldest task whose clean-up tasks are yet to be submitted. */
+  get nextOwing(): StoredTask | undefined {
+    return this.#owing.first();
+  }
+
   get keys(): Pick<KeyLines, 'holderOf' | 'lineOf' | 'isAwaited'> {
     return this.#pending.keys;
   }
@@ -508,7 +516,9 @@ export class TaskTable {
   /** Adds ended tasks to the lists from which tasks are removed in time, or takes them out. */
   #keepEnded(run: Run, change: 1 | -1): void {
     const [task] = run;
-    if (this.graph.isNamed(task)) this.#countLiveText(run, change);
+    const isOwing = owesCleanUp(task);
+    if (isOwing) this.#owing[change > 0 ? 'add' : 'delete'](task);
+    if (isOwing || this.graph.isNamed(task)) this.#countLiveText(run, change);
     else EndedTasks.change(this.#listsOf(task), run, change);
   }
 

@@ -66,6 +66,19 @@ describe('end to end: steps over MCP', () => {
     expect(work).to.deep.nested.include({ attempt: 1, saved: 'half', 'steps[0].value': { name: 'go', value: 'now' } });
   });
 
+  it('reads all results of its items, beyond the limit of one step', async () => {
+    const jo = await holder(client, 'jo');
+    const results = ['a', 'b'].map((letter) => letter.repeat(140_000));
+    await jo('finish', { work: 'jo', outcome: 'wait', items: results.map(() => ({ type: 'part', requires: ['jo'] })) });
+    for (const result of results) await jo('finish', { work: (await jo('take_work')).work?.id, outcome: 'done', result });
+
+    const { parts } = await jo('take_work');
+    let text = '';
+    for (let part = 1; part <= Number(parts); part++) text += String((await jo('take_work', { part }))['text']);
+
+    expect(results.map((result) => text.includes(result))).to.deep.equal([true, true]);
+  });
+
   it('waits for items and for a person, and a repeat adds no child', async () => {
     const cy = await holder(client, 'cy');
     const split = { work: 'cy', outcome: 'wait', items: [{ type: 'part', requires: ['cy'] }] };
@@ -96,7 +109,7 @@ describe('end to end: steps over MCP', () => {
 
     for (const flaw of [
       {},
-      { signal: 'a b' },
+      { signal: 'a\nb' },
       { signal: 'a', question: 'b' },
       { seconds: 1e9 },
       { items: [{}] },

@@ -150,7 +150,8 @@ def test_a_misuse_of_steps_kills_the_task_at_once() -> None:
 
     misuses: dict[str, Callable[[Context], Any]] = {
         "step a occurs twice": lambda ctx: [ctx.step("a", time.time) for _ in "12"],
-        "must match": lambda ctx: ctx.step("a b", time.time),
+        "must be one line": lambda ctx: ctx.step("a\nb", time.time),
+        "its attempts are 0": lambda ctx: ctx.step("a", time.time, attempts=0),
         "step b is inside step a": lambda ctx: ctx.step("a", lambda: ctx.sleep("b", 1)),
         "step a can't be saved: Object of type set": lambda ctx: ctx.step("a", lambda: {1}),
         "step a can't be saved: the value has": lambda ctx: ctx.step("a", lambda: "x" * 2_000_000),
@@ -178,6 +179,139 @@ def test_a_budget_stops_a_handler_before_its_next_step() -> None:
         client.set_budget(task.id, {"usd": 10})
         ended = client.wait(task.id)
     equal((ended.state, ended.charged), ("succeeded", {"usd": 3}))
+
+
+def end_of(type: str, handler: Callable[[Record, Context], Any], retries: int = 0) -> Record:
+    """Runs one task with one attempt, at a worker whose token can't read other tasks."""
+    worker = Worker(name=type, concurrency=8, token=token("work", "submit").token)
+    worker.on(type)(handler)
+    worker.on("repeating")(lambda task, ctx: "x" * task.payload)
+    task = client.submit(type, max_attempts=1)
+    with running(worker):
+        for _ in range(retries):
+            client.retry(client.wait(task.id).id)
+        return client.wait(task.id)
+
+
+def test_a_join_has_all_results() -> None:
+    sizes = [4096] * 100 + [250_000] * 20
+
+    def join(task: Record, ctx: Context) -> Any:
+        ctx.spawn("all", [{"type": "repeating", "payload": size} for size in sizes])
+        return [len(child.result) for child in ctx.join("ends", "all")]
+
+    equal(end_of("joining", join).result, sizes)
+
+
+def test_a_replay_has_the_same_winner_values_and_errors() -> None:
+    runs = []
+
+    class Declined(Fatal):
+        def __init__(self) -> None:
+            super().__init__("no funds")
+            self.code, self.card, self.lock = 402, {"last": (4, 2)}, threading.Lock()
+
+    def decline() -> None:
+        raise Declined
+
+    async def race(task: Record, ctx: Context) -> None:
+        decided = asyncio.Event()
+        calls = [ctx.step("slow", decided.wait), ctx.step("Be quick", lambda step: step.key.split("/")[3])]
+        won, lost = await asyncio.wait([asyncio.ensure_future(call) for call in calls], return_when="FIRST_COMPLETED")
+        decided.set()
+        await asyncio.gather(*lost)
+        value = await ctx.step("value", lambda: {"b": 1e16, 10: -0.0, "9": 1e21})
+        try:
+            await ctx.step("pay", decline)
+        except Fatal as error:
+            runs.append(repr([[each.result() for each in won], value, error, vars(error)]))
+        await ctx.sleep("nap", 0)
+
+    end_of("racing", race)
+    fields = {"name": "Declined", "code": 402, "card": {"last": [4, 2]}}
+    equal(runs, 2 * [repr([["Be%20quick"], {"9": 1e21, "10": 0, "b": 10**16}, Fatal("no funds"), fields])])
+
+
+def test_the_last_error_of_a_step_with_attempts_can_be_caught() -> None:
+    attempts = []
+
+    def pay(step: Step) -> None:
+        attempts.append(step.attempt)
+        raise ConnectionError("503")
+
+    def plain(task: Record, ctx: Context) -> Any:
+        with contextlib.suppress(Fatal):
+            ctx.step("pay", pay, attempts=3, backoff="1ms")
+        ctx.sleep("nap", 0)
+        ctx.step("hang", lambda step: until(lambda: step.cancelled), timeout="10ms")
+
+    async def awaiting(task: Record, ctx: Context) -> Any:
+        await ctx.step("hang", asyncio.Event().wait, attempts=2, backoff=0, timeout="10ms")
+
+    for handler in (plain, awaiting):
+        equal(end_of(handler.__name__, handler).error, "TimeoutError('step hang timed out after 10 ms')")
+    equal(attempts, [1, 2, 3])
+
+
+def test_a_step_beside_two_fatal_ones_is_saved_and_a_retry_runs_both_again() -> None:
+    runs = []
+
+    async def gather(task: Record, ctx: Context) -> Any:
+        has_failed = asyncio.Event()
+
+        async def call(step: Step) -> str:
+            runs.append(step.name)
+            if step.name == "c":
+                await has_failed.wait()
+            elif runs.count(step.name) == 1:
+                raise Fatal("no key")
+            return await asyncio.sleep(0.05, step.name)
+
+        try:
+            return await asyncio.gather(*(ctx.step(name, call) for name in "abc"))
+        finally:
+            has_failed.set()
+
+    equal((end_of("mending", gather, retries=1).result, runs), (list("abc"), list("abcab")))
+
+
+def test_a_handler_saves_nothing_after_it_has_caught_the_end_of_its_run() -> None:
+    async def skip(task: Record, ctx: Context) -> None:
+        await asyncio.gather(ctx.step("a", lambda: 1 / 0), return_exceptions=True)
+        await ctx.save("beyond a")
+
+    dead = end_of("skipping", skip)
+    equal((dead.state, client.steps(dead.id).get("saved")), ("dead", None))
+
+
+def test_a_clean_up_task_runs_after_a_cancel() -> None:
+    worker, undone = Worker(name="booking"), []
+    worker.on("unbooking")(lambda task, ctx: undone.append(task.payload))
+
+    @worker.on("booking")
+    def book(task: Record, ctx: Context) -> None:
+        for name in ("flight", "hotel"):
+            ctx.on_cancel(name, {"type": "unbooking", "payload": name})
+        ctx.on_cancel("hotel", None)
+        try:
+            ctx.sleep("nap", "1d")
+        finally:
+            ctx.on_cancel("flight", None)
+
+    task = client.submit("booking")
+    with running(worker):
+        until_waiting(task.id, "nap")
+        client.cancel(task.id)
+        until(lambda: bool(undone))
+    equal(undone, ["flight"])
+
+
+def test_the_function_of_a_step_may_have_annotations_that_only_a_type_checker_knows() -> None:
+    scope: dict[str, Any] = {}
+    # Before 3.14, such an annotation needs quotes.
+    annotation = "Unknown" if sys.version_info >= (3, 14) else "'Unknown'"
+    exec(f"def call(step: {annotation}): return step.name", scope)
+    equal(end_of("annotated", lambda task, ctx: ctx.step("a", scope["call"])).result, "a")
 
 
 if __name__ == "__main__":

@@ -123,6 +123,37 @@ describe('end to end: quorate step', () => {
     expect(textIn('fatal')).to.equal('ran');
   });
 
+  it('leaves stdin in a replay as the command has left it', async () => {
+    const script = `bash -eo pipefail -c '
+      seq 100000 | quorate step run "Count lines" -- wc -l
+      seq 2 | while read n; do quorate step run item-$n -- echo item $n; done
+      quorate step run first -- head -1 < <(yes)
+      quorate step sleep nap 1ms'`;
+
+    expect(String((await endOf('piped', script))['result']).trim()).to.equal('100000\nitem 1\nitem 2\ny');
+  });
+
+  it('repeats a command that fails or hangs, but none that has used up its stdin', async () => {
+    const script = `quorate step run pay --attempts 3 --backoff 1ms -- sh -c 'echo $QUORATE_STEP_ATTEMPT >>tries; false' || echo unbook
+      quorate step run hang --attempts 2 --backoff 1ms --attempt-timeout 50ms -- sh -c 'sleep 1000; true' 2>/dev/null || echo late
+      echo body | quorate step run post --attempts 2 --backoff 1ms -- sh -c '! grep -q body' || echo unsent`;
+
+    expect(await endOf('tries', script)).to.include({ result: 'unbook\nlate\nunsent' });
+    expect(textIn('tries')).to.equal('1\n2\n3');
+  });
+
+  it('joins results beyond the limit of a step, and cleans up after a cancel', async () => {
+    const child = JSON.stringify({ type: 'sh', payload: 'yes | head -c 60000' });
+    const script = `quorate step on-cancel undo '{"id": "undo", "type": "sh", "payload": "grep -o result ends | wc -l"}'
+      quorate step spawn all '[${Array(5).fill(child).join()}]'; quorate step join ends all >ends; quorate step wait never`;
+    await submit('joining', script);
+    await worker.says('waits at step never');
+
+    await quorate('task', 'cancel', 'joining');
+
+    expect(await taskIn('undo')).to.include({ result: 5, parent: 'joining' });
+  });
+
   const failures = {
     'step a: exit 3: no luck': `sh -c 'echo no luck >&2; exit 3'`,
     'there is no program no-such-program': 'no-such-program',

@@ -4,7 +4,8 @@ import { appendFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { createClient, type QuorateClient } from '../../src/client/index.ts';
+import { build } from 'esbuild';
+import { createClient, type QuorateClient, type TaskSubmission } from '../../src/client/index.ts';
 import { DevCluster, posting, servedCommand, steady, until, untilSlowly } from './dev-cluster.ts';
 
 describe('end to end: steps on three daemons', () => {
@@ -82,10 +83,51 @@ describe('end to end: steps on three daemons', () => {
 
     expect(statuses).to.deep.equal([200, 409, 200, 200, 400, 200, 409]);
     expect(await ask(`tasks/h/steps?fence=${fence}`)).to.nested.include({ saved: 'half', 'items[0].value[0]': 1, 'items[2].kind': 'join' });
+    expect(await ask(`tasks/h/inputs/trip?fence=${fence}`)).to.include({ status: 404, code: 'not_found' });
     expect(await write('steps', { name: 'huge', value: 'x'.repeat(300_000) })).to.equal(413);
     expect((await client.tasks.result('h')).error).to.contain('step huge');
     await cli('task retry h --from kids');
     expect(await claim()).to.include({ steps: 1, rewinds: 1, hasCheckpoint: true });
+  });
+
+  describe('with a worker that esbuild has bundled as ESM', () => {
+    let worker: ChildProcess;
+    const endOf = async (task: TaskSubmission) => await client.tasks.result((await client.tasks.submit(task)).id);
+
+    before(async () => {
+      const [entry, outfile] = [fileURLToPath(new URL('./ordinary-worker.js', import.meta.url)), join(cluster.directory, 'worker.mjs')];
+      await build({ entryPoints: [entry], outfile, bundle: true, platform: 'node', format: 'esm' });
+      worker = spawn(process.execPath, [outfile, ...cluster.endpoints]);
+    });
+    after(() => worker.kill('SIGKILL'));
+
+    it('ends 40 tasks that share a limiter, although steps fail and their rejections are not awaited', async () => {
+      const numbers = Array.from({ length: 40 }, (_, k) => k);
+
+      const ends = await Promise.all(numbers.map((payload) => endOf({ type: 'limited', payload })));
+
+      expect(ends.map(({ result }) => result)).to.deep.equal(numbers.map((k) => [k, k]));
+    });
+
+    it('joins all results, and shows them over HTTP', async () => {
+      const [small, large] = [Array(100).fill(4096), Array(20).fill(250_000)];
+
+      const [first, second] = await Promise.all([endOf({ type: 'gather', payload: small }), endOf({ type: 'gather', payload: large })]);
+
+      expect([first.result, second.result]).to.deep.equal([small, large]);
+      expect(JSON.stringify(await client.tasks.steps(first.id)).match(/x{4096}/g)).to.have.length(100);
+    });
+
+    it('fails only the task if an async check of its payload throws', async () => {
+      expect(await endOf({ type: 'refined', maxAttempts: 1 })).to.include({ error: 'no database' });
+      expect(await endOf({ type: 'repeat', payload: 1 })).to.include({ result: 'x' });
+    });
+
+    it('still ends at an unhandled rejection that is not of a step', async () => {
+      const [[code]] = await Promise.all([once(worker, 'exit'), client.tasks.submit({ type: 'careless' })]);
+
+      expect(code).to.equal(1);
+    });
   });
 
   it('ends 1,000 tasks of 10 steps rightly while workers and leaders are killed, and runs no saved step again', async () => {

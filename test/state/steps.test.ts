@@ -3,7 +3,9 @@ import { taskId } from '../../src/core/ids.ts';
 import { stepLimits, stepsCapability } from '../../src/core/steps.ts';
 import { type Notice, Notifications } from '../../src/node/telemetry/notifications.ts';
 import { waitingIn } from '../../src/node/work/waiting.ts';
-import type { CommandOf } from '../../src/state/commands.ts';
+import { type CommandOf, refusalOf } from '../../src/state/commands.ts';
+import { saveStep } from '../../src/state/commands/save-step.ts';
+import { Flaw } from '../../src/state/field.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
 import { settings, work, WorkLog } from './work-log.ts';
@@ -375,5 +377,95 @@ describe('state: the budget of a task', () => {
     log.must(raise);
     log.finish('n2');
     expect(log.states('p')).to.deep.equal([undefined]);
+  });
+});
+
+describe('state: clean-up tasks', () => {
+  const cleanUp = (log: StepLog, name: string, ...tasks: CommandOf<'SubmitTask'>[]) =>
+    ({ op: 'SaveCleanUp', ...log.holding('p'), usage: { usd: 1 }, name, tasks }) as const;
+  const cancel = { op: 'CancelTask', task: taskId('p') } as const;
+  const ids = (log: StepLog): readonly string[] => (log.pass(), [...log.state.tasks].map(({ id }) => id));
+
+  function booked(...given: ConstructorParameters<typeof StepLog>): StepLog {
+    const log = new StepLog(...given);
+    log.must(log.step('book'));
+    for (const name of ['flight', 'hotel', 'car']) log.must(cleanUp(log, name, work(name)));
+    log.must(cleanUp(log, 'hotel'));
+    return log;
+  }
+
+  it('are submitted after a cancel, the newest first, beyond the budget and the room of the cluster', () => {
+    const log = booked({ ...work('p'), options: { budget: { usd: 1 } } }, { maxTasks: 1 });
+    log.must(log.wait('go', 'signal', ['go']));
+
+    log.must(cancel);
+
+    expect(log.refusal({ op: 'EraseTasks', ids: [cancel] })).to.equal('overloaded');
+    expect([ids(log), log.states('car', 'flight')]).to.deep.equal([
+      ['p', 'car', 'flight'],
+      ['pending', 'pending'],
+    ]);
+  });
+
+  it('are submitted after the deadline', () => {
+    const log = booked({ ...work('p'), deadlineMs: 1000 });
+    log.must(log.wait('go', 'signal', ['go']));
+
+    log.pass(1000);
+
+    expect(ids(log)).to.deep.equal(['p', 'car', 'flight']);
+  });
+
+  it('are not submitted after a death or a success', () => {
+    const log = booked();
+
+    log.fail('p', false);
+    log.pass();
+    log.must(retry());
+    log.finish('p');
+
+    expect(ids(log)).to.deep.equal(['p']);
+  });
+
+  it('allow only a retry that discards their steps', () => {
+    const log = booked();
+    log.must(log.wait('go', 'signal', ['go']));
+    log.must(cancel);
+    expect(log.refusal(retry('book'))).to.equal('overloaded');
+    log.pass();
+
+    expect([retry(), retry('car')].map((each) => log.refusal(each))).to.deep.equal(['step_conflict', 'step_conflict']);
+    expect(log.must(retry('book'))).to.include({ state: 'pending' });
+  });
+});
+
+describe('state: steps at state version 6', () => {
+  it('are batched in the columns of release 1.1.0, unless they have newer fields', () => {
+    const log = new StepLog();
+    const [plain, newer] = [{}, { seen: 0 }].map((fields) => saveStep.columns.write([log.step('a'), log.step('b', fields)]));
+
+    expect([plain?.length, newer?.length]).to.deep.equal([7, 8]);
+    expect(saveStep.columns.read(newer ?? [], 2)).to.have.nested.property('[1].seen', 0);
+    expect(saveStep.columns.read([...(plain ?? []), [null]], 2)).to.be.instanceOf(Flaw);
+  });
+
+  it('have only plain names', () => {
+    const log = new StepLog();
+    const commands = [log.step('a b'), log.wait('a', 'signal', ['a b']), log.spawn('a b', []), signal('a b'), retry('a b')];
+
+    expect(commands.map((each) => refusalOf(each, 6)?.code)).to.deep.equal(commands.map(() => 'upgrade_unfinished'));
+  });
+
+  it('keep all parallel failures but the last at a retry, unlike later versions', () => {
+    const kept = [6, 7].map((version) => {
+      const log = new StepLog(work('p'), {}, version);
+      log.later(10);
+      for (const name of 'ab') log.must(log.step(name, { error: 'declined', ms: 5 }));
+      log.fail('p', false);
+      log.must(retry());
+      return Object.keys(log.values);
+    });
+
+    expect(kept).to.deep.equal([['a'], []]);
   });
 });

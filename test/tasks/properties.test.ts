@@ -108,6 +108,8 @@ const ops: readonly Step['op'][] = [
   'CheckpointTask',
   'SaveStep',
   'SaveCheckpoint',
+  'FailStep',
+  'SaveCleanUp',
   'SpawnTasks',
   'WaitTask',
   'SignalTask',
@@ -433,6 +435,17 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, task, fence };
     case 'SaveStep':
       return { op: step.op, task, fence, usage: undefined, name: `s${step.small}`, value: `${step.bit}`, error: undefined, ms: 1 };
+    case 'FailStep':
+      return { op: step.op, task, fence, usage: undefined, name: `s${step.small}`, attempt: 1, error: 'busy' };
+    case 'SaveCleanUp':
+      return {
+        op: step.op,
+        task,
+        fence,
+        usage: undefined,
+        name: 'undo',
+        tasks: step.bit ? [submission({ task: taskId(`t${step.small}`) })] : [],
+      };
     case 'SaveCheckpoint':
       return { op: step.op, task, fence, usage: undefined, value: '1', seq: step.small, stay: step.bit };
     case 'SpawnTasks':
@@ -540,6 +553,8 @@ const holders: readonly Command['op'][] = [
   'StartTask',
   'SaveStep',
   'SaveCheckpoint',
+  'FailStep',
+  'SaveCleanUp',
   'SpawnTasks',
   'CheckpointTask',
   'CompleteTask',
@@ -634,6 +649,8 @@ const successDespiteCancel = (['RegisterAgent', 'SubmitTask', 'Schedule', 'Cance
   (op): Step => Object.assign({ op }, plainStep),
 );
 
+const retryAfterCancel = (['SubmitTask', 'CancelTask', 'RetryTask'] as const).map((op): Step => Object.assign({ op }, plainStep));
+
 describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
   it('hold after every entry of random logs', () => {
     const reached = new Set<string>();
@@ -654,7 +671,7 @@ describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
           for (const event of events) if (event.kind === 'task') reached.add(`${before.get(event.task)?.state ?? 'none'}→${event.state}`);
         }
       }),
-      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff], [successDespiteCancel]] },
+      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff], [successDespiteCancel], [retryAfterCancel]] },
     );
 
     // The random logs are useful only if they cover the transitions of the table.

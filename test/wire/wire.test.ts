@@ -180,6 +180,8 @@ const commands: readonly Command[] = [
   { op: 'StartTask', task, fence: 65_536 },
   { op: 'SaveStep', task, fence: 1, usage: { usd: 1 }, name: 'a', value: 'null', error: 'no', ms: 5 },
   { op: 'SaveCheckpoint', task, fence: 1, usage: undefined, value: '1', seq: 2, stay: true },
+  { op: 'FailStep', task, fence: 1, usage: undefined, name: 'Pay it', attempt: 2, error: 'busy' },
+  { op: 'SaveCleanUp', task, fence: 1, usage: undefined, name: 'a', tasks: [], seen: 1 },
   { op: 'SpawnTasks', task, fence: 1, usage: undefined, name: 'a', detached: true, tasks: [] },
   { op: 'WaitTask', task, fence: 1, usage: undefined, name: 'a', kind: 'race', names: ['b'], ms: 5 },
   { op: 'SignalTask', task, name: 'a', value: '1' },

@@ -2,8 +2,9 @@ import { connect } from 'node:net';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { defined } from '../../../src/core/assert.ts';
+import { stepLimits } from '../../../src/core/steps.ts';
 import { amounts } from '../../cli/amounts.ts';
-import { durationMs, list, unitRemarks, wholeNumbers } from '../../cli/arguments.ts';
+import { duration, durationFrom, durationMs, list, unitRemarks, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -13,6 +14,7 @@ import { jsonOf, textOf, wordsOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { runStepCommand, stdoutOfValue, type StepCommand } from './step-command.ts';
 import { childSchema, replySchema, type StepCall, StepLink } from '../../../src/executor/steps/step-link.ts';
+import { drainStdin } from './step-stdin.ts';
 
 /** `step`. */
 export function addStepCommands(program: Command, context: Context): void {
@@ -22,21 +24,49 @@ export function addStepCommands(program: Command, context: Context): void {
   addChildren(step, context);
 }
 
+interface RunFlags {
+  readonly fatalExit?: readonly number[];
+  readonly attempts?: number;
+  readonly backoff?: number;
+  readonly attemptTimeout?: number;
+}
+
 function addSaving(step: Command, context: Context): void {
   step
     .command('run')
     .description('run a command unless its step is saved, and print its stdout; a failure ends the attempt')
     .argument('<name>')
-    .argument('<command...>', 'after --; it gets an idempotency key in QUORATE_STEP_KEY')
+    .argument('<command...>', 'after --; it gets an idempotency key in QUORATE_STEP_KEY, and its attempt in QUORATE_STEP_ATTEMPT')
     .option(
       '--fatal-exit <codes>',
       'exit codes that are saved as a failure: each run then gets exit code 1, and goes on',
       wholeNumbers(1, 255),
     )
+    .option(
+      '--attempts <n>',
+      'how often the command may fail; the last failure is saved, as with --fatal-exit',
+      wholeNumber(1, stepLimits.attempts),
+    )
+    .option('--backoff <duration>', 'the pause after the first failure, which then doubles (default: 1s)', duration)
+    .option(
+      '--attempt-timeout <duration>',
+      'kill the command after this time, which counts as one of its --attempts',
+      durationFrom('1ms', '365d'),
+    )
     .addHelpText('after', example('quorate step run fetch -- curl -f https://example.com'))
-    .action(async (name: string, words: readonly string[], { fatalExit = [] }: { readonly fatalExit?: readonly number[] }) =>
-      context.outBytes(stdoutOfValue(await askWorker({ is: 'run', name }, context, { words, fatalExits: fatalExit }))),
-    );
+    .action(async (name: string, words: readonly string[], flags: RunFlags, command: Command) => {
+      const { fatalExit: fatalExits = [], backoff, attemptTimeout: timeoutMs } = flags;
+      const attempts = flags.attempts ?? (timeoutMs === undefined ? undefined : 1);
+      if (command.optsWithGlobals<GlobalFlags>().timeout !== undefined)
+        noteTo(context, "--timeout doesn't limit the command of a step; use --attempt-timeout");
+      const value = await askWorker({ is: 'run', name, attempts, backoff }, context, {
+        words,
+        fatalExits,
+        attempts: attempts ?? 1,
+        timeoutMs,
+      });
+      return context.outBytes(stdoutOfValue(value));
+    });
   step
     .command('spend')
     .description("add to the attempt's usage, for budgets; call it in the command of a step")
@@ -103,6 +133,17 @@ function addChildren(step: Command, context: Context): void {
       for (const id of z.array(z.string()).parse(ids)) context.out(`${id}\n`);
     });
   step
+    .command('on-cancel')
+    .description("save a task that the cluster submits if this task is cancelled or expires; needs the worker's --allow-spawn")
+    .argument('<name>')
+    .argument('<task>', 'JSON with the fields of HTTP, @file, or - for stdin; null withdraws the task of this name')
+    .addHelpText('after', example(`quorate step on-cancel undo '{"type": "unbook", "payload": "B7"}'`))
+    .action(async (name: string, text: string) => {
+      const [task, ...others] = text === 'null' ? [null] : childrenIn(await textOf(text, context));
+      if (task === undefined || others.length > 0) throw usageError('on-cancel takes one task', 'call it once for each task');
+      await askWorker({ is: 'on-cancel', name, task }, context);
+    });
+  step
     .command('join')
     .description('wait for the children of spawns, and print their ends as JSON')
     .argument('<name>')
@@ -156,9 +197,10 @@ async function askWorker(call: StepCall, context: Context, command?: StepCommand
     link.send({ call, within });
     let reply = await read();
     while (reply.is === 'run') {
-      link.send(await runStepCommand(defined(command, 'only a step with a command is run'), reply.key, context));
+      link.send(await runStepCommand(defined(command, 'only a step with a command is run'), reply, context));
       reply = await read();
     }
+    if (reply.hasDrained === true) drainStdin();
     if (reply.is === 'value') return reply.value;
     throw new CliError(reply.is === 'forbidden' ? exitCodes.denied : exitCodes.error, reply.why);
   } finally {

@@ -69,7 +69,7 @@ async function showSteps(id: string, { http, printer, settings }: Session): Prom
   });
 }
 
-function rowsOf({ items, wait, signals, saved }: z.infer<typeof stepsSchema>): readonly (readonly string[])[] {
+function rowsOf({ items, retries = [], wait, signals, saved }: z.infer<typeof stepsSchema>): readonly (readonly string[])[] {
   const rows = items.map(({ name, kind, startedAt, endedAt, value, error }) => [
     name,
     kind,
@@ -77,6 +77,7 @@ function rowsOf({ items, wait, signals, saved }: z.infer<typeof stepsSchema>): r
     durationText(Date.parse(endedAt) - Date.parse(startedAt)),
     error === undefined ? brief(value) : `failed: ${brief(error)}`,
   ]);
+  for (const { name, attempts, error } of retries) rows.push([name, 'run', '', '', `attempt ${attempts} failed: ${brief(error)}`]);
   if (wait !== undefined) {
     const terms = ['waits', wait.names.length > 0 && `for ${wait.names.join(', ')}`, wait.until && `until ${wait.until}`];
     rows.push([wait.name, wait.kind, wait.startedAt, '', terms.filter(Boolean).join(' ')]);

@@ -17,7 +17,7 @@ export function isTrueTo(task: Task, handed: HandedTask, { queues, ts }: Cluster
     (['type', 'payload', 'attempt', 'fence', 'leaseMs'] as const).every((field) => handed[field] === task[field]) &&
     (['correlation', 'traceparent', 'baggage'] as const).every((field) => handed[field] === task.extras?.[field]) &&
     queue === task.queue &&
-    (handed.steps ?? 0) === (task.extras?.logbook?.steps.length ?? 0) &&
+    (handed.steps ?? 0) === (task.extras?.logbook?.steps.length ?? 0) + (task.extras?.logbook?.retries.length ?? 0) &&
     handed.mustBegin === (task.extras?.attemptTimeoutMs !== undefined || hasBudget || isLast || wasLost(task)) &&
     // The log's time may have stood still.
     (leftMs === Infinity ? deadlineMs === leftMs : deadlineMs >= 0 && deadlineMs <= leftMs)

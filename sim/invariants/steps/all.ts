@@ -31,7 +31,7 @@ export class StepsHold implements Invariant {
     const own = 'task' in command && command.task !== undefined ? diaries.of(command.task) : undefined;
     if (own !== undefined && isWrite(command) && state.tasks.get(own.id) !== undefined)
       for (const rule of stepRules) rule.onWrite?.(own, command, result, state);
-    if (result.ok) diaries.onCommand(command, state.ts, (task) => state.tasks.get(task) !== undefined);
+    if (result.ok) diaries.onCommand(command, state, (task) => state.tasks.get(task) !== undefined);
     if (result.ok && result.value.kind === 'saved' && own?.isOverBudget === true)
       hold(result.value.next !== 'continue', 'within-task-budget', () => `${own.id} is told to go on beyond its budget`);
     this.#touched.add(own).add(own?.payer);
@@ -39,12 +39,19 @@ export class StepsHold implements Invariant {
     for (const event of events) {
       const before = diaries.of(event.task);
       if (before !== undefined) for (const rule of stepRules) rule.onEvent?.(before, event, state);
+      const isOwed = diaries.owed.has(event.task);
       const diary = diaries.onEvent(event, command);
+      if (diary !== before && command.op === 'Tick' && state.tasks.get(diary.id)?.extras?.parent?.level === 0)
+        hold(isOwed, 'clean-ups-run-once', () => `the clean-up task ${diary.id} is submitted, although no end calls for it`);
       if (event.state === 'assigned') this.holders.onAssigned(diary);
       this.#touched.add(diary).add(diary.tie?.parent);
     }
     if (command.op === 'Tick')
       for (const diary of diaries.live) if ((diary.wait ?? diary.dismissal) !== undefined) this.#touched.add(diary);
+    for (const [id, { parent }] of diaries.owed) {
+      const isNext = state.nextDueTs() === 0 && state.tasks.get(parent.id) !== undefined && !(command.op === 'Tick' && events.length === 0);
+      hold(isNext, 'clean-ups-run-once', () => `no Tick submits the clean-up task ${id} of ${parent.id}`);
+    }
     if (isStateAhead !== true) this.#compare(state, command.op === 'Tick' && events.length === 0);
   }
 

@@ -1,14 +1,23 @@
 import type { TaskId } from '../../../src/core/ids.ts';
 import type { StepKind } from '../../../src/core/steps.ts';
 import { type Command, type CommandOf, commandsIn, submissionsIn } from '../../../src/state/commands.ts';
+import type { Submission } from '../../../src/state/work-fields.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
 
 export type TaskEvent = Extract<StateEvent, { readonly kind: 'task' }>;
-export type Write = CommandOf<'SaveStep' | 'SaveCheckpoint' | 'SpawnTasks' | 'WaitTask'>;
+const writes = ['SaveStep', 'FailStep', 'SaveCheckpoint', 'SpawnTasks', 'SaveCleanUp', 'WaitTask'] as const;
+export type Write = CommandOf<(typeof writes)[number]>;
+/** A write that becomes a step. */
+type Progress = Exclude<Write, CommandOf<'SaveCheckpoint' | 'FailStep'>>;
 
-export const isWrite = (command: Command): command is Write =>
-  command.op === 'SaveStep' || command.op === 'SaveCheckpoint' || command.op === 'SpawnTasks' || command.op === 'WaitTask';
+export const isWrite = (command: Command): command is Write => writes.some((op) => op === command.op);
+
+export const makesStep = (command: Command): command is Progress =>
+  isWrite(command) && command.op !== 'SaveCheckpoint' && command.op !== 'FailStep';
+
+export const stepNameOf = (write: Progress): string =>
+  write.op === 'SaveCleanUp' && write.tasks.length === 0 ? `${write.name}:withdrawn` : write.name;
 
 export interface NotedStep {
   readonly name: string;
@@ -18,6 +27,8 @@ export interface NotedStep {
   readonly error: string | undefined;
   /** The command that began it. */
   readonly write: Write;
+  /** When a failed step ran. */
+  readonly span?: { readonly fromTs: number; readonly toTs: number };
 }
 
 /** A task as the child of another. */
@@ -25,6 +36,12 @@ interface Tie {
   readonly parent: Diary;
   readonly spawn: string;
   readonly isDetached: boolean;
+}
+
+/** A clean-up task, and the task whose end calls for it. */
+interface Owed {
+  readonly parent: Diary;
+  readonly submission: Submission;
 }
 
 /** All that one task must remember. Its lists are replaced, and never change. */
@@ -49,6 +66,13 @@ export class Diary {
   /** A holder has used steps, even if a retry has forgotten them. */
   hasWritten = false;
   rewinds = 0;
+  /** The key that its holders would give one step, by the number of rewinds. */
+  readonly keys = new Map<number, string>();
+  /** The failed attempts of each step that is not saved. */
+  readonly failures = new Map<string, number>();
+  /** Set if it is a clean-up task. */
+  cleanUp: Owed | undefined;
+  assignedTs = 0;
   attemptsBefore = 0;
   payer: Diary | undefined;
   /** Its own budget by unit, in millionths. */
@@ -67,6 +91,12 @@ export class Diary {
 
   get isOverBudget(): boolean {
     return this.payer !== undefined && [...this.payer.accounts.values()].some(({ limit, spent }) => spent >= limit);
+  }
+
+  /** The clean-up tasks that it has saved, and not withdrawn. */
+  get cleanUps(): readonly Submission[] {
+    const stands = (name: string): boolean => !this.steps.some((step) => step.kind === 'cleanup' && step.name === `${name}:withdrawn`);
+    return this.steps.flatMap(({ name, write }) => (write.op === 'SaveCleanUp' && stands(name) ? write.tasks : []));
   }
 
   /** The children that its wait is for. */
@@ -111,6 +141,8 @@ export const millionths = (amount: number): number => Math.round(amount * 1e6);
 export class Diaries {
   /** Unfinished tasks. */
   readonly live = new Set<Diary>();
+  /** The clean-up tasks that the cluster has yet to submit, by id. */
+  readonly owed = new Map<string, Owed>();
   readonly #all = new Map<string, Diary>();
   /** The runners of the race whose event comes next. */
   readonly #newRunners: Diary[] = [];
@@ -121,14 +153,14 @@ export class Diaries {
   }
 
   /** True if this accepted command, which is not noted yet, brings its task a step further. */
-  isProgress(command: Command): command is Exclude<Write, CommandOf<'SaveCheckpoint'>> {
-    if (!isWrite(command) || command.op === 'SaveCheckpoint') return false;
+  isProgress(command: Command): command is Progress {
+    if (!makesStep(command)) return false;
     const diary = this.of(command.task);
-    return diary?.isHeldUnder(command.fence) === true && !diary.steps.some(({ name }) => name === command.name);
+    return diary?.isHeldUnder(command.fence) === true && !diary.steps.some(({ name }) => name === stepNameOf(command));
   }
 
   /** Notes an accepted command, before its events. */
-  onCommand(command: Command, ts: number, isKept: (task: TaskId) => boolean): void {
+  onCommand(command: Command, { ts, version }: { readonly ts: number; readonly version: number }, isKept: (task: TaskId) => boolean): void {
     const diary = 'task' in command && command.task !== undefined ? this.of(command.task) : undefined;
     if (diary === undefined) return;
     if ('usage' in command && diary.isHeldUnder(command.fence)) charge(diary, command.usage ?? {});
@@ -138,13 +170,20 @@ export class Diaries {
     else if (command.op === 'SaveCheckpoint') {
       const isLate = diary.checkpoint?.fence === command.fence && diary.checkpoint.seq > command.seq;
       if (!isLate) diary.checkpoint = { ...command, stepsBefore: diary.steps.length };
+    } else if (command.op === 'FailStep') {
+      const { name, attempt } = command;
+      if (!diary.steps.some((step) => step.name === name)) diary.failures.set(name, Math.max(attempt, diary.failures.get(name) ?? 0));
     } else if (command.op === 'RetryTask') {
-      rewind(diary, command.from);
+      rewind(diary, command.from, version);
       if (diary.payer !== undefined && !(isKept(diary.payer.id) && this.of(diary.payer.id) === diary.payer)) diary.payer = undefined;
     } else if (this.isProgress(command)) {
       diary.attemptsBefore = diary.last.attempt - 1;
       if (command.op === 'WaitTask') diary.wait = { ...command, untilTs: ts + (command.ms ?? Infinity) };
-      else diary.steps = [...diary.steps, stepOf(command)];
+      else if (command.op === 'SaveStep') {
+        const span = { fromTs: Math.max(ts - command.ms, diary.assignedTs), toTs: ts };
+        diary.steps = [...diary.steps, { ...stepOf(command), ...(command.error !== undefined && { span }) }];
+        diary.failures.delete(command.name);
+      } else diary.steps = [...diary.steps, stepOf(command)];
     }
   }
 
@@ -154,6 +193,7 @@ export class Diaries {
     const diary = known === undefined || (isTerminal(known.last.state) && event.reason !== 'retried') ? this.#add(event, command) : known;
     diary.last = event;
     if (event.state === 'assigned') diary.used.clear();
+    if (event.state === 'assigned') diary.assignedTs = event.ts;
     if (event.reason === 'woken') wake(diary);
     if (event.reason === 'racing') beginRace(diary, this.#newRunners.splice(0));
     if (event.reason === 'won') dismiss(diary.runners, 'race_lost');
@@ -163,15 +203,20 @@ export class Diaries {
   }
 
   #add(event: TaskEvent, command: Command): Diary {
+    const owed = command.op === 'Tick' ? this.owed.get(event.task) : undefined;
+    this.owed.delete(event.task);
     const { options = {} } =
+      owed?.submission ??
       commandsIn(command)
         .flatMap(submissionsIn)
-        .find(({ task }) => task === event.task) ?? {};
+        .find(({ task }) => task === event.task) ??
+      {};
     const parent = command.op === 'SpawnTasks' ? this.of(command.task) : undefined;
     const tie = command.op === 'SpawnTasks' ? parent && { parent, spawn: command.name, isDetached: command.detached } : undefined;
     const diary = new Diary(event, options, tie);
     if (parent !== undefined) parent.children = [...parent.children, diary];
-    if (command.op === 'Tick') this.#newRunners.push(diary);
+    diary.cleanUp = owed;
+    if (command.op === 'Tick' && owed === undefined) this.#newRunners.push(diary);
     this.#all.set(diary.id, diary);
     return diary;
   }
@@ -182,14 +227,20 @@ export class Diaries {
     if (state !== 'dead' || diary.dismissal !== undefined) dismiss(diary.children, 'parent_ended');
     else if (diary.isAbandoned) abandonBelow(diary);
     diary.wait = diary.dismissal = undefined;
+    if (state === 'cancelled' || state === 'expired')
+      for (const submission of diary.cleanUps) this.owed.set(submission.task, { parent: diary, submission });
+    if (state === 'succeeded') diary.failures.clear();
     if (state === 'succeeded') [diary.steps, diary.inbox, diary.children, diary.checkpoint] = [[], [], [], undefined];
   }
 }
 
-export const stepOf = (write: CommandOf<'SaveStep' | 'SpawnTasks'>): NotedStep =>
-  write.op === 'SaveStep'
-    ? { name: write.name, kind: 'run', value: write.value, error: write.error, write }
-    : { name: write.name, kind: 'spawn', value: JSON.stringify(write.tasks.map(({ task }) => task)), error: undefined, write };
+export function stepOf(write: Exclude<Progress, CommandOf<'WaitTask'>>): NotedStep {
+  const name = stepNameOf(write);
+  if (write.op === 'SaveStep') return { name, kind: 'run', value: write.value, error: write.error, write };
+  const ids = write.tasks.map(({ task }) => task);
+  const [kind, value] = write.op === 'SpawnTasks' ? (['spawn', ids] as const) : (['cleanup', ids[0] ?? null] as const);
+  return { name, kind, value: JSON.stringify(value), error: undefined, write };
+}
 
 function beginRace(race: Diary, runners: readonly Diary[]): void {
   race.children = race.runners = runners;
@@ -205,13 +256,24 @@ function wake(diary: Diary): void {
   diary.wait = undefined;
 }
 
-function rewind(diary: Diary, from: string | undefined): void {
+/** Whether the handler may have begun the later step because of the failure at this place. */
+function mayAnswer({ write, span }: NotedStep, failure: NotedStep, place: number): boolean {
+  if ('seen' in write && write.seen !== undefined) return write.seen > place;
+  return span === undefined || span.fromTs > (failure.span?.toTs ?? 0);
+}
+
+function rewind(diary: Diary, from: string | undefined, version: number): void {
   const { steps, children, checkpoint } = diary;
-  const first = from ?? (steps.at(-1)?.error === undefined ? undefined : steps.at(-1)?.name);
+  const failed = steps.filter(
+    (step, at) => step.error !== undefined && !steps.slice(at + 1).some((later) => version < 7 || mayAnswer(later, step, at)),
+  );
+  const first = from ?? failed[0]?.name;
   const count = first === undefined ? steps.length : steps.findIndex(({ name }) => name === first);
-  const forgotten = children.filter(({ tie }) => steps.slice(count).some(({ name }) => name === tie?.spawn));
+  const discarded = from === undefined ? failed : steps.slice(count);
+  const forgotten = children.filter(({ tie }) => discarded.some(({ name }) => name === tie?.spawn));
   dismiss(forgotten, 'step_forgotten');
-  diary.steps = steps.slice(0, count);
+  diary.steps = steps.filter((step) => !discarded.includes(step));
+  diary.failures.clear();
   diary.children = children.filter((child) => !forgotten.includes(child) && !diary.runners.includes(child));
   diary.runners = [];
   diary.attemptsBefore = 0;

@@ -41,6 +41,14 @@ export class Holders {
     this.#usedKeys.add(key);
   }
 
+  /** A worker begins an attempt of a step that has several. */
+  onAttempt(fence: number, step: string, attempt: number): void {
+    const { diary } = this.#assignmentOf(fence);
+    const due = (diary.failures.get(step) ?? 0) + 1;
+    if (diary.isHeldUnder(fence))
+      hold(attempt === due, 'step-attempts-are-kept', () => `step ${step} of ${diary.id} begins attempt ${attempt}, and not ${due}`);
+  }
+
   #assignmentOf(fence: number): Assignment {
     return defined(this.#byFence.get(fence), "a holder's fence is in the log");
   }

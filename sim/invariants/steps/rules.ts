@@ -1,11 +1,12 @@
-import { stepsCapability } from '../../../src/core/steps.ts';
+import { stepKeyOf, stepsCapability } from '../../../src/core/steps.ts';
+import { claimed } from '../../../src/replica/work/claims.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { Logbook } from '../../../src/tasks/logbook.ts';
-import { dismissals, isTerminal, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
+import { dismissals, isHeld, isTerminal, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
 import { differenceOf } from '../difference.ts';
-import { type Diary, endsText, type NotedStep, stepOf, type TaskEvent, type Write } from './diaries.ts';
+import { type Diary, endsText, makesStep, type NotedStep, stepNameOf, stepOf, type TaskEvent, type Write } from './diaries.ts';
 
 /** An invariant of docs/guide/steps.md. Each hook throws a `Violation`. */
 export interface StepRule {
@@ -36,8 +37,8 @@ const isRace = ({ write }: NotedStep): boolean => write.op === 'WaitTask' && wri
 
 /** True for a command that comes again, as after a lost answer. */
 function isRepeat(diary: Diary, write: Write): boolean {
-  if (write.op === 'SaveCheckpoint') return false;
-  const known = diary.steps.find(({ name }) => name === write.name);
+  if (!makesStep(write)) return false;
+  const known = diary.steps.find(({ name }) => name === stepNameOf(write));
   if (write.op === 'WaitTask')
     return [known?.write, diary.wait].some((first) => first?.op === write.op && first.name === write.name && first.fence === write.fence);
   const { kind, value, error } = stepOf(write);
@@ -58,14 +59,14 @@ const stepsAreFenced: StepRule = {
       'steps-are-fenced',
       () => `${write.op} has fence ${write.fence}, and ${id} is ${last.state} under ${last.fence}`,
     );
-    const known = steps.find(({ name }) => 'name' in write && name === write.name);
+    const known = steps.find(({ name }) => makesStep(write) && name === stepNameOf(write));
     hold(known === undefined, 'steps-are-fenced', () => `step ${known?.name} of ${id} is acknowledged with two contents`);
   },
   onState(diary, task) {
     const logbook = logbookOf(task);
     const summaryOf = ({ steps, checkpoint }: Diary | Logbook) => ({ steps: steps.length, checkpoint: checkpoint?.value });
     same('steps-are-fenced', diary.id, summaryOf(logbook), summaryOf(diary));
-    sameSteps('steps-are-fenced', diary, logbook, ({ kind }) => kind === 'run');
+    sameSteps('steps-are-fenced', diary, logbook, ({ kind }) => kind === 'run' || kind === 'cleanup');
   },
 };
 
@@ -206,6 +207,26 @@ const withinTaskBudget: StepRule = {
   },
 };
 
+/** The keys of a task's steps change with each `retry --from`, and at no other time. */
+const keysFollowRewinds: StepRule = {
+  onState({ id, rewinds, keys }, task, state) {
+    if (!isHeld(task.state)) return;
+    const key = stepKeyOf(claimed(task, state.ts, state), 'step');
+    const isOwn = keys.has(rewinds) ? keys.get(rewinds) === key : ![...keys.values()].includes(key);
+    if (state.version >= 6) keys.set(rewinds, key);
+    hold(isOwn, 'keys-follow-rewinds', () => `after ${rewinds} retries with --from, a step of ${id} has the key ${key}`);
+  },
+};
+
+/** The failed attempts of a step outlast its holder, until the step is saved or a person retries the task. */
+const stepAttemptsAreKept: StepRule = {
+  onState({ id, failures }, task) {
+    const found = logbookOf(task).retries.map(({ name, attempts }) => `${name}: ${attempts}`);
+    const expected = [...failures].map(([name, attempts]) => `${name}: ${attempts}`);
+    same('step-attempts-are-kept', `the failed attempts in ${id}`, found.toSorted(), expected.toSorted());
+  },
+};
+
 /** Causes come before their consequences. */
 export const stepRules: readonly StepRule[] = [
   stepsAreFenced,
@@ -218,4 +239,6 @@ export const stepRules: readonly StepRule[] = [
   oneWinnerPerRace,
   racesEndRightly,
   withinTaskBudget,
+  keysFollowRewinds,
+  stepAttemptsAreKept,
 ];

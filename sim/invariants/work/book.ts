@@ -138,7 +138,7 @@ export class Book {
   onCommand(command: Command, { version, queues, tasks: kept, ts, index }: ClusterState): void {
     this.version = version;
     if (version >= 6) this.upgradedAt = Math.min(this.upgradedAt, index);
-    this.diaries.onCommand(command, ts, (task) => kept.get(task) !== undefined);
+    this.diaries.onCommand(command, { ts, version }, (task) => kept.get(task) !== undefined);
     if (command.op === 'PutQueue') {
       const queue = this.queue(command.queue);
       const { settings } = queues.of(command);
@@ -240,10 +240,11 @@ export class Book {
     const submission = defined(
       command.op === 'FireSchedule'
         ? this.#scheduled.get(command.schedule)
-        : submissionsIn(command).find(({ task }) => task === event.task),
+        : (diary.cleanUp?.submission ?? submissionsIn(command).find(({ task }) => task === event.task)),
       'the first event of a task is of its submission',
     );
-    const { options = {}, swarm = diary.tie && this.#task(diary.tie.parent.id).terms.swarm } = submission;
+    const { parent } = diary.tie ?? diary.cleanUp ?? {};
+    const { options = {}, swarm = parent && this.#task(parent.id).terms.swarm } = submission;
     const task = {
       id: event.task,
       queue: event.queue,

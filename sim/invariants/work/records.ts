@@ -16,7 +16,7 @@ import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 export const withinWaiting: WorkInvariant = {
   name: 'within-waiting',
   onEvent(book, event, { op }) {
-    if (event.kind !== 'task' || book.tasks.has(event.task)) return undefined;
+    if (event.kind !== 'task' || book.tasks.has(event.task) || book.diaries.owed.has(event.task)) return undefined;
     const maxWaiting = (op === 'SpawnTasks' ? 2 : 1) * book.queue(event.queue).settings.maxWaiting;
     return unless(book.liveIn(event.queue, isWaiting).length < maxWaiting, () => `${event.task} joins ${maxWaiting} in ${event.queue}`);
   },
@@ -37,7 +37,7 @@ export function withinIntake(): WorkInvariant {
       const [rate, known] = [JSON.stringify(intake ?? null), taken.get(event.queue)];
       const times = known?.rate === rate && book.version >= 5 ? known.times : [];
       taken.set(event.queue, { rate, times });
-      if (event.kind === 'queue' || intake === undefined) return undefined;
+      if (event.kind === 'queue' || intake === undefined || book.diaries.owed.has(event.task)) return undefined;
       const count = times.push(event.ts);
       const free = Math.max(intake.burst ?? 1, submissionsIn(command).length);
       return firstFlaw(times.entries(), ([at, fromTs]) =>

@@ -5,29 +5,37 @@ import { noQuery } from '../../contract/requests/general.ts';
 import { type TaskRequest, taskParams } from '../../contract/requests/tasks.ts';
 import {
   childrenBody,
+  cleanUpBody,
+  inputAnswer,
+  inputParams,
+  inputQuery,
   savedAnswer,
   signalBody,
   signalParams,
   stepBody,
+  stepFailureBody,
   stepsQuery,
   taskBudgetBody,
   taskCheckpointBody,
   waitBody,
 } from '../../contract/steps.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { taskId } from '../../core/ids.ts';
+import { type TaskId, taskId } from '../../core/ids.ts';
 import { childIdOf, stepKeyOf, stepLimits, stepsCapability } from '../../core/steps.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import type { Holding } from '../../state/holding.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
+import { errorOfEnd } from '../../tasks/children.ts';
+import type { ChildEnd } from '../../tasks/logbook.ts';
 import { firstIndexOf, logbookOf, type Task } from '../../tasks/task.ts';
 import { findTask } from '../find-task.ts';
 import { gapsView } from '../history-views.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
-import { knowAssignment, stepsView, taskHeldBy } from '../saved-steps.ts';
+import { knowAssignment, taskHeldBy, wholeStepsView } from '../saved-steps.ts';
 import { submissionFor } from '../submitting.ts';
+import { shownJson } from '../text.ts';
 import { stateAnswer } from './tasks.ts';
 
 const ofHolder = { method: 'POST', needs: 'work', params: taskParams, query: noQuery, answers: { 200: savedAnswer } } as const;
@@ -48,7 +56,7 @@ export const stepRoutes = (node: NodeService): Route[] => [
       const held = { task: taskId(id), fence };
       await knowAssignment(node, fence, signal);
       check({ held: [held], fence }, 'work');
-      return { body: stepsView(logbookOf(taskHeldBy(node, held))) };
+      return { body: wholeStepsView(node, taskHeldBy(node, held)) };
     },
   }),
   route({
@@ -56,7 +64,7 @@ export const stepRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/steps',
     summary: 'Save a step, as the holder of the task',
     body: stepBody,
-    handle: async ({ params: { id }, body: { fence, usage, name, value, error, ms }, ...context }) => {
+    handle: async ({ params: { id }, body: { fence, usage, name, value, error, ms, seen }, ...context }) => {
       const held = { task: taskId(id), fence, usage };
       return savedView(
         await save(context, held, `step ${name}`, () => ({
@@ -66,6 +74,7 @@ export const stepRoutes = (node: NodeService): Route[] => [
           value: textOf(value, stepLimits.valueLength),
           error,
           ms,
+          seen,
         })),
       );
     },
@@ -93,15 +102,54 @@ export const stepRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/children',
     summary: 'Spawn children and save their ids as a step, as the holder of the task; also needs the scope submit',
     body: childrenBody,
-    handle: async ({ params: { id }, body: { fence, usage, name, tasks: bodies, detached }, submit, idempotencyKey, signal }) => {
+    handle: async ({ params: { id }, body: { fence, usage, name, tasks: bodies, detached, seen }, submit, idempotencyKey, signal }) => {
       const held = { task: taskId(id), fence, usage };
       await knowAssignment(node, fence, signal);
       const tasks = childrenOf(node, taskHeldBy(node, held), name, bodies);
-      const result = await submit({ op: 'SpawnTasks', ...held, name, detached, tasks }, idempotencyKey);
+      const result = await submit({ op: 'SpawnTasks', ...held, name, detached, tasks, seen }, idempotencyKey);
       return savedView(
         result,
         tasks.map(({ task }) => task),
       );
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/cleanup',
+    summary: 'Save a task that the cluster submits if this task is cancelled or expires, as its holder; also needs the scope submit',
+    body: cleanUpBody,
+    handle: async ({ params: { id }, body: { fence, usage, name, task: body, seen }, submit, idempotencyKey, signal }) => {
+      const held = { task: taskId(id), fence, usage };
+      await knowAssignment(node, fence, signal);
+      const tasks = childrenOf(node, taskHeldBy(node, held), name, body === null ? [] : [body]);
+      const ids = tasks.map(({ task }) => task);
+      return savedView(await submit({ op: 'SaveCleanUp', ...held, name, tasks, seen }, idempotencyKey), ids);
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/step-failures',
+    summary: 'Count a failed attempt of a step that will be tried again, as the holder of the task',
+    body: stepFailureBody,
+    handle: async ({ params: { id }, body: { fence, usage, name, attempt, error }, ...context }) => {
+      const held = { task: taskId(id), fence, usage };
+      return savedView(await save(context, held, `step ${name}`, () => ({ op: 'FailStep', ...held, name, attempt, error })));
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/tasks/:id/inputs/:other',
+    needs: 'work',
+    summary: 'The outcome of a child or predecessor that a join or claim has `omitted`, as the holder of the task',
+    params: inputParams,
+    query: inputQuery,
+    answers: { 200: inputAnswer },
+    handle: async ({ params: { id, other }, query: { fence }, check, signal, by }) => {
+      const held = { task: taskId(id), fence };
+      await knowAssignment(node, fence, signal);
+      check({ held: [held], fence }, 'work');
+      const { state, result, error } = await inputOf(node, taskHeldBy(node, held), taskId(other), { signal, by });
+      return { body: { id: other, state, result: result && shownJson(result), error } };
     },
   }),
   route({
@@ -187,11 +235,25 @@ function childrenOf(node: NodeService, parent: Task, name: string, bodies: reado
   });
 }
 
+/** The end of a task's predecessor, or the first end of its child. @throws QuorateError if there is no such end. */
+async function inputOf(node: NodeService, task: Task, id: TaskId, bounds: TokenBounds): Promise<ChildEnd> {
+  const before = task.extras?.after?.includes(id) === true ? node.state().tasks.predecessor(task, id) : undefined;
+  if (before !== undefined) return { id, state: before.state, result: before.result, error: undefined };
+  const copy = logbookOf(task).ends.find((end) => end.id === id);
+  if (copy === undefined) throw new QuorateError(failure('not_found', `${id} is neither a predecessor nor an ended child of ${task.id}`));
+  if ((copy.result ?? copy.error) !== undefined) return copy;
+  const { task: child } = await findTask(node, id, bounds);
+  if (child.extras?.parent?.id !== task.id)
+    throw new QuorateError(failure('unknown_task', `child ${id} was removed, and another task has its id`));
+  // A failed child may have been retried since.
+  return child.state === copy.state ? { ...copy, result: child.result, error: errorOfEnd(child) } : { ...copy, error: copy.state };
+}
+
 /** Only the history has the steps of a task that has succeeded. @throws QuorateError if it doesn't. */
 async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): Promise<unknown> {
   const { task, isArchived, gaps } = await findTask(node, id, bounds);
   if (isArchived || task.state !== 'succeeded' || !task.requires.includes(stepsCapability))
-    return { ...stepsView(logbookOf(task)), gaps: gapsView(gaps) };
+    return { ...wholeStepsView(node, task), gaps: gapsView(gaps) };
   const ends: Task[] = [];
   const query = { key: id, order: 'newest', full: true, since: task.endedTs } as const;
   const found = await node.history.lookup(
@@ -202,7 +264,7 @@ async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): P
     },
     bounds,
   );
-  if (ends[0] !== undefined) return stepsView(logbookOf(ends[0]));
+  if (ends[0] !== undefined) return wholeStepsView(node, ends[0]);
   const detail = `task ${id} has succeeded, and the history has not kept its steps; see the setting history of queue ${task.queue}`;
   throw new QuorateError(failure('not_found', detail, { gaps: gapsView(found.gaps) }));
 }

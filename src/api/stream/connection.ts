@@ -6,7 +6,6 @@ import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
-import { logbookOf } from '../../tasks/task.ts';
 import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
 import type { SessionCommand } from '../../state/commands.ts';
@@ -434,7 +433,7 @@ export class ClientConnection {
     checkCell(task, node.cells);
     await knowAssignment(node, fence);
     check({ held: [{ task, fence }], fence });
-    return this.#replies.inTurn(id, () => stepsPage(logbookOf(taskHeldBy(node, { task, fence })), from));
+    return this.#replies.inTurn(id, () => stepsPage(node, taskHeldBy(node, { task, fence }), from));
   }
 
   #beat({ agent, generation, report }: Beat): Promise<BeatAnswer> {

@@ -3,8 +3,8 @@ import { childIdOf, stepKeyOf, type StepKind, stepLimits } from '../../core/step
 import type { CommandOf } from '../../state/commands.ts';
 import type { MoveAfterSave } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
-import { ofKind } from '../answers.ts';
-import { sha256Of, submission, taskNamed } from '../arguments.ts';
+import { failedWith, ofKind, reasonIn } from '../answers.ts';
+import { inPath, sha256Of, submission, taskNamed } from '../arguments.ts';
 import type { ClaimedTask, TaskSubmission, Usage } from '../types.ts';
 import { patientReadMs, type Requester } from './requester.ts';
 
@@ -20,7 +20,13 @@ export interface TaskSteps {
     readonly fence: number;
     readonly startedAt: string;
     readonly endedAt: string;
+    /** After a failed step: how many leading steps had returned when this one began. */
+    readonly seen?: number | undefined;
+    /** A text that the worker needs to replay the step. */
+    readonly note?: string | undefined;
   }[];
+  /** The steps that have failed, and have further attempts. */
+  readonly retries?: readonly { readonly name: string; readonly attempts: number; readonly error: string }[] | undefined;
   /** The checkpoint. */
   readonly saved?: unknown;
   /** The open wait, with the names of its signals or spawns. */
@@ -45,22 +51,55 @@ export interface LoadedStep {
   readonly kind: StepKind;
   readonly value: string;
   readonly error?: string | null | undefined;
+  readonly note?: string | null | undefined;
 }
 
 export interface LoadedSteps {
   readonly items: readonly LoadedStep[];
+  /** The failed attempts of the steps that are not saved yet. */
+  readonly retries?: readonly { readonly name: string; readonly attempts: number }[] | undefined;
   /** JSON text of the checkpoint. */
   readonly saved?: string | null | undefined;
 }
 
 type Own<Command> = Command extends unknown ? Omit<Command, 'task' | 'fence' | 'usage'> : never;
-export type StepWrite = Own<CommandOf<'SaveStep' | 'SaveCheckpoint' | 'SpawnTasks'>>;
+export type StepWrite = Own<CommandOf<'SaveStep' | 'SaveCheckpoint' | 'SpawnTasks' | 'FailStep' | 'SaveCleanUp'>>;
 export type WaitRequest = Omit<Own<CommandOf<'WaitTask'>>, 'op'>;
+
+type Held = Pick<ClaimedTask, 'taskId' | 'fence'>;
+type Input = { readonly result?: unknown; readonly error?: string | undefined };
+
+const inputsAtOnce = 8;
+
+function readInput(via: Requester, { taskId, fence }: Held, id: string, signal: AbortSignal): Promise<Input> {
+  const get = (path: string, query = {}) => via.patiently(signal, () => via.get<Input>(path, { signal, timeoutMs: patientReadMs }, query));
+  // A node before 1.2.0 lacks the first route. The second needs the scope `read`.
+  return get(`/v1/tasks/${inPath(taskId)}/inputs/${inPath(id)}`, { fence }).catch((error: unknown) =>
+    failedWith(error, 'not_found') ? get(`/v1/tasks/${inPath(id)}`) : Promise.reject(error),
+  );
+}
+
+/** The join with the outcomes that did not fit into the node's reply. @throws Error if one can't be read. */
+async function wholeJoin(via: Requester, held: Held, step: LoadedStep, signal: AbortSignal): Promise<LoadedStep> {
+  const children: (Input & { readonly id: string; readonly state: string; readonly omitted?: true })[] = JSON.parse(step.value);
+  const unread = children.entries();
+  const readOn = async (): Promise<void> => {
+    for (const [at, { id, state, omitted }] of unread) {
+      if (!omitted) continue;
+      const { result, error = state } = await readInput(via, held, id, signal).catch((cause: unknown) => {
+        throw new Error(`step ${step.name} lacks the outcome of its child ${id}: ${reasonIn(cause)}`, { cause });
+      });
+      children[at] = state === 'succeeded' ? { id, state, result } : { id, state, error };
+    }
+  };
+  await Promise.all(Array.from({ length: inputsAtOnce }, readOn));
+  return { ...step, value: JSON.stringify(children) };
+}
 
 /** The calls behind the steps of a handler. Each may be repeated. */
 export const stepCalls = (via: Requester) => ({
   /** Reads all that the earlier holders have saved, and outlasts outages. */
-  async load({ taskId, fence }: Pick<ClaimedTask, 'taskId' | 'fence'>, signal: AbortSignal): Promise<LoadedSteps> {
+  async load({ taskId, fence }: Held, signal: AbortSignal): Promise<LoadedSteps> {
     const pageFrom = (from: number) =>
       via.patiently(signal, () =>
         via.request<LoadedSteps & { readonly total: number }>('steps', [taskId, fence, from], { signal, timeoutMs: patientReadMs }),
@@ -68,14 +107,21 @@ export const stepCalls = (via: Requester) => ({
     const first = await pageFrom(0);
     const items = [...first.items];
     while (items.length < first.total) items.push(...(await pageFrom(items.length)).items);
-    return { items, saved: first.saved };
+    for (const [at, step] of items.entries())
+      if (step.kind === 'join' && step.value.includes('"omitted":true')) items[at] = await wholeJoin(via, { taskId, fence }, step, signal);
+    return { items, saved: first.saved, retries: first.retries };
   },
 
+  /** The outcome of a predecessor or child of a held task. */
+  input: (held: Held, id: string, signal: AbortSignal): Promise<Input> => readInput(via, held, id, signal),
+
   save: ({ taskId, fence }: ClaimedTask, write: StepWrite, usage: Usage | undefined): Promise<MoveAfterSave> =>
-    via.call({}, () => ({
-      command: { task: taskNamed(taskId), fence, usage, ...write },
-      answer: ({ value }) => ofKind(value, 'saved').next,
-    })),
+    via.call({}, () => {
+      const command = { task: taskNamed(taskId), fence, usage, ...write };
+      const hasLaterFields = 'seen' in write || ('note' in write && write.note !== undefined);
+      const earlier = hasLaterFields ? { ...command, seen: undefined, note: undefined } : undefined;
+      return { command, earlier, answer: ({ value }) => ofKind(value, 'saved').next };
+    }),
 
   wait: ({ taskId, fence }: ClaimedTask, wait: WaitRequest, usage: Usage | undefined): Promise<unknown> =>
     via.write({ op: 'WaitTask', task: taskNamed(taskId), fence, usage, ...wait }, {}),

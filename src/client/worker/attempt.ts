@@ -55,9 +55,11 @@ export type AttemptEvent =
   | { readonly is: 'slot-taken' }
   | { readonly is: 'ready' }
   | { readonly is: 'handler-ended'; readonly outcome: HandlerOutcome }
-  /** The handler awaits a call of its context that will never settle. */
+  /** A call of the handler's context ends its run. */
   | { readonly is: 'pause'; readonly report: AttemptReport }
-  /** Follows each pause, once no step is open. It stands for the end of the handler. */
+  /** The pause is no wait, and no step is open any more. The calls of the handler are about to reject. */
+  | { readonly is: 'unwind' }
+  /** Ends each pause. It stands for the end of the handler. */
   | { readonly is: 'steps-ended' }
   /** The cluster has accepted or refused the report, or the reporter's retries have run out. */
   | { readonly is: 'reported' }
@@ -190,6 +192,7 @@ export class Attempt {
 
   #stepPausing({ sinceMs, report }: Phase<'pausing'>, event: AttemptEvent, nowMs: number): Actions {
     if (event.is === 'pause') return this.#become({ is: 'pausing', sinceMs, report: graverOf(report, event.report) });
+    if (event.is === 'unwind') return [{ is: 'abort-handler', reason: 'paused' }];
     if (event.is === 'steps-ended') return [{ is: 'abort-handler', reason: 'paused' }, { is: 'vacate' }, ...this.#report(report)];
     // A handler that has not awaited its wait runs again after it.
     return event.is === 'handler-ended' ? [] : this.#stepRunning(event, nowMs);

@@ -7,6 +7,7 @@ import type { AttachedFile } from '../types.ts';
 import type { Attempt, AttemptEvent } from './attempt.ts';
 import type { TaskContext, TaskHandler, WorkerTask } from './handler.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
+import { excused } from './step-rejections.ts';
 import { StepRunner } from './step-runner.ts';
 
 /** The task as the handler will get it. Only one with saved steps or large predecessors needs more than its claim. */
@@ -53,7 +54,7 @@ export class HandlerCall {
   get steps(): StepRunner {
     const attempt = this.#attempt;
     const tell = (event: AttemptEvent): void => this.#tell(attempt, event);
-    return (this.#steps ??= new StepRunner({ attempt, client: this.#client, signal: this.abort.signal, loaded: this.loaded, tell }));
+    return (this.#steps ??= new StepRunner({ attempt, client: this.#client, signal: this.abort.signal, tell }, this.loaded));
   }
 
   /** Undefined if the input is ready. Otherwise resolves once the steps and results that the claim lacks are read. */
@@ -76,8 +77,10 @@ export class HandlerCall {
   /** Begins the handler at once. Calls `onEnd` once, possibly before it returns. */
   run(handler: TaskHandler | undefined, onEnd: (end: HandlerEnd) => void): void {
     const attempt = this.#attempt;
-    const onResult = (result: unknown): void => onEnd({ attempt, outcome: outcomeOfResult(result) });
-    const onThrown = (thrown: unknown): void => onEnd({ attempt, outcome: outcomeOfThrown(thrown, this.#client.surroundings) });
+    const end = (outcome: HandlerOutcome, saving: Promise<void> | undefined): void =>
+      saving === undefined ? onEnd({ attempt, outcome }) : void saving.then(() => onEnd({ attempt, outcome }));
+    const onResult = (result: unknown): void => end(outcomeOfResult(result), this.#steps?.onReturned());
+    const onThrown = (thrown: unknown): void => end(outcomeOfThrown(thrown, this.#client.surroundings), this.#steps?.onThrown(thrown));
     try {
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${attempt.task.type}`);
       if (this.#input.is === 'failed') throw this.#input.error;
@@ -93,7 +96,7 @@ export class HandlerCall {
     try {
       const { task } = this.#attempt;
       const loaded = hasSaved(task) ? await this.#client.steps.load(task, this.abort.signal) : noSteps;
-      this.#input = { is: 'fetched', loaded, task: await withOmittedResults(workerTask(this.#attempt), this.#client, this.abort.signal) };
+      this.#input = { is: 'fetched', loaded, task: await withOmittedResults(this.#attempt, this.#client, this.abort.signal) };
     } catch (error) {
       this.#input = { is: 'failed', error };
     }
@@ -103,6 +106,12 @@ export class HandlerCall {
 const hasSaved = ({ steps = 0, hasCheckpoint = false }: Attempt['task']): boolean => steps > 0 || hasCheckpoint;
 
 const callKey = Symbol('call');
+
+/** The texts that are saved with the steps of a worker's own context, by name. `quorate step` replays by them. */
+export function stepNotesOf(context: TaskContext): Map<string, string> {
+  const call: HandlerCall = Reflect.get(context, callKey);
+  return call.steps.notes;
+}
 
 /** One getter for all contexts. V8 would keep a getter of its own, and so the task, until a full garbage collection. */
 const lazySignal = {
@@ -131,6 +140,7 @@ class HandlerContext implements TaskContext {
   readonly ask: TaskContext['ask'];
   readonly spawn: TaskContext['spawn'];
   readonly join: TaskContext['join'];
+  readonly onCancel: TaskContext['onCancel'];
   readonly onPause: TaskContext['onPause'];
   saved: unknown;
 
@@ -143,13 +153,14 @@ class HandlerContext implements TaskContext {
     this.progress = (fraction, note) => news.setProgress(fraction, note);
     this.output = (text) => news.write(text);
     this.attach = (name, content) => call.attach(name, content);
-    this.step = (name, run) => call.steps.step(name, run);
-    this.save = async (value, options) => void (this.saved = await call.steps.save(value, options?.stay === true));
-    this.sleep = (name, time) => call.steps.sleep(name, time);
-    this.waitFor = (name, signals, options) => call.steps.waitFor(name, signals, options?.timeout);
-    this.ask = (name, question) => call.steps.ask(name, question);
-    this.spawn = (name, tasks, options) => call.steps.spawn(name, tasks, options?.detached === true);
-    this.join = (name, spawns, options) => call.steps.join(name, spawns, options?.first === true);
+    this.step = (name, run, options) => excused(call.steps.step(name, run, options));
+    this.save = (value, options) => excused(call.steps.save(value, options?.stay === true).then((saved) => void (this.saved = saved)));
+    this.sleep = (name, time) => excused(call.steps.sleep(name, time));
+    this.waitFor = (name, signals, options) => excused(call.steps.waitFor(name, signals, options?.timeout));
+    this.ask = (name, question) => excused(call.steps.ask(name, question));
+    this.spawn = (name, tasks, options) => excused(call.steps.spawn(name, tasks, options?.detached === true));
+    this.join = (name, spawns, options) => excused(call.steps.join(name, spawns, options?.first === true));
+    this.onCancel = (name, cleanUp) => excused(call.steps.onCancel(name, cleanUp));
     this.onPause = (cleanUp) => call.steps.onPause(cleanUp);
     const { saved } = call.loaded;
     this.saved = typeof saved === 'string' ? JSON.parse(saved) : undefined;
@@ -180,11 +191,12 @@ function workerTask({ task, news }: Attempt): WorkerTask {
 }
 
 /** The task with the results that did not fit into its claim, as far as the client may read them. */
-async function withOmittedResults(task: WorkerTask, { tasks }: QuorateClient, signal: AbortSignal): Promise<WorkerTask> {
+async function withOmittedResults(attempt: Attempt, { steps }: QuorateClient, signal: AbortSignal): Promise<WorkerTask> {
+  const task = workerTask(attempt);
   const after = [...task.after];
   try {
     for (const [at, { id, state, omitted }] of after.entries())
-      if (omitted) after[at] = { id, state, result: (await tasks.result(id, { signal })).result };
+      if (omitted) after[at] = { id, state, result: (await steps.input(attempt.task, id, signal)).result };
   } catch (error) {
     if (!failedWith(error, 'forbidden')) throw error;
   }

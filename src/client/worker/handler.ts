@@ -15,8 +15,8 @@ export interface WorkerTask {
   readonly traceparent: string | undefined;
   readonly baggage: string | undefined;
   /**
-   * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. If its token lacks
-   * the scope `read`, those are `omitted`.
+   * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. They are
+   * `omitted` only if its token lacks the scope `read` and the node is older than 1.2.0.
    */
   readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown; readonly omitted?: true }[];
   /**

@@ -288,7 +288,7 @@ export class Reporter {
 /** The failure to report in place of an outcome that would be rejected every time. */
 function substituteFor(report: AttemptReport, error: unknown): AttemptReport | undefined {
   if (report.is === 'unavailable' && isOfEarlierRelease(error)) return { is: 'failure', error: report.error, isRetryable: true };
-  if (report.is === 'wait' && failedWith(error, 'too_large', 'invalid_argument', 'step_conflict'))
+  if (report.is === 'wait' && failedWith(error, 'too_large', 'invalid_argument', 'step_conflict', 'upgrade_unfinished'))
     return { is: 'failure', error: `step ${report.wait.name} can't be saved: ${reasonIn(error)}`, isRetryable: false };
   if (report.is === 'result' && (!(error instanceof QuorateError) || failedWith(error, 'too_large', 'invalid_argument')))
     return { is: 'failure', error: `the result was rejected: ${messageOf(error)}`, isRetryable: false };

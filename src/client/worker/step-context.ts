@@ -14,12 +14,27 @@ type InJson<Value> = Value extends { toJSON(): infer Text }
 
 /** The argument of a step's function. */
 export interface StepRun {
-  /** Equal for all runs of this step. A step runs again if its worker dies before the save, so pass it on. */
+  /**
+   * An idempotency key for this step. If the worker crashes before the result is saved, the step runs again with the
+   * same key. Send the key to external services, so that they can ignore the duplicate request.
+   */
   readonly key: string;
-  /** That of the handler. */
+  /** The number of this attempt of the step, from 1. It rises only for a step with the option `attempts`. */
+  readonly attempt: number;
+  /** Aborts with the handler's signal, and after the step's `timeout`. */
   readonly signal: AbortSignal;
   /** Adds to the attempt's usage, which is saved with the step: `{ usd: 0.02 }`. */
   readonly spend: (amounts: Usage) => void;
+}
+
+/** With `attempts` or `timeout`, the last error of a step is saved, and thrown into the handler in each run. */
+export interface StepOptions {
+  /** How often the function may fail: 1 to 1,000, by default 1. A `FatalTaskError` ends the step at once. */
+  readonly attempts?: number | undefined;
+  /** The pause after the first failure, by default 1 s. It doubles up to a minute. The task keeps its slot. */
+  readonly backoff?: WaitTime | { readonly baseMs?: number; readonly factor?: number; readonly maxMs?: number } | undefined;
+  /** The time for one attempt. After it, the attempt fails with an error named `TimeoutError`. */
+  readonly timeout?: WaitTime | undefined;
 }
 
 export interface ReceivedSignal<Name extends string = string> {
@@ -32,7 +47,7 @@ export interface ChildOutcome {
   readonly state: TaskState;
   readonly result?: unknown;
   readonly error?: string;
-  /** Its result or error did not fit into the 256 KiB of the step. `client.tasks.get` has it. */
+  /** Never set in a handler, because the worker reads all results before the handler begins. */
   readonly omitted?: true;
 }
 
@@ -45,9 +60,9 @@ export interface ChildOutcome {
 export interface StepContext {
   /**
    * Runs the function, and resolves once its value is saved. A `FatalTaskError` is saved too, and thrown in each run.
-   * Any other error ends the attempt, and can't be caught.
+   * Without options, any other error fails the attempt of the task, whatever the handler catches.
    */
-  readonly step: <Value>(name: string, run: (step: StepRun) => Value | Promise<Value>) => Promise<AfterJson<Value>>;
+  readonly step: <Value>(name: string, run: (step: StepRun) => Value | Promise<Value>, options?: StepOptions) => Promise<AfterJson<Value>>;
   /** Replaces the task's one checkpoint. With `stay`, the task prefers this agent after a wait or a restart. */
   readonly save: (value: unknown, options?: { readonly stay?: boolean }) => Promise<void>;
   /** The newest checkpoint; undefined if there is none. */
@@ -69,7 +84,12 @@ export interface StepContext {
    */
   readonly join: (name: string, spawns: string | readonly string[], options?: { readonly first?: boolean }) => Promise<ChildOutcome[]>;
   /**
-   * Stands in for a `finally`. If a wait, a failed step or the budget ends the run, the function is awaited after the
+   * Saves a clean-up task, which the cluster submits once if this task is cancelled or expires. A later call with the
+   * same name and `null` withdraws it.
+   */
+  readonly onCancel: (name: string, task: TaskSubmission | null) => Promise<void>;
+  /**
+   * A wait runs no `finally`. If a wait, a failed step or the budget ends the run, this function is awaited after the
    * open steps, while the task is still held. It may save a checkpoint, but begin no step. An error fails the attempt.
    */
   readonly onPause: (cleanUp: (why: string) => unknown) => void;

@@ -1,69 +1,69 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
-import { isName, namePattern } from '../../core/ids.ts';
-import { millisecondsIn } from '../../core/quantities.ts';
-import { isTemporary } from '../../core/retry.ts';
-import { stepKeyOf, type StepKind, stepLimits } from '../../core/steps.ts';
-import { dayMs, maxDelayMs, maxNoteLength } from '../../state/bounds.ts';
-import type { MoveAfterSave } from '../../state/results.ts';
-import { failedWith, reasonIn } from '../answers.ts';
+import { isStepName, stepArgument, stepKeyOf, type StepKind, stepLimits, stepNameRule, withdrawalOf } from '../../core/steps.ts';
+import { maxNoteLength } from '../../state/bounds.ts';
+import type { Submission } from '../../state/work-fields.ts';
 import { jsonOf } from '../arguments.ts';
-import type { LoadedStep, LoadedSteps, StepWrite, WaitRequest } from '../calls/steps.ts';
-import type { QuorateClient } from '../client.ts';
+import type { LoadedStep, LoadedSteps, WaitRequest } from '../calls/steps.ts';
 import { pause } from '../timers.ts';
 import type { TaskSubmission, Usage } from '../types.ts';
-import type { Attempt, AttemptEvent, AttemptReport } from './attempt.ts';
-import { FatalTaskError } from './handler.ts';
+import type { AttemptReport } from './attempt.ts';
+import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
 import { outcomeOfThrown, shortenedText } from './outcome.ts';
-import type { AfterJson, ChildOutcome, ReceivedSignal, StepRun, WaitTime } from './step-context.ts';
+import { RunEnding, type RunParts } from './run-ending.ts';
+import type { AfterJson, ChildOutcome, ReceivedSignal, StepOptions, StepRun, WaitTime } from './step-context.ts';
+import { errorDetailsOf, fatalIfThrown, savedError } from './step-errors.ts';
+import { type RetryPolicy, retryPolicyOf, waitMsOf, withStepTimeout } from './step-options.ts';
+import { StepOrder } from './step-order.ts';
+import { StepWriter } from './step-writer.ts';
 
-export interface StepRunnerParts {
-  readonly attempt: Attempt;
-  readonly client: QuorateClient;
-  readonly signal: AbortSignal;
-  readonly loaded: LoadedSteps;
-  /** Passes an event to the attempt. */
-  readonly tell: (event: AttemptEvent) => void;
-}
+type StepFunction = (step: StepRun) => unknown;
+type StepTexts = { readonly value: string; readonly error: string | undefined };
+/** A step in the logbook. */
+type Placed = Pick<LoadedStep, 'value' | 'error'> & { readonly position: number };
 
-const retries: Backoff = { firstMs: 100, maxMs: 2000 };
-/** How long a save waits for room in the cluster. */
-const roomPatienceMs = 60_000;
+/** The end of a call that may not begin. Any other report of the run outranks it. */
+const released = { is: 'released' } as const;
 
 /** The step whose function is running. A wait in there would wait for its own step. */
 const enclosing = new AsyncLocalStorage<{ readonly runner: StepRunner; readonly name: string }>();
 
 /**
- * Carries out the calls of one handler's `StepContext`. A call ends in one of two ways: with what is saved under its
- * name, or never, because it has paused the attempt. So no handler takes a branch that its next run would not take.
- * Only a handler that is stopped gets the reason of its signal, so that it can clean up.
+ * Carries out the calls of one handler's `StepContext`, so that the handler gives the same result whether it runs
+ * through or is resumed after any step. `#once` keeps that rule: a call either settles with what the logbook has under
+ * its name, in the order of the logbook, or it ends the run (`RunEnding`).
  */
 export class StepRunner {
-  readonly #parts: StepRunnerParts;
-  readonly #saved: ReadonlyMap<string, LoadedStep>;
+  /** By the name of a step: the text that was saved with it, or is to be. */
+  readonly notes = new Map<string, string>();
+  readonly #parts: RunParts;
+  readonly #saved = new Map<string, LoadedStep & Placed>();
+  readonly #retries: LoadedSteps['retries'];
+  readonly #order: StepOrder;
+  readonly #writer: StepWriter;
+  readonly #ending: RunEnding;
   /** The names that this run has used. */
   readonly #names = new Set<string>();
-  /** Steps by name and checkpoints by number, from their start to their save. */
-  readonly #open = new Map<string | number, Promise<unknown>>();
-  /** The functions of `onPause` that have yet to run. */
-  readonly #cleanUps: ((why: string) => unknown)[] = [];
   #checkpoints = 0;
-  #writes = 0;
-  /** The cluster's answer to the newest save. */
-  #next: MoveAfterSave = 'continue';
 
-  constructor(parts: StepRunnerParts) {
+  constructor(parts: RunParts, { items, retries }: LoadedSteps) {
     this.#parts = parts;
-    this.#saved = new Map(parts.loaded.items.map((step) => [step.name, step]));
+    this.#retries = retries;
+    for (const [position, step] of items.entries()) {
+      this.#saved.set(step.name, { ...step, position });
+      if (typeof step.note === 'string') this.notes.set(step.name, step.note);
+    }
+    this.#order = new StepOrder(parts.client.surroundings);
+    this.#writer = new StepWriter(parts, items);
+    this.#ending = new RunEnding(parts, this.#order);
   }
 
   /** True while a write waits for the cluster. */
   get isSaving(): boolean {
-    return this.#writes > 0;
+    return this.#writer.saving !== undefined;
   }
 
-  step<Value>(name: string, run: (step: StepRun) => Value | Promise<Value>): Promise<AfterJson<Value>> {
-    return this.#once(name, 'run', () => this.#track(name, this.#run(name, run)));
+  step<Value>(name: string, run: (step: StepRun) => Value | Promise<Value>, options?: StepOptions): Promise<AfterJson<Value>> {
+    return this.#once(name, 'run', () => this.#ending.track(this.#run(name, run, options)));
   }
 
   /** Resolves to the checkpoint as JSON returns it. */
@@ -72,18 +72,19 @@ export class StepRunner {
     const write = async (): Promise<string> => {
       this.#checkVersion();
       const text = fatalIfThrown('the checkpoint', () => jsonOf('value', value, stepLimits.valueLength));
-      await this.#write('the checkpoint', { op: 'SaveCheckpoint', value: text, seq, stay });
+      await this.#writer.write('the checkpoint', { op: 'SaveCheckpoint', value: text, seq, stay });
       return text;
     };
-    const saving = this.#track(seq, write());
     // The step around it has to end before the attempt can pause.
-    if (this.#enclosingStep() !== undefined) return JSON.parse(await saving);
-    const text = await saving.catch((thrown: unknown) => this.#fail(thrown));
-    return this.#next === 'continue' ? JSON.parse(text) : await this.#pause({ is: 'released' });
+    if (this.#enclosingStep() !== undefined) return JSON.parse(await this.#ending.track(write()));
+    // The handler may have caught an error that is not saved, and moved its checkpoint beyond that step.
+    if (this.#ending.isUnwinding) return await this.#ending.end(released);
+    const text = await this.#ending.track(write()).catch((thrown: unknown) => this.#ending.fail(thrown));
+    return this.#writer.next === 'continue' ? JSON.parse(text) : await this.#ending.end(released);
   }
 
   async sleep(name: string, time: WaitTime): Promise<void> {
-    await this.#wait(name, 'sleep', () => ({ kind: 'sleep', names: [], ms: msOf(time) }));
+    await this.#wait(name, 'sleep', () => ({ kind: 'sleep', names: [], ms: waitMsOf(time) }));
   }
 
   async waitFor<Name extends string>(
@@ -92,16 +93,15 @@ export class StepRunner {
     timeout: WaitTime | undefined,
   ): Promise<ReceivedSignal<Name> | undefined> {
     const request = () =>
-      ({ kind: 'signal', names: [signals ?? name].flat(), ms: timeout === undefined ? undefined : msOf(timeout) }) as const;
+      ({ kind: 'signal', names: [signals ?? name].flat(), ms: timeout === undefined ? undefined : waitMsOf(timeout) }) as const;
     return (await this.#wait<ReceivedSignal<Name> | null>(name, 'signal', request)) ?? undefined;
   }
 
   spawn(name: string, children: readonly TaskSubmission[], detached: boolean): Promise<string[]> {
-    const { attempt, client } = this.#parts;
     return this.#once(name, 'spawn', async () => {
-      const tasks = fatalIfThrown(`step ${name}`, () => client.steps.children(attempt.task, name, children));
-      await this.#track(name, this.#write(`step ${name}`, { op: 'SpawnTasks', name, detached, tasks }));
-      return { value: JSON.stringify(tasks.map(({ task }) => task)) };
+      const tasks = this.#submissionsOf(name, children);
+      const position = await this.#ending.track(this.#writer.append({ op: 'SpawnTasks', name, detached, tasks }, this.#order.seen));
+      return { value: JSON.stringify(tasks.map(({ task }) => task)), position };
     });
   }
 
@@ -110,7 +110,8 @@ export class StepRunner {
   }
 
   async ask(name: string, question: string): Promise<unknown> {
-    if (typeof question !== 'string' || question === '') return await this.#fail(new FatalTaskError('ask takes a name and a question'));
+    if (typeof question !== 'string' || question === '')
+      return await this.#ending.fail(new FatalTaskError('ask takes a name and a question'));
     await this.spawn(
       name,
       [{ type: 'question', title: shortenedText(question, maxNoteLength), payload: question, requires: ['person'] }],
@@ -119,34 +120,60 @@ export class StepRunner {
     const [answer] = await this.join(`${name}:answer`, name, false);
     if (answer?.state !== 'succeeded')
       throw new FatalTaskError(
-        `step ${name} got no answer: its question is ${answer?.state}; to ask again, retry the task with --from ${name}`,
+        `step ${name} got no answer: its question is ${answer?.state}; to ask again, retry the task with --from ${stepArgument(name)}`,
       );
-    return answer.omitted ? (await this.#parts.client.tasks.get(answer.id)).result : answer.result;
+    return answer.result;
   }
 
+  async onCancel(name: string, task: TaskSubmission | null): Promise<void> {
+    await this.#once(task === null ? withdrawalOf(name) : name, 'cleanup', async () => {
+      // A `finally` block must not withdraw the clean-up that the cancel calls for.
+      if (task === null && this.#parts.signal.aborted) return released;
+      const tasks = this.#submissionsOf(name, task === null ? [] : [task]);
+      return {
+        value: 'null',
+        position: await this.#ending.track(this.#writer.append({ op: 'SaveCleanUp', name, tasks }, this.#order.seen)),
+      };
+    });
+  }
+
+  /** The function runs like a step that saves nothing. */
   onPause(cleanUp: (why: string) => unknown): void {
-    this.#cleanUps.push(cleanUp);
+    this.#ending.onPause(async (why) => await enclosing.run({ runner: this, name: 'onPause()' }, cleanUp, why));
   }
 
-  /** The value that is saved under the name. If there is none, `make` saves one. */
-  async #once<Value>(name: string, kind: StepKind, make: () => Promise<Pick<LoadedStep, 'value' | 'error'>>): Promise<Value> {
+  /** Resolves once the handler's result may be reported: after the writes that it has not awaited. */
+  onReturned(): Promise<void> | undefined {
+    this.#ending.onReturned();
+    return this.#writer.saving;
+  }
+
+  /** Resolves once the handler's error may be reported. */
+  onThrown(thrown: unknown): Promise<void> {
+    return this.#ending.onThrown(thrown, this.#writer.hasFailedStep);
+  }
+
+  /** The value that is saved under the name. If there is none, `make` saves one, or returns the end of the run. */
+  async #once<Value>(name: string, kind: StepKind, make: () => AttemptReport | Promise<Placed | AttemptReport>): Promise<Value> {
     const outer = this.#enclosingStep();
     if (outer !== undefined) throw new FatalTaskError(`step ${name} is inside step ${outer}; call it before or after that one`);
-    let step: Pick<LoadedStep, 'value' | 'error'>;
+    let step: Placed | AttemptReport;
     try {
-      step = this.#take(name, kind) ?? (await (this.#mayBegin(kind) ? make() : this.#pause({ is: 'released' })));
+      const made = this.#ending.isUnwinding ? released : (this.#take(name, kind) ?? (this.#mayBegin(kind) ? make() : released));
+      step = 'then' in made ? await made : made;
     } catch (thrown) {
-      return await this.#fail(thrown);
+      return await this.#ending.fail(thrown);
     }
-    if (typeof step.error === 'string') throw new FatalTaskError(step.error);
+    if ('is' in step) return await this.#ending.end(step);
+    await this.#order.turnOf(step.position);
+    if (typeof step.error === 'string') throw savedError(step.error, step.value);
     return JSON.parse(step.value);
   }
 
   /** Uses up the name, and returns its saved step. @throws FatalTaskError if the handler misuses it. */
-  #take(name: string, kind: StepKind): LoadedStep | undefined {
+  #take(name: string, kind: StepKind): Placed | undefined {
     this.#checkVersion();
-    if (typeof name !== 'string' || !isName(name))
-      throw new FatalTaskError(`the name of a step must match ${namePattern.source}: ${JSON.stringify(name)}`);
+    if (!isStepName(name)) throw new FatalTaskError(`the name of a step must be ${stepNameRule}: ${JSON.stringify(name)}`);
     if (this.#names.has(name)) throw new FatalTaskError(`step ${name} occurs twice in one run; in a loop, add a number to its name`);
     this.#names.add(name);
     const saved = this.#saved.get(name);
@@ -159,9 +186,14 @@ export class StepRunner {
       throw new Error('steps need state version 6: upgrade every node, then run quorate upgrade finish');
   }
 
-  /** A wait costs nothing, so it may always begin. The attempt decides if it has two. */
+  /** A wait or a clean-up task costs nothing, so it may always begin. The attempt decides if it has two waits. */
   #mayBegin(kind: StepKind): boolean {
-    return (kind !== 'run' && kind !== 'spawn') || (this.#parts.attempt.phase.is === 'running' && this.#next === 'continue');
+    return (kind !== 'run' && kind !== 'spawn') || (this.#parts.attempt.phase.is === 'running' && this.#mayGoOn);
+  }
+
+  /** Whether an open step may begin an attempt. A wait doesn't prevent that. */
+  get #mayGoOn(): boolean {
+    return this.#parts.attempt.isAtWork && !this.#ending.failed.aborted && this.#writer.next === 'continue';
   }
 
   #enclosingStep(): string | undefined {
@@ -169,110 +201,55 @@ export class StepRunner {
     return step?.runner === this ? step.name : undefined;
   }
 
-  async #run(name: string, run: (step: StepRun) => unknown): Promise<Pick<LoadedStep, 'value' | 'error'>> {
-    const { attempt, client, signal } = this.#parts;
+  #submissionsOf(name: string, tasks: readonly TaskSubmission[]): readonly Submission[] {
+    const { attempt, client } = this.#parts;
+    return fatalIfThrown(`step ${name}`, () => client.steps.children(attempt.task, name, tasks));
+  }
+
+  async #run(name: string, run: StepFunction, options: StepOptions | undefined): Promise<Placed | typeof released> {
+    const { surroundings } = this.#parts.client;
     if (typeof run !== 'function') throw new FatalTaskError(`step ${name} needs a function: ctx.step(name, () => …)`);
-    const beganMs = client.surroundings.now();
-    const spend = (amounts: Usage): void => attempt.news.addUsage(amounts);
-    let result: unknown;
-    let error: string | undefined;
-    try {
-      result = await enclosing.run({ runner: this, name }, run, { key: stepKeyOf(attempt.task, name), signal, spend });
-    } catch (thrown) {
-      // After a stop, the error may only say that the step was interrupted.
-      if (!(thrown instanceof FatalTaskError) || signal.aborted) throw thrown;
-      ({ error } = outcomeOfThrown(thrown, client.surroundings));
+    const policy = fatalIfThrown(`step ${name}`, () => retryPolicyOf(options));
+    const [beganMs, { seen }] = [surroundings.now(), this.#order];
+    // A limiter calls its next step while the error of its last is still on its way out of the handler.
+    if (this.#writer.hasFailedStep) await this.#order.nextTurn();
+    const texts = await this.#attemptAll(name, run, policy);
+    if (texts === undefined) return released;
+    const [ms, note] = [Math.round(surroundings.now() - beganMs), this.notes.get(name)];
+    return { ...texts, position: await this.#writer.append({ op: 'SaveStep', name, ...texts, ms, note }, seen) };
+  }
+
+  /** The outcome to save; undefined if the run ends first. @throws an error that fails the attempt of the task. */
+  async #attemptAll(name: string, run: StepFunction, policy: RetryPolicy | undefined): Promise<StepTexts | undefined> {
+    const { client, signal } = this.#parts;
+    for (let attempt = (this.#retries?.find((each) => each.name === name)?.attempts ?? 0) + 1; ; attempt++) {
+      if (attempt > 1 && this.#mayGoOn) await pause(client.surroundings, policy?.pauseMs(attempt - 1) ?? 0, signal, this.#ending.failed);
+      if (!this.#mayGoOn) return undefined;
+      let result: unknown;
+      try {
+        result = await this.#call(name, run, attempt, policy?.timeoutMs);
+      } catch (thrown) {
+        const attempts = thrown instanceof FatalTaskError ? attempt : policy?.attempts;
+        // After a stop, the error may only say that the step was interrupted.
+        if (attempts === undefined || signal.aborted || thrown instanceof WorkerUnavailableError) throw thrown;
+        const { error } = outcomeOfThrown(thrown, client.surroundings);
+        if (attempt >= attempts) return { value: errorDetailsOf(thrown), error };
+        await this.#writer.write(`step ${name}`, { op: 'FailStep', name, attempt, error });
+        continue;
+      }
+      return { value: fatalIfThrown(`step ${name}`, () => jsonOf('value', result, stepLimits.valueLength)), error: undefined };
     }
-    const value = fatalIfThrown(`step ${name}`, () => jsonOf('value', result, stepLimits.valueLength));
-    await this.#write(`step ${name}`, { op: 'SaveStep', name, value, error, ms: Math.round(client.surroundings.now() - beganMs) });
-    return { value, error };
+  }
+
+  #call(name: string, run: StepFunction, number: number, timeoutMs: number | undefined): unknown {
+    const { attempt, client, signal } = this.#parts;
+    const spend = (amounts: Usage): void => attempt.news.addUsage(amounts);
+    const call = (own: AbortSignal): unknown =>
+      enclosing.run({ runner: this, name }, run, { key: stepKeyOf(attempt.task, name), attempt: number, signal: own, spend });
+    return timeoutMs === undefined ? call(signal) : withStepTimeout(client.surroundings, { name, timeoutMs, signal }, call);
   }
 
   #wait<Value>(name: string, kind: StepKind, request: () => Omit<WaitRequest, 'name'>): Promise<Value> {
-    return this.#once(name, kind, () => this.#pause({ is: 'wait', wait: { name, ...fatalIfThrown(`step ${name}`, request) } }));
+    return this.#once(name, kind, () => ({ is: 'wait', wait: { name, ...fatalIfThrown(`step ${name}`, request) } }));
   }
-
-  /** Repeats the write for as long as the attempt lasts, because the step's effect has happened. */
-  async #write(what: string, write: StepWrite): Promise<void> {
-    const { attempt, client, tell } = this.#parts;
-    const roomUntilMs = client.surroundings.now() + roomPatienceMs;
-    this.#writes++;
-    try {
-      for (let failures = 1; ; failures++) {
-        try {
-          this.#next = await client.steps.save(attempt.task, write, attempt.news.usage);
-          if (this.#next === 'cancel') tell({ is: 'stop', reason: 'cancelled' });
-          return;
-        } catch (error) {
-          const detail = `${what} can't be saved: ${reasonIn(error)}`;
-          if (failedWith(error, 'stale_fence')) tell({ is: 'stop', reason: 'lost' });
-          if (!isTemporary(error)) throw new FatalTaskError(detail, { cause: error });
-          const isOver = attempt.phase.is === 'done' || (failedWith(error, 'overloaded') && client.surroundings.now() >= roomUntilMs);
-          if (isOver) throw new Error(detail, { cause: error });
-        }
-        await pause(client.surroundings, retryPauseMs(retries, failures), client.closed);
-      }
-    } finally {
-      this.#writes--;
-    }
-  }
-
-  #track<Value>(name: string | number, work: Promise<Value>): Promise<Value> {
-    const close = (): boolean => this.#open.delete(name);
-    this.#open.set(name, work.then(close, close));
-    return work;
-  }
-
-  #fail(thrown: unknown): Promise<never> {
-    return this.#pause(outcomeOfThrown(thrown, this.#parts.client.surroundings));
-  }
-
-  /** Ends the run with this report, once the open steps are saved. */
-  async #pause(report: AttemptReport): Promise<never> {
-    const { attempt, signal, tell } = this.#parts;
-    if (attempt.phase.is === 'stopping') throw signal.reason;
-    tell({ is: 'pause', report });
-    // Also without open steps, so that the other calls of this turn are heard first.
-    do {
-      await Promise.all(this.#open.values());
-      if (this.#open.size === 0) this.#beginCleanUp();
-    } while (this.#open.size > 0);
-    tell({ is: 'steps-ended' });
-    return await new Promise(() => {});
-  }
-
-  /** Runs the newest function of `onPause` like a step that saves nothing. */
-  #beginCleanUp(): void {
-    const { attempt, client, tell } = this.#parts;
-    const [cleanUp, name] = [this.#cleanUps.pop(), 'onPause()'];
-    if (cleanUp === undefined) return;
-    const run = async (): Promise<unknown> => await enclosing.run({ runner: this, name }, cleanUp, pauseText(attempt));
-    void this.#track(
-      name,
-      run().catch((thrown: unknown) => tell({ is: 'pause', report: outcomeOfThrown(thrown, client.surroundings) })),
-    );
-  }
-}
-
-function pauseText({ phase }: Attempt): string {
-  if (phase.is !== 'pausing') return 'was stopped';
-  if (phase.report.is === 'wait') return `waits at step ${phase.report.wait.name}`;
-  if (phase.report.is === 'unavailable') return `given back without using the attempt: ${phase.report.error}`;
-  return 'error' in phase.report ? `failed: ${phase.report.error}` : 'waits, because its budget is used up';
-}
-
-/** An argument that is not valid would be the same in every attempt. */
-function fatalIfThrown<Value>(what: string, make: () => Value): Value {
-  try {
-    return make();
-  } catch (error) {
-    throw new FatalTaskError(`${what} can't be saved: ${reasonIn(error)}`, { cause: error });
-  }
-}
-
-/** A time that has passed, as from `date - Date.now()`, is 0. */
-function msOf(time: WaitTime): number {
-  const ms = typeof time === 'string' ? millisecondsIn(time) : time;
-  if (typeof ms === 'number' && ms <= maxDelayMs) return Math.max(0, Math.ceil(ms));
-  throw new RangeError(`its time is ${time}; give milliseconds or a text such as 90s or 3d, up to ${maxDelayMs / dayMs} days`);
 }

@@ -16,7 +16,7 @@ export const claimedAnswer = named(
     deadlineMs: ms.optional(),
     attemptTimeoutMs: ms.optional().describe('the time that is left for this attempt'),
     mustBegin: z.boolean(),
-    steps: count.optional().describe('the number of its saved steps; absent until an upgrade to state version 6 is finished'),
+    steps: count.optional().describe('the number of its saved or retried steps; absent until an upgrade to state version 6 is finished'),
     hasCheckpoint: z.boolean().optional(),
     createdIndex: count.optional().describe('the key of a step is taskId/createdIndex/rewinds/name'),
     rewinds: count.optional().describe('retries from a step; 0 if absent'),

@@ -16,8 +16,14 @@ export const stepsAnswer = named(
         fence: z.int().describe('of the attempt in which it began'),
         startedAt: date,
         endedAt: date,
+        seen: z.int().optional(),
+        note: text.optional(),
       }),
     ),
+    retries: z
+      .array(z.object({ name: text, attempts: z.int(), error: text }))
+      .optional()
+      .describe('the failed attempts of unsaved steps'),
     saved: z.unknown().optional().describe('its checkpoint'),
     wait: z
       .object({

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { namePattern, taskIdPattern } from '../../core/ids.ts';
 import { compact } from '../../core/object-of.ts';
+import { isStepName, stepNameRule } from '../../core/steps.ts';
 import { isReachableKey, maxKeyLength, maxLabelLength, maxTags } from '../../state/bounds.ts';
 import { isTag, protoRule, tagRule } from '../../state/input-rules.ts';
 import { maxBroadcastLength } from '../../wire/limits.ts';
@@ -67,6 +68,7 @@ const whole = (min: number, max: number) => z.number().int().min(min).max(max);
 
 /** The parts from which the requests of all nouns are made. */
 export const requestParts = {
+  stepName: z.string().refine(isStepName, `must be ${stepNameRule}`),
   name,
   taskName,
   tag,

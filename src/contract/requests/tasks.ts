@@ -99,7 +99,9 @@ const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error:
 export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);
 export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });
 
-export const retryBody = z.strictObject({ from: name.optional().describe('forgets this step and all later ones') }).optional();
+export const retryBody = z
+  .strictObject({ from: requestParts.stepName.optional().describe('forgets this step and all later ones') })
+  .optional();
 
 export const gateBody = z.strictObject({
   open: z.boolean().describe('false cancels the task'),

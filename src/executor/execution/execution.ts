@@ -26,7 +26,7 @@ export interface Execution extends UsageMeter {
   /** The folder whose files are attached at the end. */
   readonly filesFolder: string;
   /** The values of the steps that commands have execution, by name. Later turns reuse them. */
-  readonly stepValues: Map<string, unknown>;
+  readonly stepValues: Map<string, Promise<unknown>>;
 }
 
 /** Returns a handler that calls `work` with a new execution for each task, and logs the outcome. */
@@ -73,7 +73,7 @@ async function execute(
     paused,
     ended: anySignal(signal, paused),
     checkpoint,
-    stepValues: new Map<string, unknown>(),
+    stepValues: new Map<string, Promise<unknown>>(),
   };
   try {
     const value = await withAttachments(execution, (folder) =>

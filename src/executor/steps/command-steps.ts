@@ -1,16 +1,18 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../client/answers.ts';
-import { FatalTaskError, type TaskContext } from '../../client/index.ts';
+import { FatalTaskError, type StepRun, type TaskContext } from '../../client/index.ts';
+import { stepNotesOf } from '../../client/worker/handler-call.ts';
+import { withdrawalOf } from '../../core/steps.ts';
 import type { Checkpoint } from '../execution/checkpoint.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
-import { endSchema, type StepCall, type StepLink, type StepReply, stepRequestSchema } from './step-link.ts';
+import { endSchema, type StepCall, type StepEnd, type StepLink, type StepReply, stepRequestSchema } from './step-link.ts';
 
 export interface CommandStepsParts {
   readonly context: TaskContext;
   readonly checkpoint: Checkpoint;
-  /** The values of the attempt's steps by name, which the commands of its rounds share. */
-  readonly values: Map<string, unknown>;
+  /** The outcomes of the attempt's steps by name, which the commands of its rounds share. */
+  readonly values: Map<string, Promise<unknown>>;
   /** Saves the command's files, because a run that skips a saved step needs them. */
   readonly saveFiles: (() => Promise<void>) | undefined;
   readonly maySpawn: boolean;
@@ -21,41 +23,52 @@ export interface CommandStepsParts {
   readonly errorOf: (exit: number | string) => Error;
 }
 
+/** Saved with a step whose command has read its stdin to the end. */
+const drainedNote = 'read stdin';
+
 /** Turns the calls of `quorate step` by one command into those of its handler's context, which has all the rules. */
 export class CommandSteps {
   readonly #parts: CommandStepsParts;
   /** By the key of each running step: makes a call as if from within that step's function. */
   readonly #scopes = new Map<string, ReturnType<typeof AsyncLocalStorage.snapshot>>();
   /** A handler may use each name once, so the steps of earlier rounds are answered from here. */
-  readonly #earlier: ReadonlyMap<string, unknown>;
+  readonly #earlier: ReadonlyMap<string, Promise<unknown>>;
 
   constructor(parts: CommandStepsParts) {
     this.#parts = parts;
     this.#earlier = new Map(parts.values);
   }
 
-  /** Answers the request of one connection. Never settles if that ends the run. */
+  /** Answers the request of one connection. If that ends the run, the command is ended before it has an answer. */
   async serve(link: StepLink): Promise<void> {
     link.send(await this.#replyOn(link).catch((error: unknown) => ({ is: 'error', why: messageOf(error) })));
   }
 
   async #replyOn(link: StepLink): Promise<StepReply> {
     const { call, within = '' } = await link.read(stepRequestSchema);
-    if (call.is === 'spawn' && !this.#parts.maySpawn)
+    if ((call.is === 'spawn' || call.is === 'on-cancel') && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
     this.#parts.readUsage();
-    if ('name' in call && this.#earlier.has(call.name)) return { is: 'value', value: this.#earlier.get(call.name) };
     const scope = this.#scopes.get(within);
-    const value = await (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));
-    if ('name' in call) this.#parts.values.set(call.name, value);
-    return { is: 'value', value };
+    const begin = (): Promise<unknown> => (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));
+    if (!('name' in call)) return { is: 'value', value: await begin() };
+    const name = call.is === 'on-cancel' && call.task === null ? withdrawalOf(call.name) : call.name;
+    const outcome = this.#earlier.get(name) ?? begin();
+    this.#parts.values.set(name, outcome);
+    const [end] = await Promise.allSettled([outcome]);
+    const hasDrained = stepNotesOf(this.#parts.context).get(name) === drainedNote;
+    return end.status === 'fulfilled'
+      ? { is: 'value', value: end.value, hasDrained }
+      : { is: 'error', why: messageOf(end.reason), hasDrained };
   }
 
   async #call(call: StepCall, link: StepLink): Promise<unknown> {
     const { context, checkpoint, spend, saveFiles } = this.#parts;
     switch (call.is) {
       case 'run':
-        return context.step(call.name, ({ key }) => this.#run(call.name, key, link));
+        return context.step(call.name, (step) => this.#run(call.name, step, link), { attempts: call.attempts, backoff: call.backoff });
+      case 'on-cancel':
+        return context.onCancel(call.name, call.task);
       case 'sleep':
         return context.sleep(call.name, call.ms);
       case 'wait':
@@ -77,13 +90,14 @@ export class CommandSteps {
   }
 
   /** The function of a step. The caller runs the command, so that has the script's folder, variables and stdin. */
-  async #run(name: string, key: string, link: StepLink): Promise<unknown> {
+  async #run(name: string, { key, attempt }: StepRun, link: StepLink): Promise<unknown> {
     this.#scopes.set(key, AsyncLocalStorage.snapshot());
-    link.send({ is: 'run', key });
+    link.send({ is: 'run', key, attempt });
     // A caller that has gone was told to end, as by `timeout`, or by the end of its script.
-    const end = await link.read(endSchema).catch(() => ({ is: 'failed', exit: 'SIGTERM', isFatal: false }) as const);
+    const end = await link.read(endSchema).catch((): StepEnd => ({ is: 'failed', exit: 'SIGTERM', isFatal: false }));
     this.#scopes.delete(key);
     this.#parts.readUsage();
+    if (end.hasDrained === true) stepNotesOf(this.#parts.context).set(name, drainedNote);
     if (end.is === 'printed') {
       await this.#parts.saveFiles?.();
       return end.value;

@@ -4,7 +4,7 @@ import { boundedLines } from '../../client/bounded-lines.ts';
 
 // The messages between `quorate step` and its worker. A connection has one request, and each message is a line of JSON:
 //
-//     request → [run → printed | failed] → value | error | forbidden
+//     request → [run → printed | failed]… → value | error | forbidden
 //
 // A request that ends the run gets no answer. The worker ends its process instead.
 
@@ -15,7 +15,8 @@ const names = z.array(name).readonly();
 export const childSchema = z.looseObject({ type: z.string() });
 
 const callSchema = z.discriminatedUnion('is', [
-  z.object({ is: z.literal('run'), name }),
+  z.object({ is: z.literal('run'), name, attempts: z.number().optional(), backoff: z.number().optional() }),
+  z.object({ is: z.literal('on-cancel'), name, task: childSchema.nullable() }),
   z.object({ is: z.literal('sleep'), name, ms: z.number() }),
   z.object({ is: z.literal('wait'), name, signals: names, ms: z.number().optional() }),
   z.object({ is: z.literal('ask'), name, question: z.string() }),
@@ -30,17 +31,20 @@ export type StepCall = z.infer<typeof callSchema>;
 /** `within` is the key of the step whose command calls. */
 export const stepRequestSchema = z.object({ call: callSchema, within: z.string().optional() });
 
+/** Set if the step's command has read its stdin to the end. */
+const hasDrained = z.boolean().optional();
+
 /** The end of a step's command. `exit` is a code, or the name of a signal. */
 export const endSchema = z.discriminatedUnion('is', [
-  z.object({ is: z.literal('printed'), value: z.unknown() }),
-  z.object({ is: z.literal('failed'), exit: z.union([z.number(), z.string()]), isFatal: z.boolean() }),
+  z.object({ is: z.literal('printed'), value: z.unknown(), hasDrained }),
+  z.object({ is: z.literal('failed'), exit: z.union([z.number(), z.string()]), isFatal: z.boolean(), hasDrained }),
 ]);
 export type StepEnd = z.infer<typeof endSchema>;
 
 export const replySchema = z.discriminatedUnion('is', [
-  z.object({ is: z.literal('run'), key: z.string() }),
-  z.object({ is: z.literal('value'), value: z.unknown().optional() }),
-  z.object({ is: z.enum(['error', 'forbidden']), why: z.string() }),
+  z.object({ is: z.literal('run'), key: z.string(), attempt: z.number().optional() }),
+  z.object({ is: z.literal('value'), value: z.unknown().optional(), hasDrained }),
+  z.object({ is: z.enum(['error', 'forbidden']), why: z.string(), hasDrained }),
 ]);
 export type StepReply = z.infer<typeof replySchema>;
 

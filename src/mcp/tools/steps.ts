@@ -23,8 +23,18 @@ export const hasSavedWork = ({ steps = 0, hasCheckpoint = false }: HeldWork): bo
 export async function savedWorkOf(held: HeldWork, ask: Asker): Promise<{ readonly saved?: unknown; readonly steps?: readonly unknown[] }> {
   if (!hasSavedWork(held)) return {};
   const { saved, items } = await ask.get(stepsSchema, `${workPath(held.taskId)}/steps`, { fence: held.fence });
-  return { saved, steps: items };
+  const steps = [];
+  for (const step of items) steps.push(step.kind === 'join' ? { ...step, value: withPointers(step.value) } : step);
+  return { saved, steps };
 }
+
+const joinSchema = z.array(z.looseObject({ id: z.string(), omitted: z.boolean().optional() })).nullable();
+
+/** Tells the model how to read the results of a join beyond 4 Mi characters. */
+const withPointers = (join: unknown): unknown =>
+  joinSchema
+    .parse(join)
+    ?.map((child) => (child.omitted === true ? Object.assign(child, { read: `call work with work: ${child.id}` }) : child)) ?? null;
 
 /** Replaces the checkpoint if one is given, and returns the cluster's `next`. */
 export async function saveWork(

@@ -431,7 +431,11 @@ export function claimed(
   if (task.extras === undefined) return handed;
   const { correlation, traceparent, attemptTimeoutMs, logbook } = task.extras;
   if (logbook !== undefined)
-    Object.assign(handed, { steps: logbook.steps.length, hasCheckpoint: logbook.checkpoint !== undefined, rewinds: logbook.rewinds });
+    Object.assign(handed, {
+      steps: logbook.steps.length + logbook.retries.length,
+      hasCheckpoint: logbook.checkpoint !== undefined,
+      rewinds: logbook.rewinds,
+    });
   // Only an attempt that has begun in the log times out.
   if (attemptTimeoutMs !== undefined) Object.assign(handed, { mustBegin: true, attemptTimeoutMs: Math.max(0, timeoutTsOf(task) - ts) });
   return Object.assign(handed, { correlation, traceparent }, textsOf(task, tasks));

@@ -1,6 +1,8 @@
+import { owesCleanUp } from '../../tasks/clean-ups.ts';
 import { maxErasedAtOnce } from '../../tasks/history-table.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import { purge } from '../../tasks/transitions.ts';
+import { cleanUpPending } from '../cleaning-up.ts';
 import { command } from '../command.ts';
 import { list, taskName } from '../field.ts';
 import { done, refused } from '../machine.ts';
@@ -33,6 +35,8 @@ export const eraseTasks = command({
         : `task ${busy.id} is ${busy.state}; cancel it`;
       return refused('wrong_state', `nothing was erased: ${why}, or wait`, { task: busy.id, state: busy.state });
     }
+    const owing = known.find(owesCleanUp);
+    if (owing !== undefined) return cleanUpPending(owing);
     if (history.erasures.size + [...ids].filter((id) => !history.erasures.has(id)).length > limits.maxErasures)
       return refused(
         'overloaded',

@@ -1,8 +1,9 @@
 import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { dismiss } from '../../tasks/children.ts';
+import { owesCleanUp } from '../../tasks/clean-ups.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
-import { type Logbook, rewound, stepNamed } from '../../tasks/logbook.ts';
+import { amended, type Logbook, rewound, stepNamed, unansweredFailures } from '../../tasks/logbook.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { raceOf } from '../../tasks/races.ts';
 import { signatureWith } from '../../tasks/signature.ts';
@@ -11,8 +12,9 @@ import { isFailure, logbookOf } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { costOfRow, keepsWholeCost } from '../../tasks/usage.ts';
+import { cleanUpPending, undoneRefusal } from '../cleaning-up.ts';
 import { command } from '../command.ts';
-import { name, since, taskName } from '../field.ts';
+import { since, stepName, taskName } from '../field.ts';
 import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, unknownQueue, unknownTask, wrongState } from '../machine.ts';
 
 /**
@@ -22,7 +24,13 @@ import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, u
 export const retryTask = command({
   op: 'RetryTask',
   number: 9,
-  fields: { task: taskName, from: since(6, name()) },
+  fields: {
+    task: taskName,
+    from: {
+      ...since(6, stepName),
+      versionOf: (from: string | undefined) => (from === undefined ? 1 : Math.max(6, stepName.versionOf?.(from) ?? 1)),
+    },
+  },
   growth: 'work',
   subject: ({ task }) => ({ tasks: [task] }),
   cell: ({ task }) => ({ name: task }),
@@ -38,6 +46,8 @@ export const retryTask = command({
     const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
     if (from !== undefined && stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
+    const undone = undoneRefusal(task, from) ?? (owesCleanUp(task) ? cleanUpPending(task) : undefined);
+    if (undone !== undefined) return undone;
     const logbook = forgetForRetry(machine, task, from);
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
@@ -86,23 +96,23 @@ export const unknownStep = (id: TaskId, step: string): CommandOutcome =>
 /** Returns the logbook with which the task runs again, and dismisses the children of the steps that it forgets. */
 export function forgetForRetry(machine: Machine, task: StoredTask, from: string | undefined): Logbook | undefined {
   // A race gets new runners.
-  const logbook = task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from) : undefined;
+  const logbook =
+    task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from, machine.version) : undefined;
   dismiss(machine, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
   return logbook;
 }
 
-/** Without `from`, only a last step that has failed runs again, and with the same key. */
-function logbookForRetry(logbook: Logbook, from: string | undefined): Logbook {
+/** Without `from`, only failed steps run again, and with the same keys. Each step has all its attempts again. */
+function logbookForRetry(logbook: Logbook, from: string | undefined, version: number): Logbook {
   const { steps, rewinds } = logbook;
-  if (from !== undefined)
-    return {
-      ...rewound(
-        logbook,
-        steps.findIndex((step) => step.name === from),
-      ),
-      rewinds: rewinds + 1,
-    };
-  return steps.at(-1)?.error === undefined ? logbook : rewound(logbook, steps.length - 1);
+  if (from !== undefined) {
+    const count = steps.findIndex((step) => step.name === from);
+    return amended(rewound(logbook, count), { retries: [], rewinds: rewinds + 1 });
+  }
+  const failed = unansweredFailures(version < versionWith.parallelFailuresRetried ? steps.slice(-1) : steps);
+  // A later checkpoint may be the handler's answer to a failure.
+  const { checkpoint } = failed[0] === undefined ? logbook : rewound(logbook, steps.indexOf(failed[0]));
+  return amended(logbook, { steps: steps.filter((step) => !failed.includes(step)), retries: [], checkpoint });
 }
 
 /** Retries may fill the graph to this multiple of what submissions may. */

@@ -6,8 +6,9 @@ import { StoredTask } from '../../tasks/stored-task.ts';
 import { failedStates, isTerminal, logbookOf } from '../../tasks/task.ts';
 import { readmit } from '../admission.ts';
 import { maxAfter, maxAfterInCommand } from '../bounds.ts';
+import { undoneRefusal } from '../cleaning-up.ts';
 import { command } from '../command.ts';
-import { list, name, oneOf, since, taskName, whole } from '../field.ts';
+import { list, oneOf, since, stepName, taskName, whole } from '../field.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { type RowProgress, rowProgressField } from '../row-progress.ts';
 import { unknownBatch } from '../row-rules.ts';
@@ -35,7 +36,7 @@ export const reviveRows = command({
     /** One for each row. */
     progress: since(7, rowProgressField),
     /** The rows that have saved this step forget it, as with `RetryTask`. */
-    from: since(7, name()),
+    from: since(7, stepName),
   },
   growth: 'data',
   subject: ({ rows }) => ({ swarms: rows.map(({ swarm }) => swarm), tasks: rows.flatMap(({ options }) => options?.after ?? []) }),
@@ -55,6 +56,7 @@ export const reviveRows = command({
     if (!areCounted || rows.some(({ row, options }) => row > batch.submitted || options?.batch !== id))
       return refused('wrong_state', `these are no failed rows of batch ${id}`);
     const added =
+      rows.map(({ task, was }, at) => undoneRefusal({ id: task, state: was, extras: progress[at] }, from)).find(Boolean) ??
       obstacleOf(machine, progress, from) ??
       readmit(
         machine,

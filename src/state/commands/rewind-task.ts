@@ -4,7 +4,7 @@ import { isWaiting, logbookOf } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
-import { name, taskName } from '../field.ts';
+import { stepName, taskName } from '../field.ts';
 import { taskAccepted, unknownTask, wrongState } from '../machine.ts';
 import { forgetForRetry, unknownStep } from './retry-task.ts';
 
@@ -16,7 +16,7 @@ export const rewindTask = command({
   op: 'RewindTask',
   number: 112,
   since: 7,
-  fields: { task: taskName, from: name() },
+  fields: { task: taskName, from: stepName },
   growth: 'little',
   subject: ({ task }) => ({ tasks: [task] }),
   cell: ({ task }) => ({ name: task }),

@@ -4,16 +4,34 @@ import { emitStep } from '../../tasks/task-machine.ts';
 import { logbookOf } from '../../tasks/task.ts';
 import { maxErrorLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { name, optional, text, whole } from '../field.ts';
+import { optional, since, stepName, text, whole } from '../field.ts';
 import { isRefusal } from '../holding.ts';
-import { afterProgress, lackInLogbook, saving, savingAccepted, savingFacts, stepConflict, writableTask, writeLogbook } from '../saving.ts';
+import {
+  afterProgress,
+  lackInLogbook,
+  saving,
+  savingAccepted,
+  savingFacts,
+  seenField,
+  stepConflict,
+  writableTask,
+  writeLogbook,
+} from '../saving.ts';
 
 /** Appends a step. A repeat is accepted. So is the step of a task that is being cancelled: its effect has happened. */
 export const saveStep = command({
   op: 'SaveStep',
   number: 88,
   /** `value` is JSON text, and `ms` the time that the step took. */
-  fields: { ...saving, name: name(), value: text(1, stepLimits.valueLength), error: optional(text(0, maxErrorLength)), ms: whole(0) },
+  fields: {
+    ...saving,
+    name: stepName,
+    value: text(1, stepLimits.valueLength),
+    error: optional(text(0, maxErrorLength)),
+    ms: whole(0),
+    seen: seenField,
+    note: since(7, text(1, stepLimits.noteLength)),
+  },
   ...savingFacts,
   batch: { target: ({ task }) => task },
   check: 'none',
@@ -21,7 +39,7 @@ export const saveStep = command({
   apply(machine, given) {
     const task = writableTask(machine, given);
     if (isRefusal(task)) return task;
-    const { value, error, fence, usage } = given;
+    const { value, error, fence, usage, seen, note } = given;
     const logbook = logbookOf(task);
     const known = stepNamed(logbook, given.name);
     if (known !== undefined)
@@ -29,8 +47,8 @@ export const saveStep = command({
         ? savingAccepted(machine, task, usage)
         : stepConflict(known);
     const startedTs = Math.max(machine.ts - given.ms, task.assignedTs ?? 0);
-    const step: SavedStep = { name: given.name, kind: 'run', value, error, fence, startedTs, endedTs: machine.ts };
-    const next = amended(logbook, { steps: [...logbook.steps, step] });
+    const step: SavedStep = { name: given.name, kind: 'run', value, error, fence, startedTs, endedTs: machine.ts, seen, note };
+    const next = amended(logbook, { steps: [...logbook.steps, step], retries: logbook.retries.filter(({ name }) => name !== step.name) });
     const lack = lackInLogbook(machine, task, next, `step ${step.name}`);
     if (lack !== undefined) return lack;
     writeLogbook(machine, task, afterProgress(task, next));

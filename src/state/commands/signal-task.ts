@@ -3,7 +3,7 @@ import { afterWait, amended } from '../../tasks/logbook.ts';
 import { isTerminal, logbookOf } from '../../tasks/task.ts';
 import { wakeIfDue } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
-import { name, taskName, text } from '../field.ts';
+import { stepName, taskName, text } from '../field.ts';
 import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 import { lackInLogbook } from '../saving.ts';
 
@@ -13,7 +13,7 @@ export const signalTask = command({
   number: 92,
   since: 6,
   /** `value` is JSON text. */
-  fields: { task: taskName, name: name(), value: text(1, stepLimits.signalLength) },
+  fields: { task: taskName, name: stepName, value: text(1, stepLimits.signalLength) },
   growth: 'work',
   subject: ({ task }) => ({ tasks: [task] }),
   cell: ({ task }) => ({ name: task }),

@@ -6,45 +6,72 @@ import { emitStep } from '../../tasks/task-machine.ts';
 import { logbookOf, type ParentLink } from '../../tasks/task.ts';
 import { admit } from '../admission.ts';
 import { command } from '../command.ts';
-import { flag, list, name } from '../field.ts';
-import { isRefusal } from '../holding.ts';
+import { flag, list, stepName } from '../field.ts';
+import { type Holding, isRefusal } from '../holding.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { type CommandOutcome, type Machine, refused, wrongState } from '../machine.ts';
-import { afterProgress, lackInLogbook, saving, savingAccepted, savingFacts, stepConflict, writableTask, writeLogbook } from '../saving.ts';
+import {
+  afterProgress,
+  lackInLogbook,
+  saving,
+  savingAccepted,
+  savingFacts,
+  seenField,
+  stepConflict,
+  writableTask,
+  writeLogbook,
+} from '../saving.ts';
+import type { Subject } from '../subject.ts';
 import { type Submission, taskFields } from '../work-fields.ts';
 import { excessOfTied, stepsOfTied, subjectOfTied } from '../tied-tasks.ts';
 
-/** Adds children and saves their ids as a step, or does nothing. `detached` ones outlive their parent. */
-export const spawnTasks = command({
-  op: 'SpawnTasks',
-  number: 90,
-  fields: { ...saving, name: name(), detached: flag, tasks: list(stepLimits.childrenAtOnce, taskFields) },
+type Spawn = Holding & { readonly tasks: readonly Submission[] };
+
+/** The facts of the commands with which a holder submits tasks. */
+export const spawningFacts = {
   ...savingFacts,
   growth: 'data',
   // A child without a swarm gets that of its parent.
-  subject: (spawn) => ({
+  subject: (spawn: Spawn): Subject => ({
     ...subjectOfTied(spawn),
     swarms: spawn.tasks.flatMap(({ swarm }) => swarm ?? []),
     held: [spawn],
     scope: 'submit',
   }),
-  cell: ({ task, tasks }) => ({ tasks: [task, ...tasks.map((child) => child.task)] }),
+  cell: ({ task, tasks }: Spawn) => ({ tasks: [task, ...tasks.map((child) => child.task)] }),
   steps: stepsOfTied,
-  check: ({ tasks }) =>
+  check: ({ tasks }: Spawn) =>
     flawOfTasks(tasks) ?? (tasks.some(({ options }) => options?.batch !== undefined) ? 'a child is in no batch' : undefined),
-  submissions: ({ tasks }) => tasks,
-  audited: ({ task, tasks }) => ({ task, taskIds: tasks.map((child) => child.task) }),
+  submissions: ({ tasks }: Spawn) => tasks,
+  audited: ({ task, tasks }: Spawn) => ({ task, taskIds: tasks.map((child) => child.task) }),
+} as const;
+
+/** Adds children and saves their ids as a step, or does nothing. `detached` ones outlive their parent. */
+export const spawnTasks = command({
+  op: 'SpawnTasks',
+  number: 90,
+  fields: { ...saving, name: stepName, detached: flag, tasks: list(stepLimits.childrenAtOnce, taskFields), seen: seenField },
+  ...spawningFacts,
   apply(machine, given) {
     const parent = writableTask(machine, given);
     if (isRefusal(parent)) return parent;
-    const { name: spawn, fence, usage, tasks } = given;
+    const { name: spawn, fence, usage, tasks, seen } = given;
     const logbook = logbookOf(parent);
     const value = JSON.stringify(tasks.map(({ task }) => task));
     const known = stepNamed(logbook, spawn);
     if (known !== undefined)
       return known.kind === 'spawn' && known.value === value ? savingAccepted(machine, parent, usage) : stepConflict(known);
     if (parent.state === 'cancelling') return wrongState(parent);
-    const step: SavedStep = { name: spawn, kind: 'spawn', value, error: undefined, fence, startedTs: machine.ts, endedTs: machine.ts };
+    const step: SavedStep = {
+      name: spawn,
+      kind: 'spawn',
+      value,
+      error: undefined,
+      fence,
+      startedTs: machine.ts,
+      endedTs: machine.ts,
+      seen,
+    };
     const children = [...logbook.children, ...tasks.map(({ task: id }) => ({ id, spawn }))];
     const next = amended(logbook, { steps: [...logbook.steps, step], children });
     const link = { ...linkTo(machine, parent), ...(given.detached && { level: 0, batch: undefined }) };
@@ -65,7 +92,8 @@ export const spawnTasks = command({
   },
 });
 
-function inheriting({ swarm, extras = {} }: StoredTask, child: Submission): Submission {
+/** The child with the swarm, correlation and trace of its parent, unless it has its own. */
+export function inheriting({ swarm, extras = {} }: StoredTask, child: Submission): Submission {
   const { correlation = extras.correlation, traceparent = extras.traceparent, baggage = extras.baggage } = child.options ?? {};
   return { ...child, swarm: child.swarm ?? swarm, options: { ...child.options, correlation, traceparent, baggage } };
 }

@@ -1,6 +1,7 @@
 import { assert } from '../../core/assert.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { dueForRemoval, nextForgotten } from '../../tasks/retention.ts';
+import { submitCleanUps } from '../cleaning-up.ts';
 import { done, type Machine } from '../machine.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { timeoutTsOf } from '../../tasks/task.ts';
@@ -38,6 +39,7 @@ export const tick = command({
     }
     passOnEnds(machine, limits.maxMovesPerTick);
     beginRaces(machine);
+    submitCleanUps(machine);
     if (machine.version >= versionWith.backlogForTicks) purgeExcess(machine, limits.maxMovesPerTick);
     let dropped = 0;
     for (const task of dueForRemoval(machine, ts)) {

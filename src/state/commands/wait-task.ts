@@ -7,7 +7,7 @@ import { become, endCancelling, wakeIfDue } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxDelayMs } from '../bounds.ts';
 import { command } from '../command.ts';
-import { name, oneOf, optional, whole } from '../field.ts';
+import { oneOf, optional, stepName, whole } from '../field.ts';
 import { isRefusal } from '../holding.ts';
 import { arrayOf } from '../json-field.ts';
 import { refused, taskAccepted } from '../machine.ts';
@@ -22,9 +22,12 @@ export const waitTask = command({
   number: 91,
   fields: {
     ...saving,
-    name: name(),
+    name: stepName,
     kind: oneOf(['sleep', 'signal', 'join', 'race']),
-    names: arrayOf(0, stepLimits.awaitedNames, name()),
+    names: {
+      ...arrayOf(0, stepLimits.awaitedNames, stepName),
+      versionOf: (names: readonly string[]) => Math.max(1, ...names.map((name) => stepName.versionOf?.(name) ?? 1)),
+    },
     ms: optional(whole(0, maxDelayMs)),
   },
   ...savingFacts,
@@ -64,5 +67,5 @@ export const waitTask = command({
 /** True for the repeat of a command whose answer was lost. */
 function hasBegunWait(logbook: Logbook, { name: step, fence }: Pick<OpenWait, 'name' | 'fence'>): boolean {
   const begun = stepNamed(logbook, step) ?? logbook.wait;
-  return begun?.name === step && begun.fence === fence && begun.kind !== 'run' && begun.kind !== 'spawn';
+  return begun?.name === step && begun.fence === fence && begun.kind !== 'run' && begun.kind !== 'spawn' && begun.kind !== 'cleanup';
 }

@@ -1,16 +1,29 @@
 import { taskId } from '../../core/ids.ts';
 import { stepKinds } from '../../core/steps.ts';
 import { amended, emptyLogbook, type Logbook } from '../../tasks/logbook.ts';
-import { asNumber, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import { readSubmissionText } from '../work-fields.ts';
+import { asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 /** One record for each entry, so that chunks stay small. In a snapshot they stand before the record of their task. */
-export function* logbookRecords({ steps, inbox, children, ends, wait, checkpoint, rewinds }: Logbook): Generator<SnapshotRecord> {
+export function* logbookRecords({
+  steps,
+  inbox,
+  children,
+  ends,
+  retries,
+  cleanUps,
+  wait,
+  checkpoint,
+  rewinds,
+}: Logbook): Generator<SnapshotRecord> {
   yield ['logbook', 'rewinds', rewinds];
-  for (const { name, kind, value, error, fence, startedTs, endedTs } of steps)
-    yield ['logbook', 'step', name, kind, value, error ?? null, fence, startedTs, endedTs];
+  for (const { name, kind, value, error, fence, startedTs, endedTs, seen, note } of steps)
+    yield ['logbook', 'step', name, kind, value, error ?? null, fence, startedTs, endedTs, ...trimmed([seen ?? null, note ?? null])];
   for (const { name, value, ts } of inbox) yield ['logbook', 'signal', name, value, ts];
   for (const { id, spawn } of children) yield ['logbook', 'child', id, spawn];
   for (const { id, state, result, error } of ends) yield ['logbook', 'end', id, state, result ?? null, error ?? null];
+  for (const { name, attempts, error } of retries) yield ['logbook', 'retry', name, attempts, error];
+  for (const { step, submission, isSubmitted } of cleanUps) yield ['logbook', 'cleanup', step, submission, isSubmitted];
   if (wait !== undefined) yield ['logbook', 'wait', wait.name, wait.kind, wait.names, wait.fence, wait.startedTs, wait.untilTs ?? null];
   if (checkpoint !== undefined)
     yield ['logbook', 'checkpoint', checkpoint.value, checkpoint.fence, checkpoint.seq, checkpoint.steps, checkpoint.stay];
@@ -44,6 +57,8 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
     fence: fields.number(),
     startedTs: fields.number(),
     endedTs: fields.number(),
+    seen: fields.maybe(asNumber),
+    note: fields.maybe(asText),
   }));
   const inbox = all('signal', (fields) => ({ name: fields.text(), value: fields.text(), ts: fields.number() }));
   const children = all('child', (fields) => ({ id: taskId(fields.text()), spawn: fields.text() }));
@@ -53,5 +68,9 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
     result: fields.maybe(asText),
     error: fields.maybe(asText),
   }));
-  return amended(emptyLogbook, { steps, inbox, children, ends, wait, checkpoint, rewinds });
+  const retries = all('retry', (fields) => ({ name: fields.text(), attempts: fields.number(), error: fields.text() }));
+  const cleanUps = all('cleanup', (fields) => ({ step: fields.text(), submission: fields.text(), isSubmitted: fields.boolean() }));
+  // A malformed one must fail here, and not in the `Tick` that submits it.
+  for (const { submission } of cleanUps) readSubmissionText(submission);
+  return amended(emptyLogbook, { steps, inbox, children, ends, retries, cleanUps, wait, checkpoint, rewinds });
 }

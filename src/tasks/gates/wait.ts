@@ -1,6 +1,6 @@
 import { defined } from '../../core/assert.ts';
 import { taskArgument } from '../../core/ids.ts';
-import { withoutBuiltIn } from '../../core/steps.ts';
+import { stepArgument, withoutBuiltIn } from '../../core/steps.ts';
 import { maxTakerLookups } from '../limits.ts';
 import { joinedChildren, type OpenWait } from '../logbook.ts';
 import { isWaiting, logbookOf, type Task } from '../task.ts';
@@ -24,7 +24,7 @@ function awaitedSignal(task: Task, { names }: OpenWait): GateReason {
   const unread = [...new Set(logbookOf(task).inbox.map(({ name }) => name))];
   return {
     detail: `the signal ${names.join(' or ')}${unread.length === 0 ? '' : ` (unread: ${firstOf(unread, String)})`}`,
-    next: `quorate task signal ${taskArgument(task.id)} ${names[0]}`,
+    next: `quorate task signal ${taskArgument(task.id)} ${stepArgument(names[0] ?? '')}`,
   };
 }
 

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { defineTask } from '../../../src/client/task-definition.ts';
 import { FatalTaskError, type TaskContext } from '../../../src/client/worker/handler.ts';
+import type { StepRun } from '../../../src/client/worker/step-context.ts';
 import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { logbookOf } from '../../../src/tasks/task.ts';
@@ -78,7 +79,7 @@ describe('client: the steps of a handler', () => {
     expect(task()?.error).to.contain('step late is inside step onPause()');
   });
 
-  it('end the attempt at an error that no handler can catch, and run again with the same key', async () => {
+  it('fail the attempt at an error, whatever the handler catches, and run again with the same key', async () => {
     await run((ctx) =>
       ctx.step('a', ({ key }) => (ran.push(key) === 1 ? Promise.reject(new Error('busy')) : 'done')).catch(() => 'caught'),
     );
@@ -153,6 +154,165 @@ describe('client: the steps of a handler', () => {
     expect(task()?.error).to.equal('step help got no answer: its question is dead; to ask again, retry the task with --from help');
   });
 
+  const decline = (name: string) => (): never => {
+    ran.push(name);
+    throw new FatalTaskError(name);
+  };
+  const busy = (): Promise<never> => Promise.reject(new Error('busy'));
+
+  async function retry(from?: string) {
+    await cluster.outcome(client.tasks.retry('p', { from }));
+    await pass(2);
+  }
+
+  it('unwind after an error once the open steps are saved, and save nothing on the way', async () => {
+    await run(
+      async (ctx) => {
+        try {
+          await Promise.all([ctx.step('a', busy), ctx.step('b', () => delay(500)), ctx.sleep('nap', 1)]);
+        } catch (error) {
+          const late = await Promise.allSettled([ctx.step('c', () => ran.push('c')), ctx.save('skipped'), ctx.sleep('d', 1)]);
+          await delay(500);
+          ran.push(String(error), ctx.signal.aborted, names(), task()?.state, late.map(({ status }) => status).join());
+        }
+      },
+      { maxAttempts: 1 },
+    );
+
+    expect(ran).to.deep.equal(['Error: busy', true, ['b'], 'running', 'rejected,rejected,rejected']);
+    expect([task()?.error, task()?.extras?.logbook?.checkpoint]).to.deep.equal(['busy', undefined]);
+  });
+
+  const unwinding: Record<string, (ctx: TaskContext, note: () => void) => Promise<unknown>> = {
+    'at the budget': (ctx, note) => ctx.step('a', ({ spend }) => spend({ usd: 1 })).then(() => ctx.step('b', busy).finally(note)),
+    'if they lose a race, and outlast their task': (ctx, note) =>
+      Promise.race([ctx.step('a', () => 1), ctx.step('b', () => delay(500)).finally(note)]),
+    'if an open step awaits the failed one': (ctx, note) => {
+      const first = ctx.step('a', busy);
+      return ctx.step('b', () => first).finally(note);
+    },
+  };
+  for (const [when, handler] of Object.entries(unwinding))
+    it(`settle ${when}`, async () => {
+      await run((ctx) => handler(ctx, () => ran.push('finally')), { budget: { usd: 1 }, maxAttempts: 1 });
+      await pass(1);
+
+      expect(ran).to.deep.equal(['finally']);
+    });
+
+  const stubborn: Record<string, (ctx: TaskContext) => Promise<unknown>> = {
+    'ignores the rejection': (ctx) => new Promise((resolve) => void ctx.step('a', busy).then(resolve, () => {})),
+    'gives up on a step that hangs': (ctx) => Promise.race([ctx.step('a', () => new Promise(() => {})), busy()]),
+    'catches in an endless loop @slow': async (ctx) => {
+      for (;;) await ctx.step('a', busy).catch(() => {});
+    },
+  };
+  for (const [what, handler] of Object.entries(stubborn))
+    it(`fail the attempt of a handler that ${what}`, async () => {
+      await run(handler, { maxAttempts: 1 });
+      await pass(6);
+
+      expect([task()?.state, task()?.error]).to.deep.equal(['dead', 'busy']);
+    });
+
+  it('have attempts with pauses and a timeout, whose last error the handler catches in each run', async () => {
+    const startsMs: number[] = [];
+    const pay = ({ attempt, signal }: StepRun) => {
+      startsMs.push(cluster.now());
+      if (attempt > 1) throw Object.assign(new Error(`attempt ${attempt}`), { status: 503, request: { token: 'secret' } });
+      return new Promise(() => signal.addEventListener('abort', () => ran.push(String(signal.reason))));
+    };
+
+    await run(
+      async (ctx) => {
+        await ctx
+          .step('pay', pay, { attempts: 3, backoff: '200ms', timeout: 600 })
+          .catch((error: Error) => ran.push(error.message + JSON.stringify(error)));
+        await ctx.sleep('nap', 0);
+      },
+      { maxAttempts: 1 },
+    );
+
+    const caught = 'attempt 3{"name":"Error","status":503}';
+    expect(ran).to.deep.equal(['TimeoutError: step pay timed out after 600 ms', caught, caught]);
+    expect(startsMs.map((ms) => Math.floor(ms / 100))).to.deep.equal([0, 8, 12]);
+  });
+
+  it('begin no further attempt beyond the budget, and go on with the next one', async () => {
+    await run((ctx) => ctx.step('a', ({ attempt, spend }) => (spend({ usd: 1 }), ran.push(attempt), busy()), { attempts: 3, backoff: 1 }), {
+      budget: { usd: 2 },
+    });
+    ran.push(task()?.state);
+
+    await cluster.outcome(client.tasks.setBudget('p', { usd: 9 }));
+    await pass(1);
+    await retry();
+
+    expect(ran).to.deep.equal([1, 2, 'blocked', 3, 1, 2, 3]);
+  });
+
+  it('are saved beside a fatal error, and a retry runs all failed ones again', async () => {
+    await run(({ step }) =>
+      Promise.all([
+        step('a', decline('a')),
+        step('b', () => delay(50).then(decline('b'))),
+        step('c', () => delay(6000).then(() => ran.push('c'))),
+      ]),
+    );
+    await pass(2);
+
+    await retry();
+
+    expect(ran.join('')).to.equal('abcab');
+  });
+
+  it('run again after a retry if they failed beside a wait, or ahead of others in a line', async () => {
+    await run(({ step, sleep }) => {
+      const first = step('a', decline('a'));
+      return Promise.all([first, first.catch(() => step('b', () => ran.push('b'))), sleep('nap', '1d')]);
+    });
+
+    await retry();
+
+    expect([task()?.state, ran.join('')]).to.deep.equal(['dead', 'aa']);
+  });
+
+  it('keep a failure that the handler has answered with a step', async () => {
+    await run(({ step }) => step('pay', decline('pay')).catch(() => step('unbook', decline('unbook'))));
+
+    await retry();
+
+    expect(ran).to.deep.equal(['pay', 'unbook', 'unbook']);
+  });
+
+  it('may have any line as their name, and still have a key that fits a header', async () => {
+    await run(async (ctx) => [await ctx.step('Send → Zoë', ({ key }) => key.split('/')[3]), await ctx.waitFor('Say "yes"')]);
+    await cluster.outcome(client.tasks.signal('p', 'Say "yes"'));
+    await pass(1);
+
+    expect(JSON.parse(task()?.result ?? '')).to.deep.equal(['Send%20%E2%86%92%20Zo%C3%AB', { name: 'Say "yes"', value: null }]);
+  });
+
+  it('save a clean-up task also if the cancel came during the step before', async () => {
+    await run(async (ctx) => {
+      const booking = await ctx.step('book', () => (cluster.apply({ op: 'CancelTask', task: taskId('p') }), 'B7'));
+      await ctx.onCancel('unbook', { id: 'undo', type: 'echo', payload: booking });
+      try {
+        await ctx.sleep('nap', '1d');
+      } finally {
+        await ctx.onCancel('unbook', null);
+      }
+    });
+
+    expect([task()?.state, task('undo')?.result]).to.deep.equal(['cancelled', '"B7"']);
+  });
+
+  it('go on after a saved failure at state version 6', async () => {
+    await run(({ step }) => step('a', decline('a')).catch(() => step('b', () => 1)), {}, 6);
+
+    expect(task()?.result).to.equal('1');
+  });
+
   it('do not run during an upgrade', async () => {
     await run((ctx) => ctx.step('a', () => ran.push('a')), { maxAttempts: 1 }, 5);
 
@@ -162,14 +322,19 @@ describe('client: the steps of a handler', () => {
 
   const misuses: Record<string, (ctx: TaskContext) => Promise<unknown>> = {
     'step a occurs twice': (ctx) => ctx.step('a', () => 1).then(() => ctx.step('a', () => 1)),
-    'the name of a step must match': (ctx) => ctx.step('a b', () => 1),
+    'the name of a step must be one line': (ctx) => ctx.step('a\nb', () => 1),
+    'its attempts are 0': (ctx) => ctx.step('a', () => 1, { attempts: 0 }),
+    'retries is not among its options': (ctx) => ctx.step('a', () => 1, JSON.parse('{"retries":3}')),
+    'its backoff needs attempts': (ctx) => ctx.step('a', () => 1, { backoff: 1 }),
+    'there is no clean-up task a': (ctx) => ctx.onCancel('a', null),
+    'there is no queue gone': (ctx) => ctx.onCancel('a', { type: 't', queue: 'gone' }),
     'the waits a and b are open at once': (ctx) => Promise.race([ctx.sleep('a', 1), ctx.waitFor('b')]),
     'step b is inside step a': (ctx) => ctx.step('a', () => delay(1).then(() => ctx.sleep('b', 1))),
     "step a can't be saved: the value is 293 KiB": (ctx) => ctx.step('a', () => 'x'.repeat(300_000)),
     'its time is soon': (ctx) => ctx.sleep('a', 'soon'),
     'its time is 366d': (ctx) => ctx.sleep('a', '366d'),
     'no spawn has that name': (ctx) => ctx.join('a', 'kids'),
-    'expected a name': (ctx) => ctx.waitFor('a', 'b c'),
+    'expected a name': (ctx) => ctx.waitFor('a', ''),
     'there is no queue none': (ctx) => ctx.spawn('a', [{ type: 't', queue: 'none' }]),
     'saved as a sleep, and is now a run': (ctx) => (names().length === 0 ? ctx.sleep('a', 0) : ctx.step('a', () => 1)),
   };

@@ -119,6 +119,9 @@ function addSteps(log: Writer): void {
   const held = { ...assign(log, 'stepper', generation, ['parent'])('parent'), usage: { usd: 1 } };
   log.add(
     { op: 'SaveStep', ...held, name: 'charge', value: '{"id":1}', error: undefined, ms: 0 },
+    { op: 'SaveStep', ...held, name: 'Count lines', value: '1', error: undefined, ms: 0, seen: 0, note: 'stdin' },
+    { op: 'FailStep', ...held, name: 'pay', attempt: 1, error: 'busy' },
+    { op: 'SaveCleanUp', ...held, name: 'refund', tasks: [work('refund-1')] },
     { op: 'SaveCheckpoint', ...held, value: '["hello"]', seq: 1, stay: true },
     { op: 'SpawnTasks', ...held, name: 'mails', detached: false, tasks: [work('child-1'), work('child-2')] },
     { op: 'WaitTask', ...held, name: 'sent', kind: 'join', names: ['mails'], ms: dayMs },

@@ -43,6 +43,14 @@ class Story {
     return { op: 'SpawnTasks', ...this.held(), name, detached: false, tasks: ids.map((task) => submission({ task, options })) };
   }
 
+  fail(attempt: number): Command {
+    return { op: 'FailStep', ...this.held(), name: 'a', attempt, error: 'busy' };
+  }
+
+  die(): this {
+    return this.do({ op: 'FailTask', ...this.held(), error: 'broken', retryable: false });
+  }
+
   complete(task: TaskId): this {
     return this.take(task).do({ op: 'CompleteTask', ...this.held(task), result: '1' });
   }
@@ -54,6 +62,7 @@ class Story {
 
 const t3 = taskId('third');
 const signal = (name: string): Command => ({ op: 'SignalTask', task: t1, name, value: '1' });
+const retry = (from?: string): Command => ({ op: 'RetryTask', task: t1, from });
 const failure = { code: 'step_conflict', detail: '' } as const;
 
 const stories: Readonly<Record<string, readonly [good: (story: Story) => unknown, bad: (story: Story) => unknown]>> = {
@@ -90,6 +99,24 @@ const stories: Readonly<Record<string, readonly [good: (story: Story) => unknown
   'races-end-rightly': [
     (s) => s.do(submission({ task: t2, options: { race: ['a', 'b'] } })).do({ op: 'Tick' }),
     (s) => s.do(submission({ task: t3 }), submission({ task: t3, options: { race: ['a', 'b'] } })).take(t3),
+  ],
+  'keys-follow-rewinds': [
+    (s) => s.do(s.save('a')).die().do(retry('a')).take(t1),
+    (s) =>
+      s
+        .do({ ...s.save('a'), error: 'declined' })
+        .die()
+        .do(retry(), retry('a'))
+        .take(t1),
+  ],
+  'step-attempts-are-kept': [(s) => s.do(s.fail(2)).do(s.fail(1)), (s) => s.do(s.fail(2), s.fail(3))],
+  'clean-ups-run-once': [
+    (s) =>
+      s
+        .do({ op: 'SaveCleanUp', ...s.held(), name: 'undo', tasks: [submission({ task: t2 })] })
+        .do({ op: 'CancelTask', task: t1 })
+        .die(),
+    (s) => s.do({ op: 'AuditState' }, { op: 'Tick' }),
   ],
   'within-task-budget': [
     (s) => s.do({ ...s.save('a'), usage: { usd: 1 } }),

@@ -95,7 +95,7 @@ describe('quorate/testing from an exported task', () => {
     [linesOf({ ...plain, after: ['cart'] }), 'lacks predecessors'],
     [linesOf({ ...plain, steps: undefined, requires: ['quorate.steps'] }), 'lacks the steps'],
     [linesOf({ ...plain, steps: [{ name: 'a', kind: 'join', value: 1 }] }), 'has no ends of its children'],
-    [linesOf({ ...plain, steps: [{ name: 'no name', kind: 'run', value: 1 }] }), 'has what a cluster refuses'],
+    [linesOf({ ...plain, steps: [{ name: '', kind: 'run', value: 1 }] }), 'has what a cluster refuses'],
   ])
     it(`refuses a file that ${words}`, async () => {
       const from = content === undefined ? join(folder, 'absent.json') : fileWith(content);

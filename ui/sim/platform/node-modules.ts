@@ -108,3 +108,6 @@ export const text = absent('text');
 export const timingSafeEqual = absent('timingSafeEqual');
 export const TLSSocket = absent('TLSSocket');
 export const WebSocket = absent('WebSocket');
+
+/** Only `ws` would use it, and a browser doesn't load that. */
+export const createRequire = (): undefined => undefined;
