@@ -41,7 +41,9 @@ function delimiterNamed(text: string): string {
 
 export const withInputFlags = (command: Command): Command =>
   command
-    .addOption(new Option('--format <format>', 'of the file (default: by its name and content)').choices(['csv', 'text', 'json']))
+    .addOption(
+      new Option('--format <format>', 'of the file (default: by its name and content)').choices(['csv', 'text', 'markdown', 'json']),
+    )
     .option('--delimiter <character>', 'between the cells of a table, or tab (default: detected)', delimiterNamed)
     .option('--header-line <n>', "the line with the names of a table's columns (default: detected)", wholeNumber(1, 1000))
     .option('--batch-budget <amounts>', 'limit for all rows together, such as usd=20; --budget is for each row', amounts(Number));

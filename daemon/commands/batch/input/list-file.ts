@@ -13,7 +13,7 @@ import { guessRemark, notUtf8, pathIn, tooLarge, unknownEncoding } from '../../.
 const maxBytes = 4 * 2 ** 30;
 const pieceBytes = 2 ** 16;
 /** Characters from which the form of a list is told. Some rows of the largest size fit. */
-const headLength = 2 ** 20;
+export const headLength = 2 ** 20;
 
 /** A list as text, which can be read several times in constant memory. */
 export interface ListFile {

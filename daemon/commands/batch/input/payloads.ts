@@ -7,10 +7,11 @@ import type { Item } from '../../../cli/json-items.ts';
 import { linesIn, maxValueBytes } from '../../../cli/user-file.ts';
 import { jsonRows } from './json-rows.ts';
 import type { ListFile } from './list-file.ts';
+import { isMarkdownList, openItemsOf } from './markdown-rows.ts';
 import { isFilled, type LayoutFlags, layoutOf, looksLikeNames, namedDelimiter, readingsOf } from './table-layout.ts';
 import { columnsOf, tableRows } from './table-rows.ts';
 
-type ListFormat = 'csv' | 'text' | 'json';
+type ListFormat = 'csv' | 'text' | 'markdown' | 'json';
 
 export interface InputFlags extends LayoutFlags {
   readonly format?: ListFormat | undefined;
@@ -18,7 +19,7 @@ export interface InputFlags extends LayoutFlags {
 
 interface Rows {
   readonly columns?: readonly string[];
-  readonly read: () => AsyncIterable<Omit<Item, 'place'>>;
+  readonly read: () => AsyncIterable<Omit<Item, 'place'>> | Iterable<Omit<Item, 'place'>>;
 }
 
 /** Checks the whole list, so that a bad one submits nothing. @throws CliError that names the first flaw. */
@@ -60,6 +61,10 @@ function rowsIn(file: ListFile, flags: InputFlags, note: (text: string) => void)
   const named = flags.format ?? ((flags.delimiter ?? flags.headerLine) === undefined ? formatByName(file) : 'csv');
   const format = named ?? formatByContent(file);
   if (format === 'text') return { read: () => textRows(file) };
+  if (format === 'markdown') {
+    const rows = openItemsOf(file, note).map(({ line, text }) => ({ line, value: text }));
+    return { read: () => rows };
+  }
   if (format === 'json') return { read: () => jsonRows(file) };
   const layout = layoutOf(file, flags);
   const { header, title } = layout;
@@ -70,7 +75,7 @@ function rowsIn(file: ListFile, flags: InputFlags, note: (text: string) => void)
   return { columns, read: () => tableRows(file, layout) };
 }
 
-async function* textRows({ name, texts }: ListFile): ReturnType<Rows['read']> {
+async function* textRows({ name, texts }: ListFile): AsyncGenerator<Omit<Item, 'place'>> {
   let line = 0;
   for await (const text of linesIn(texts(), name, maxValueBytes)) {
     line++;
@@ -89,14 +94,17 @@ function formatByName({ name }: ListFile): ListFormat | undefined {
 
 /** Spreadsheets save tables with tabs as `.txt`. Any other file of that name is text, whatever its lines have. */
 function formatByContent(file: ListFile): ListFormat {
-  const isNamedText = /\.(txt|md)$/i.test(file.name);
+  const isNamedText = /\.(txt|md|markdown)$/i.test(file.name);
   if (namedDelimiter(file) !== undefined) return 'csv';
   if (!isNamedText && /^\s*(\{\s*["}]|\[\s*([{["]|-?[\d.]+\s*,|\]\s*$))/.test(file.head)) return 'json';
   const reading = readingsOf(file).find(({ delimiter }) => !isNamedText || delimiter === '\t');
   const split = reading?.rows.filter(({ cells }) => cells.filter(isFilled).length > 1) ?? [];
   const [header] = split;
+  const isEven = reading !== undefined && reading.evenRows > 1 && reading.evenRows === reading.rows.length;
+  // The cells of a table may have lists in them.
+  const isTable = isEven && header !== undefined && /^"?\p{L}/u.test(file.head);
+  if (!isTable && isMarkdownList(file)) return 'markdown';
   if (reading === undefined || header === undefined) return 'text';
-  const isEven = reading.evenRows > 1 && reading.evenRows === reading.rows.length;
   const isSaved = reading.delimiter === '\t' && file.encoding.startsWith('UTF-16') && reading.evenRows > 1;
   if (isSaved || (!isNamedText && looksLikeNames(header))) return 'csv';
   if (!isEven) return 'text';

@@ -101,3 +101,53 @@ describe('the payloads of a file', () => {
       expect(await read(content, name).then(JSON.stringify, messageOf)).to.contain(why);
     });
 });
+
+describe('the payloads of a Markdown list', () => {
+  const clean = '# Tonight\n\n- [x] Done, at last\n  and gone\n- [ ] Fix the parser,\n  and test it\n- [ ] Rename:\n  - a\n  - b\n';
+  const rows = ['Fix the parser,\nand test it', 'Rename:\n- a\n- b'];
+
+  for (const [form, content] of Object.entries({
+    checkboxes: clean,
+    'a byte-order mark and CRLF': `\uFEFF${clean.replaceAll('\n', '\r\n')}`,
+    'UTF-16': utf16(clean),
+    numbers: clean.replaceAll(/^- /gm, '1. '),
+    'numbers and no indentation': clean.replaceAll(/^- /gm, '1) ').replaceAll('  ', ''),
+    'stars and empty lines': clean.replaceAll(/^- /gm, '\n* '),
+    tabs: clean.replaceAll('  ', '\t'),
+    'bare checkboxes': clean.replaceAll(/^- /gm, ''),
+    'no-break spaces': clean.replaceAll('- [ ] ', '-\u00a0[\u00a0]\u00a0'),
+    'a margin': clean.replaceAll(/^/gm, '  '),
+    'no checkboxes': clean.replaceAll('[ ] ', '').replace('[x] Done, at last', '~~Done~~'),
+    'an introduction and sections': clean.replace('\n\n', '\n\nBe careful.\n\n').replace('- [ ] Ren', '\n---\n\nBackend:\n- [ ] Ren'),
+    'front matter, a comment and an empty item': `---\ntags:\n- todo\n---\n${clean}<!--\n- [ ] Later\n-->\n- [ ]\n`,
+  }))
+    it(`are its open items with ${form}`, async () => {
+      for (const name of ['changes.md', 'changes.txt', 'stdin']) expect((await read(content, name)).rows, name).to.deep.equal(rows);
+    });
+
+  it('keep their code, whether it is indented or not', async () => {
+    const code = '```make\n# all\n\n- [x] no item\n\tcc a.c\n```';
+
+    for (const margin of ['', '  ']) {
+      const found = await read(`- Add:\n\n${code.replaceAll(/^/gm, margin)}\n- [x](x.md) is stale`, 'changes.txt');
+      expect(found.rows).to.deep.equal([`Add:\n\n${code}`, '[x](x.md) is stale']);
+    }
+  });
+
+  it('are not seen in plain lines or in cells', async () => {
+    for (const text of ['1. FC Köln\n1. FC Union\nBayern', '- a\n- b', '-5\n*.ts\n# 7', '# a\nb\n- c\nd'])
+      expect((await read(text, 'list.txt')).rows).to.deep.equal(text.split('\n'));
+    expect((await read(clean, 'list.md', { format: 'text' })).rows).to.have.length(8);
+    expect((await read('id,todo\n1,"do:\n- [ ] a\n- [ ] b"\n', 'stdin')).columns).to.deep.equal(['id', 'todo']);
+  });
+
+  for (const [content, name, why] of [
+    ['- a\n```\n- b', 'list.md', 'line 2 has no end'],
+    ['- [x] a', 'list.md', 'no rows'],
+    ['## Fix it\nSoon.', 'list.md', 'has no list'],
+    ['a\nb\nc\n- [ ] d\n- [ ] e', 'list.txt', 'ambiguous'],
+  ] as const)
+    it(`are refused for ${JSON.stringify(content)}`, async () => {
+      expect(await read(content, name).catch(messageOf)).to.contain(why);
+    });
+});
