@@ -43,7 +43,8 @@ export class HistoryDisk {
       });
     return {
       open: (done) => soon(() => done(this.fault === 'broken' ? new Damage('its list of tables is damaged') : undefined)),
-      moveAside: (done) => change(() => this.wipe(), done),
+      moveAside: (_flaw, done) => change(() => this.wipe(), done),
+      listAside: (done) => soon(() => done(undefined, [])),
       write: (operations, done) => change(() => this.#write(operations), done),
       get: (keys, done) =>
         soon(() =>

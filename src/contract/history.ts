@@ -157,6 +157,7 @@ export const historySettingsAnswer = z.object({
       largestQueue: text.optional().describe('the queue that writes most'),
       isErasing: flag.describe('erased records are still on its disk'),
       trouble: text.optional().describe("why it can't write at present"),
+      movedAside: z.array(text).optional().describe('damaged histories in its data directory'),
     })
     .describe('of the node that answers'),
 });

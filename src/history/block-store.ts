@@ -59,7 +59,7 @@ const firstControl = (clusterId: string): Control => ({
 const encodeControl = ({ clusterId, floor, erasedIndex, stale }: Control): Uint8Array =>
   pack([format, clusterId, floor.position, floor.ts, floor.cause, erasedIndex, stale]);
 
-function decodeControl(value: Uint8Array | undefined): Control {
+export function decodeControl(value: Uint8Array | undefined): Control {
   const fields = value && unpackFields(value);
   if (fields?.number() !== format) throw new Damage('its control record is damaged, or of another release');
   const clusterId = fields.text();
@@ -82,6 +82,7 @@ function written(block: Block, number: number): Written {
   return { head: headOfBlock(block, number, Math.max(bytes, headBytes)), parts: [packed] };
 }
 
+/** The salvage of a damaged history relies on this order. */
 const putsOf = ({ head, parts }: Written): readonly Operation[] => [
   putting(historyKey('head', head.number), encodeBlockHead(head)),
   putting(historyKey('summaries', head.number), ...parts.map(({ summaries }) => summaries)),

@@ -1,6 +1,6 @@
 import { addToCount } from '../core/counts.ts';
 import type { NodeId } from '../core/ids.ts';
-import type { Routine } from '../storage/routine.ts';
+import { call, type Routine } from '../storage/routine.ts';
 import { Damage } from '../storage/storage-error.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
 import type { HistoryCoverage } from '../wire/history.ts';
@@ -92,7 +92,7 @@ export class TaskHistory {
     try {
       return yield* routine(this.#context);
     } catch (error) {
-      if (error instanceof Damage) this.#upkeep.condemn(error.message);
+      if (error instanceof Damage) this.#upkeep.condemn(error.message, 'damaged');
       throw error;
     }
   }
@@ -107,6 +107,11 @@ export class TaskHistory {
   *coverage(): Routine<HistoryCoverage> {
     yield* this.#upkeep.opened();
     return coverageAt(this.#context);
+  }
+
+  /** The databases that were moved aside, by their names in the data directory. */
+  *movedAside(): Routine<readonly string[]> {
+    return yield* call<readonly string[]>((done) => this.#context.engine.listAside(done));
   }
 
   /** One of the `staying` nodes that lacks records which the `leaving` one has, as far as both are heard. */

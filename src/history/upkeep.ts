@@ -1,3 +1,4 @@
+import type { HistoryFlaw } from '../storage/history-engine.ts';
 import { call, type Routine, runRoutine } from '../storage/routine.ts';
 import { Damage } from '../storage/storage-error.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
@@ -10,8 +11,8 @@ import { Sweeper } from './sweeper.ts';
 /** The state of the database. Until the log has made a record, there is none. */
 type Phase =
   | { readonly is: 'unopened' | 'open' }
-  /** It is opened again at that time. If it is `wrong`, it is moved aside first. */
-  | { readonly is: 'failed' | 'wrong'; readonly why: string; readonly retryAtMs: number };
+  /** It is opened again at that time. If it has a flaw, it is moved aside first. */
+  | { readonly is: 'failed' | HistoryFlaw; readonly why: string; readonly retryAtMs: number };
 
 /** A caller that waits until this draft and those before it are written. */
 interface FlushWait {
@@ -31,6 +32,8 @@ export class Upkeep {
   #activity: 'idle' | 'busy' | 'stopped' = 'idle';
   /** When no record waited, or a flush began. */
   #flushedMs: number;
+  /** A database that is damaged from its start must not be replaced without a pause. */
+  #replacedMs = -Infinity;
   readonly #flushWaits = new Set<FlushWait>();
   readonly #openWaits: (() => void)[] = [];
 
@@ -50,9 +53,18 @@ export class Upkeep {
     return this.#phase.is !== 'unopened' && (this.#sweeper.isErasing || this.#context.store.hasLeftovers);
   }
 
+  get #flaw(): HistoryFlaw | undefined {
+    const { is } = this.#phase;
+    return is === 'damaged' || is === 'wrong' ? is : undefined;
+  }
+
+  get #isOpening(): boolean {
+    return this.#phase.is === 'unopened' || (this.#phase.is === 'damaged' && this.#phase.retryAtMs <= this.#context.clock.monotonicMs());
+  }
+
   /** Waits until it is known which records the disk has. */
   *opened(): Routine<void> {
-    if (this.#phase.is !== 'unopened' || this.#context.state().history.to === 0) return;
+    if (!this.#isOpening || this.#context.state().history.to === 0) return;
     yield (resume) => {
       this.#openWaits.push(resume);
       this.work();
@@ -74,11 +86,15 @@ export class Upkeep {
     return this.work();
   }
 
-  /** Has the database moved aside. All its records become a gap. */
-  condemn(why: string): void {
-    const { store, clock, logger } = this.#context;
-    logger.error({ why }, 'the history of this node is moved aside, and is copied again from the other nodes');
-    this.#phase = { is: 'wrong', why, retryAtMs: clock.monotonicMs() };
+  /** Has the database moved aside. All its records become a gap, but for those that are salvaged. */
+  condemn(why: string, flaw: HistoryFlaw = 'wrong'): void {
+    if (flaw === 'damaged' && this.#flaw !== undefined) return;
+    const { store, clock, limits, logger } = this.#context;
+    logger.error(
+      { why, flaw },
+      'the history of this node is moved aside; the node salvages what it can, and copies the rest from other nodes',
+    );
+    this.#phase = { is: flaw, why, retryAtMs: flaw === 'wrong' ? clock.monotonicMs() : this.#replacedMs + limits.retryMs };
     store.forget();
   }
 
@@ -97,8 +113,8 @@ export class Upkeep {
       this.#activity = 'idle';
       if (!('value' in outcome)) this.#onFailure(outcome.error);
       // The job may have brought back some of what `condemn` has forgotten.
-      if (this.#phase.is === 'wrong') this.#context.store.forget();
-      for (const resume of this.#openWaits.splice(0)) resume();
+      if (this.#flaw !== undefined) this.#context.store.forget();
+      if (!this.#isOpening) for (const resume of this.#openWaits.splice(0)) resume();
       for (const { draft, end } of this.#flushWaits) if (!this.#context.drafts.all.includes(draft)) end();
       this.work();
     });
@@ -106,8 +122,8 @@ export class Upkeep {
 
   #onFailure(error: unknown): void {
     const { clock, limits, logger } = this.#context;
-    const is = this.#phase.is === 'wrong' ? 'wrong' : 'failed';
-    if (error instanceof Damage && is !== 'wrong') return this.condemn(error.message);
+    const is = this.#flaw ?? 'failed';
+    if (error instanceof Damage && is === 'failed') return this.condemn(error.message, 'damaged');
     this.#phase = { is, why: String(error), retryAtMs: clock.monotonicMs() + limits.retryMs };
     return logger.warn({ err: error }, "the history can't be written: check the disk");
   }
@@ -118,7 +134,8 @@ export class Upkeep {
     if (drafts.all.length === 0) this.#flushedMs = nowMs;
     if (this.#phase.is === 'open' && drafts.all.some(({ records }) => this.#contradicts(records[0])))
       this.condemn('it belongs to another log');
-    if (this.#phase.is !== 'open') return 'retryAtMs' in this.#phase && nowMs < this.#phase.retryAtMs ? undefined : this.#open();
+    if ('retryAtMs' in this.#phase && nowMs < this.#phase.retryAtMs) return undefined;
+    if (this.#phase.is !== 'open') return this.#flaw === undefined ? this.#open() : this.#moveAside(this.#flaw);
     const deletion = this.retention.nextJob();
     if (deletion !== undefined) return deletion;
     const isWanted = this.#flushWaits.size > 0 || drafts.bytes >= limits.flushBytes || nowMs >= this.#flushedMs + limits.flushMs;
@@ -137,10 +154,17 @@ export class Upkeep {
     return record.ts > (record.position < floor.position ? floor.ts : (store.headAt(record.position)?.lastTs ?? Infinity));
   }
 
-  *#open(): Routine<void> {
-    const { engine, store, clusterId, formerIds } = this.#context;
+  *#moveAside(flaw: HistoryFlaw): Routine<void> {
+    const { engine, clock } = this.#context;
     const phase = this.#phase;
-    if (phase.is === 'wrong') yield* call<void>((done) => engine.moveAside(done));
+    yield* call<void>((done) => engine.moveAside(flaw, done));
+    this.#replacedMs = clock.monotonicMs();
+    if (this.#phase === phase) this.#phase = { is: 'unopened' };
+  }
+
+  *#open(): Routine<void> {
+    const { store, clusterId, formerIds } = this.#context;
+    const phase = this.#phase;
     yield* store.open(clusterId, formerIds);
     if (this.#phase === phase) this.#phase = { is: 'open' };
   }

@@ -29,6 +29,7 @@ import { Metrics } from './telemetry/metrics.ts';
 import { replicationMetrics } from './telemetry/replication-metrics.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { Peers } from './members/peers.ts';
+import { salvageInto } from './disk/history-salvage.ts';
 import { ReachedFile } from './members/reached-file.ts';
 import type { NodeId } from '../core/ids.ts';
 import { regionOf } from '../placement/layout.ts';
@@ -146,7 +147,7 @@ export class Node {
     // No closure may name `opened`: it has the whole log that the start has read.
     const { store } = opened;
     this.#store = metrics.timed(store);
-    this.#history = new LevelHistory(dataDir);
+    this.#history = new LevelHistory(dataDir, salvageInto({ dataDir, clusterId }));
     this.#reached = new ReachedFile(dataDir, logger);
     this.#disk = new DiskSpace({
       dataDir,

@@ -226,7 +226,7 @@ export interface NodeHistory {
   scan(scan: EndScan, visit: EndVisitor, bounds?: TokenBounds): Promise<ReadOutcome>;
   lookup(lookup: Lookup, visit: RecordVisitor, bounds?: TokenBounds): Promise<ReadOutcome>;
   /** The status, once the database is open. */
-  report(bounds?: TokenBounds): Promise<HistoryStatus>;
+  report(bounds?: TokenBounds): Promise<HistoryStatus & { readonly movedAside: readonly string[] }>;
   /** The file with the records before a position, for the snapshot of an index. */
   file(snapshot: { readonly index: LogIndex; readonly to: number }, bounds?: TokenBounds): Promise<AsyncIterable<Uint8Array>>;
   /** @throws QuorateError if a voter has yet to copy records that this member has. */

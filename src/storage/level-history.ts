@@ -1,10 +1,12 @@
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
 import type { Operation } from './engine.ts';
-import type { HistoryEngine, KeyRange } from './history-engine.ts';
+import { isThere } from './files.ts';
+import type { HistoryEngine, HistoryFlaw, KeyRange } from './history-engine.ts';
 import { answerWith, type Database, openLevel, reclaimRange } from './level-engine.ts';
 import { openingError } from './level-store.ts';
+import { checkList } from './leveldb-files.ts';
 import { moveOut } from './moves.ts';
 import { Damage } from './storage-error.ts';
 import type { Done } from './store.ts';
@@ -19,22 +21,42 @@ export const historyDirectory = 'history';
  */
 const tuning = { maxOpenFiles: 74, maxFileSize: 2 ** 20, cacheSize: 2 ** 20, writeBufferSize: 16 * 2 ** 20 };
 
+/** Copies the intact blocks of the damaged database at this path into the new one. It may be repeated. */
+export type HistorySalvage = (path: string, signal: AbortSignal) => Promise<void>;
+
 /** The history's own LevelDB. Nothing that happens to it concerns the log. */
 export class LevelHistory implements HistoryEngine {
+  readonly #dataDir: string;
   readonly #path: string;
+  /** The place of a damaged database until its salvage has ended, so that a restart goes on with that. */
+  readonly #salvagePath: string;
+  readonly #salvage: HistorySalvage | undefined;
+  readonly #closing = new AbortController();
   #db: Database | undefined;
   readonly #working = new Set<Promise<unknown>>();
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, salvage?: HistorySalvage) {
+    this.#dataDir = dataDir;
     this.#path = join(dataDir, historyDirectory);
+    this.#salvagePath = `${this.#path}.salvaging`;
+    this.#salvage = salvage;
   }
 
   open(done: Done): void {
     this.#work(this.#open(), done);
   }
 
-  moveAside(done: Done): void {
-    this.#work(this.#moveAside(), done);
+  moveAside(flaw: HistoryFlaw, done: Done): void {
+    this.#work(this.#moveAside(flaw), done);
+  }
+
+  listAside(done: Parameters<HistoryEngine['listAside']>[0]): void {
+    this.#work(readdir(this.#dataDir), (error, names = []) =>
+      done(
+        error,
+        names.filter((name) => name.startsWith(`${historyDirectory}.damaged`)),
+      ),
+    );
   }
 
   write(operations: readonly Operation[], done: Done): void {
@@ -63,6 +85,7 @@ export class LevelHistory implements HistoryEngine {
 
   /** Waits for the calls that have begun, and for those that their callbacks make. */
   async close(): Promise<void> {
+    this.#closing.abort();
     while (this.#working.size > 0) await new Promise((resolve) => void Promise.allSettled(this.#working).then(() => setImmediate(resolve)));
     await this.#db?.close();
   }
@@ -71,14 +94,30 @@ export class LevelHistory implements HistoryEngine {
     await this.#db?.close();
     // LevelDB would let all users read it.
     await mkdir(this.#path, { recursive: true, mode: 0o700 });
+    const files = await readdir(this.#path);
+    // In both cases LevelDB would delete the tables that it knows nothing of.
+    if (!files.includes('CURRENT') && files.some((name) => /\.(ldb|log)$/.test(name))) throw new Damage('its file CURRENT is missing');
+    await checkList(this.#path, files);
+    if (this.#salvage !== undefined && (await isThere(this.#salvagePath))) {
+      await this.#salvage(this.#salvagePath, this.#closing.signal);
+      await rename(this.#salvagePath, await this.#freePathAside());
+    }
     this.#db = await openLevel(this.#path, { createIfMissing: true, ...tuning });
   }
 
-  /** Only the last one is kept, because each may be as large as the quota. */
-  async #moveAside(): Promise<void> {
+  async #moveAside(flaw: HistoryFlaw): Promise<void> {
     await this.#db?.close();
-    await rm(`${this.#path}.damaged`, { recursive: true, force: true });
-    await moveOut(this.#path, `${this.#path}.damaged`);
+    const isSalvaging = await isThere(this.#salvagePath);
+    if (isSalvaging && flaw === 'wrong') await rename(this.#salvagePath, await this.#freePathAside());
+    await moveOut(this.#path, flaw === 'damaged' && !isSalvaging ? this.#salvagePath : await this.#freePathAside());
+  }
+
+  /** No earlier database is replaced, because it may be the only copy of its records. */
+  async #freePathAside(): Promise<string> {
+    for (let count = 1; ; count++) {
+      const path = `${this.#path}.damaged${count === 1 ? '' : `.${count}`}`;
+      if (!(await isThere(path))) return path;
+    }
   }
 
   #use<T>(job: (db: Database) => Promise<T>, done: (error: Error | undefined, value?: T) => void): void {

@@ -29,13 +29,18 @@ interface Change {
 export async function intactChanges(path: string): Promise<Iterable<Change>> {
   const latest = new Map<string, Change>();
   for (const name of (await readdir(path)).filter((each) => /\.(ldb|log)$/.test(each))) {
-    const bytes = await readReadable(join(path, name));
-    for (const change of name.endsWith('.ldb') ? tableChanges(bytes) : logChanges(bytes)) {
+    for (const change of await changesInFile(join(path, name))) {
       const key = Buffer.from(change.key).toString('latin1');
       if (change.sequence > (latest.get(key)?.sequence ?? -1)) latest.set(key, change);
     }
   }
   return latest.values();
+}
+
+/** The intact changes in one table or log. */
+export async function changesInFile(path: string): Promise<Iterable<Change>> {
+  const bytes = await readReadable(path);
+  return path.endsWith('.ldb') ? tableChanges(bytes) : logChanges(bytes);
 }
 
 /** True if a log in `path` has intact data after damage. LevelDB would drop some of it, and then delete the log. */

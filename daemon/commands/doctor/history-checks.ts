@@ -36,14 +36,33 @@ export function lossAt({ keepMs, status }: NodeHistory): { readonly detail: stri
   };
 }
 
-/** Gaps are named, but fail no check: a node copies what another has, and nothing brings back the rest. */
+/** Says that a node has replaced a damaged history, until a person deletes that. */
+export function damageAt({ status: { node, movedAside = [], gaps } }: NodeHistory): ReturnType<typeof lossAt> {
+  if (movedAside.length === 0) return undefined;
+  const outcome = gaps.length === 0 ? 'no record is missing' : gapsText(gaps);
+  return {
+    detail: `${node} has found its history damaged, and has kept the old files as ${movedAside.join(', ')}; ${outcome}`,
+    next: 'check its disk, then move those files out of its data directory (docs/operations.md#the-history)',
+  };
+}
+
+/**
+ * Gaps are named, but fail no check: a node copies what another has, and nothing brings back the rest. Damage fails it,
+ * unless other nodes have made up for it.
+ */
 export async function historyChecks(views: readonly MemberView[], session: Session): Promise<readonly Check[]> {
   const asked = await Promise.all(views.filter(({ status }) => status !== undefined).map((view) => historyAt(view, session)));
   const nodes = asked.filter((node) => node !== undefined);
   const [first] = nodes;
   if (first === undefined) return [];
-  const [loss] = nodes.flatMap((node) => lossAt(node) ?? []);
+  const [loss] = nodes.flatMap(
+    (node) => lossAt(node) ?? (nodes.length === 1 || node.status.gaps.length > 0 ? damageAt(node) : undefined) ?? [],
+  );
   const gaps = nodes.flatMap(({ status }) => (status.gaps.length === 0 ? [] : `at ${status.node}, ${gapsText(status.gaps)}`));
-  const detail = [`ended tasks are kept for ${durationText(first.keepMs)}`, ...gaps].join('; ');
+  const detail = [
+    `ended tasks are kept for ${durationText(first.keepMs)}`,
+    ...gaps,
+    ...nodes.flatMap((node) => damageAt(node)?.detail ?? []),
+  ].join('; ');
   return [{ name: 'history', ok: loss === undefined, detail, next: 'see `quorate history status`', ...loss }];
 }

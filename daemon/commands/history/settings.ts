@@ -7,7 +7,7 @@ import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { historyAt, historySettingsSchema, lossAt } from '../doctor/history-checks.ts';
+import { damageAt, historyAt, historySettingsSchema, lossAt } from '../doctor/history-checks.ts';
 import { pastTime } from './filter.ts';
 
 /** `history set` and `status`. */
@@ -59,7 +59,7 @@ async function showStatus(session: Session): Promise<void> {
     return [name, sizeText(bytes), sizeText(maxBytes), String(records), oldestAt, String(gaps.length)];
   });
   for (const found of nodes.flatMap((node) => node.found ?? [])) {
-    const [loss, { node, gaps, isErasing }] = [lossAt(found), found.status];
+    const [loss, { node, gaps, isErasing }] = [lossAt(found) ?? damageAt(found), found.status];
     if (loss !== undefined) printer.note(`${loss.detail}: ${loss.next}`);
     if (gaps.length > 0) printer.note(`At ${node}, ${gapsText(gaps)}`);
     if (isErasing) printer.note(`${node} still has erased records on its disk`);

@@ -55,9 +55,10 @@ export class HistoryService implements NodeHistory {
     return { ...status, isErasing: status.isErasing || this.#parts.replica.scrub.isDue };
   }
 
-  async report(bounds: TokenBounds = {}): Promise<HistoryStatus> {
+  async report(bounds: TokenBounds = {}): ReturnType<NodeHistory['report']> {
     await this.#inTurn(this.#history.coverage(), bounds);
-    return this.status();
+    const movedAside = await promiseOf(this.#history.movedAside());
+    return { ...this.status(), movedAside };
   }
 
   async file({ index, to }: Parameters<NodeHistory['file']>[0], bounds: TokenBounds = {}): Promise<AsyncIterable<Uint8Array>> {
