@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { Genesis, SnapshotContents } from '../../src/index.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { port } from '../cli/arguments.ts';
+import { askedCell } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
 import { alreadyExists } from '../cli/files.ts';
@@ -17,6 +18,8 @@ import { report } from './dr/reports.ts';
 const files = () => import('../node/snapshot-file.ts');
 const clusters = () => import('../node/new-cluster.ts');
 
+const historyParts = 'the output, diffs, transcripts, files and reviews of tasks, and older ended tasks';
+
 /** `snapshot …`: save and restore the state. */
 export function addSnapshotCommands(program: Command, context: Context): void {
   const snapshot = program.command('snapshot').description('save, check and restore the state of a cluster');
@@ -25,8 +28,8 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .command('save')
     .description('save the state of a running cluster to a file')
     .argument('<file>')
-    .option('--history', 'also save the history of tasks, as FILE.history')
-    .addHelpText('after', example('quorate snapshot save state.snap --timeout 5m'))
+    .option('--history', 'also save the history, with the output, diffs, transcripts and files of tasks, as FILE.history')
+    .addHelpText('after', example('quorate snapshot save state.snap --history --timeout 5m'))
     .action(async (file: string, flags: { readonly history?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const { http, printer, settings } = session;
@@ -47,6 +50,9 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       };
       const description = await describe(file, contents, flags.history === true ? await download().catch(undo) : undefined);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
+      if (flags.history !== true) printer.note(`The history is not saved: ${historyParts}. Add --history to save it too`);
+      const cell = await askedCell(session);
+      if (cell !== undefined) printer.note(`This is only cell ${cell.number} of ${cell.of} cells. Save each of the others with --cell`);
       await report(session, { kind: 'copy', index: description.index, stateHash: description.stateHash });
     });
 
@@ -105,7 +111,9 @@ function addRestore(snapshot: Command, context: Context): void {
       printer.value(answer, () => `cluster ${genesis.clusterId} is in ${flags.dataDir}`);
       if (printer.format !== 'table') return;
       printer.note(guardText(genesis));
-      if (answer.history !== undefined) printer.note(`History: ${historyText(answer.history)}`);
+      printer.note(
+        answer.history === undefined ? `It has no history: it lacks ${historyParts}` : `History: ${historyText(answer.history)}`,
+      );
       if (leftOut.length > 0) printer.note(`Not in the file: ${leftOut.join(', ')}. Store them again with \`quorate secret put\``);
       if (genesis.recovery === undefined)
         printer.note('It has no recovery keys, and can get none later. To have some, restore again with --recovery-keys');
@@ -158,7 +166,7 @@ const historyText = ({ records, gaps }: ReturnType<typeof historyOf>): string =>
 /** Describes a snapshot file whose checksum is correct. */
 async function describe(
   file: string,
-  { header, counts, stateHash }: SnapshotContents,
+  { header, counts, stateHash, historyTo }: SnapshotContents,
   history: HistoryContents | undefined,
 ): Promise<Description> {
   const { clusterId, index, term, version, configuration, leftOut = [] } = header;
@@ -174,7 +182,7 @@ async function describe(
     voters,
     learners,
     counts,
-    leftOut,
+    leftOut: history === undefined && historyTo > 0 ? [...leftOut, 'history'] : leftOut,
     stateHash,
     checksum: 'ok',
     history: history && historyOf(history),
@@ -189,7 +197,10 @@ function textOf({ bytes, clusterId, index, term, voters, learners, counts, leftO
     ['voters', voters.join(', ')],
     ...(learners.length === 0 ? [] : [['learners', learners.join(', ')] as const]),
     ...Object.entries(counts).map(([kind, count]) => [`records: ${kind}`, count] as const),
-    ...(leftOut.length === 0 ? [] : [['left out', leftOut.join(', ')] as const]),
+    ...(leftOut.length === 0
+      ? []
+      : [['left out', leftOut.map((part) => (part === 'history' ? `history (${historyParts})` : part)).join(', ')] as const]),
+    ['not restored', 'tokens, members'],
     ...(history === undefined ? [] : [['history', historyText(history)] as const]),
     ['bytes', bytes],
     ['state', stateHash],
