@@ -548,7 +548,7 @@ class Client:
         return self.request("POST", _path("agents", agent, "/wake"))
 
     def submit_batch(
-        self, id: str, type: str, payloads: Iterable[Any], *, batch_budget: dict[str, float] | None = None, **fields: Any
+        self, id: str, type: str, payloads: Iterable[Any], batch_budget: dict[str, float] | None = None, **fields: Any
     ) -> Record:
         """Submits a task for each payload, and returns the batch. It waits while the queue is full.
 

@@ -13,6 +13,7 @@ const gateSteps = [
   'agent run --help',
   'answer NAME TEXT',
   'approve NAME',
+  'batch budget NAME NAME=\\d+',
   'batch resume NAME',
   'queue resume NAME',
   'queue set NAME --budget NAME=\\d+',

@@ -167,6 +167,8 @@ export const versionWith = {
 
   /** A row keeps its steps when it returns from the history, and its cost covers its descendants and its retries. */
   wholeRows: 7,
+  /** A retry asks the questions again that were cancelled with their task. */
+  questionsAskedAgain: 7,
   /** A batch counts its failed attempts. */
   batchFailures: 7,
   /** The timeout of an attempt doesn't count a pause of the whole cluster. */

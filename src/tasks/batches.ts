@@ -41,7 +41,21 @@ export interface BatchBudget {
   readonly limits: Readonly<Record<string, number>>;
   /** The most that one attempt has used, in the units of `limits`. Undefined until an attempt has shown its cost. */
   readonly peak: Amounts | undefined;
+  /** The kinds of descendants (`kindOfChild`) that have shown their cost. A row's cost says nothing about theirs. */
+  readonly pricedKinds: readonly string[];
 }
+
+export const newBudget = (limits: BatchBudget['limits']): BatchBudget => ({ limits, peak: undefined, pricedKinds: [] });
+
+const maxPricedKinds = 16;
+
+const kindOfChild = ({ type, extras }: Task): string => `${extras?.parent?.level} ${type}`;
+
+export const isUnpricedChild = ({ pricedKinds }: BatchBudget, task: Task): boolean =>
+  task.extras?.parent !== undefined && pricedKinds.length < maxPricedKinds && !pricedKinds.includes(kindOfChild(task));
+
+/** A person's answer costs nothing, so a budget neither holds it back nor learns from it. */
+export const isFreeOfCharge = ({ requires }: Task): boolean => requires.includes('person');
 
 /** The failed and lost attempts of the rows and their descendants. */
 export interface BatchFailures {
@@ -193,10 +207,11 @@ export class Batches {
   /** Notes the whole usage of an attempt that has ended. */
   onPriced(task: Task, used: Amounts | undefined): void {
     const batch = this.owning(task);
-    if (batch?.budget === undefined) return;
+    if (batch?.budget === undefined || isFreeOfCharge(task)) return;
     const { limits, peak } = batch.budget;
+    const pricedKinds = batch.budget.pricedKinds.concat(isUnpricedChild(batch.budget, task) ? kindOfChild(task) : []);
     const most = Object.keys(limits).map((unit) => [unit, Math.max(peak?.get(unit) ?? 0, amountIn(used, unit))] as const);
-    this.put({ ...batch, budget: { limits, peak: new Map(most) } });
+    this.put({ ...batch, budget: { limits, peak: new Map(most), pricedKinds } });
   }
 
   onFailed(task: Task): void {

@@ -235,7 +235,7 @@ class Round {
       if (++this.#skipped <= maxSkipped) this.#advance(line, lane);
       return;
     }
-    const needsSlot = isBudgeted || hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
+    const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead || isBudgeted;
     // `mayAssign` of version 1 would reject the next ones.
     const isLast = lane.passedOver === maxPassedOver;
     const mayAvoid = !isLast || work.version < versionWith.leaderAvoidsAgents;

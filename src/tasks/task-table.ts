@@ -105,8 +105,8 @@ export class TaskTable {
   readonly #suspects = new SteadyMap<AgentId, number>();
   /** How many predecessors they name. Agents without any are absent. */
   readonly #names = new SteadyMap<AgentId, number>();
-  /** How many tasks of each batch are held, with the descendants of its rows. Batches without any are absent. */
-  readonly #heldByBatch = new SteadyMap<string, number>();
+  /** How many rows of each batch are held, and how many of their descendants. Batches without any are absent. */
+  readonly #heldByBatch = { rows: new SteadyMap<string, number>(), children: new SteadyMap<string, number>() };
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */
@@ -289,8 +289,8 @@ export class TaskTable {
     return this.#names.get(agent) ?? 0;
   }
 
-  heldOf(batch: StoredBatch): number {
-    return this.#heldByBatch.get(batch.id) ?? 0;
+  heldOf(batch: StoredBatch, part: 'rows' | 'children'): number {
+    return this.#heldByBatch[part].get(batch.id) ?? 0;
   }
 
   /** All held tasks. A new leader restarts their leases. */
@@ -604,7 +604,8 @@ export class TaskTable {
   #countHeld(run: Run, agent: AgentId, change: 1 | -1): void {
     const [task] = run;
     const batch = owningBatchOf(task);
-    if (batch !== undefined) addToCount(this.#heldByBatch, batch, change * run.length);
+    if (batch !== undefined)
+      addToCount(this.#heldByBatch[task.extras?.parent === undefined ? 'rows' : 'children'], batch, change * run.length);
     if (isSuspect(task)) addToCount(this.#suspects, agent, change);
     if (task.extras?.after !== undefined) addToCount(this.#names, agent, change * task.extras.after.length);
   }

@@ -125,6 +125,8 @@ function check(asked: Asked, answer: Answered): void {
 async function examine({ origin, pathname, method }: Asked, type: string, answer: Answered): Promise<void> {
   const text = await answer.text();
   if (text === undefined) return;
+  // Only a node with cells describes this route.
+  if (pathname === '/v1/cells') description = undefined;
   description ??= ask(`${origin}/openapi.json`).then(async (document) => new Description(await document.text()));
   const found = await description.catch(() => undefined);
   // That node has ended; the next one describes itself.

@@ -52,7 +52,7 @@ describe('end to end: past work in the dashboard', function () {
       })
       .onTask('code', async ({ id }, context) => {
         context.output(`\u001b[32mpassed\u001b[0m in attempt ${context.attempt}\n1 %\r100 %\n\u001b]8;;http://x\u0007${hostile}\n`);
-        if (id === 'test' && context.attempt === 1) throw new Error('the database is away');
+        if (['test', 'stuck-1'].includes(id) && context.attempt === 1) throw new Error('the database is away');
         await context.attach('report.html', hostile);
       })
       .onTask('talk', (_task, context) => new Promise((end) => (talking = context).signal.addEventListener('abort', end)));
@@ -183,7 +183,7 @@ describe('end to end: past work in the dashboard', function () {
   });
 
   it('shows the progress, the charts and the rows of a batch', async () => {
-    await tab.go('/batches/spring', '12 of 12 rows', /Successes9.*Failures3 25 %.*Waiting time\d.*Cost\$3\.00/, /0001<img.*found 0001/);
+    await tab.go('/batches/spring', '12 of 12 rows', /Successes9.*Failed tasks3 25 %.*Waiting time\d.*Cost\$3\.00/, /0001<img.*found 0001/);
     await tab.check('batch', 'light', 'phone');
     await tab.go('/queues', /night.*13 succeeded 3 failed/);
     await tab.check('queues', 'light');
@@ -205,13 +205,21 @@ describe('end to end: past work in the dashboard', function () {
     await tab.sees('2 tasks retried.');
     await tab.go('/batches/spring', '11 succeeded 1 failed');
     await tab.button('Retry failed rows').click();
-    await tab.sees('12 succeeded', /Failures0.*Cost\$3\.75/);
+    await tab.sees('12 succeeded', /Failed tasks0.*Cost\$3\.75/);
     await tab.go('/tasks?state=running');
     await tab.page.getByLabel('Select talk').check();
     await tab.button('Cancel 1').click();
 
     await has('tasks/talk', 'state', 'cancelled');
     await tab.go('/errors', 'No failures in the last 24 hours');
+  });
+
+  it('shows the failed attempts of a batch in which no row is dead', async () => {
+    await client.batches.submit('stuck', { type: 'code', backoff: { baseMs: 3_600_000, factor: 1, maxMs: 3_600_000 } }, [1]);
+
+    for (const page of ['/batches', '/batches/stuck']) await tab.go(page, '1 failed attempt, most often: the database is away');
+
+    await client.batches.cancel('stuck');
   });
 
   it('runs an archived task again', async () => {

@@ -10,7 +10,7 @@ const batch = taskId('b');
 /** 20 rows with a budget of 5 usd, and slots for all. */
 function budgeted(options?: TaskOptions): BareLeader {
   const leader = new BareLeader();
-  leader.register('a', { concurrency: 50, capabilities: ['x', 'y'] });
+  leader.register('a', { concurrency: 50, capabilities: ['x', 'y', 'quorate.steps'] });
   leader.apply({ ...rowsLike(submission({ task: batch, requires: [], options }), 0, 20), budget: { usd: 5 } });
   leader.apply({ op: 'Tick' });
   return leader;
@@ -36,6 +36,26 @@ describe('tasks: the budget of a batch', () => {
     it(`starts rows ${rows} in rounds of ${rounds.join(', ')}`, () => {
       expect(roundsOf(budgeted(options), usage)).to.deep.equal(rounds);
     });
+
+  it('learns nothing about costly children from their cheap parents', () => {
+    const leader = budgeted();
+    const rowsIn = () => leader.assign().filter(({ task }) => task.startsWith('b-'));
+
+    for (let rows = rowsIn(); rows.length > 0; rows = rowsIn())
+      for (const { task } of rows) {
+        const held = { task, fence: leader.state.tasks.get(task)?.fence ?? 0, usage: { usd: 0.01 } };
+        leader.apply({
+          op: 'SpawnTasks',
+          ...held,
+          name: 'kids',
+          detached: false,
+          tasks: [submission({ task: taskId(`of-${task}`), requires: [] })],
+        });
+        leader.apply({ op: 'WaitTask', ...held, name: 'joined', kind: 'join', names: ['kids'], ms: undefined });
+      }
+
+    expect(leader.state.tasks.counts()).to.include({ blocked: 20, assigned: 1, pending: 19 });
+  });
 
   it('counts assignments in flight, and learns no cost from a free failure', () => {
     const leader = budgeted();

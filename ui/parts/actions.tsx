@@ -2,7 +2,8 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { pageText } from '../../src/core/unseen.ts';
-import type { Task, Vote } from '../data/answers.ts';
+import { cellOf } from '../../src/core/cell.ts';
+import type { Status, Task, Vote } from '../data/answers.ts';
 import { canCancel, canRetry, rerun, retryOrRerun } from '../data/changes.ts';
 import { linkTo } from '../data/place.ts';
 import { change, get, isReadOnly, Refusal, refusalOf, taskPath } from '../data/request.ts';
@@ -93,7 +94,10 @@ export function GateActions({ task: { id, failedBefore = [] }, gate }: { readonl
 async function answer(id: string, result: string): Promise<void> {
   const { requires, swarm } = await get<Task>(taskPath(id));
   const path = `/v1/agents/person-${crypto.getRandomValues(new Uint32Array(1)).join('')}`;
-  const { generation } = await change<{ generation: number }>('PUT', path, {
+  // An agent can take only the tasks of its own cell.
+  const { cell } = await get<Status>('/v1/status');
+  const place = cell === undefined ? '' : `?cell=${cellOf(id, cell.of)}`;
+  const { generation } = await change<{ generation: number }>('PUT', path + place, {
     capabilities: requires,
     swarms: swarm === undefined ? [] : [swarm],
   });

@@ -3,9 +3,11 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { claimedAnswer } from '../../../src/contract/answers/claims.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { cellOf } from '../../../src/core/cell.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { registeredSchema } from '../../cli/answers/agents.ts';
 import { type TaskAnswer, taskSchema, taskPath } from '../../cli/answers/tasks.ts';
+import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -50,9 +52,12 @@ function checkQuestion({ id, requires, state, waitsFor = [] }: TaskAnswer): void
 async function complete({ id, requires, swarm }: TaskAnswer, agent: string, result: unknown, { http }: Session): Promise<unknown> {
   const path = `/v1/agents/${encodeURIComponent(agent)}`;
   const registration = { capabilities: requires, swarms: typeof swarm === 'string' ? [swarm] : [] };
-  const { generation } = registeredSchema.parse(await http.request('PUT', path, { body: registration }));
+  // An agent can take only the tasks of its own cell.
+  const cells = await askedCell({ http });
+  const query = cells === undefined ? {} : { cell: cellOf(id, cells.of) };
+  const { generation } = registeredSchema.parse(await http.request('PUT', path, { query, body: registration }));
   try {
-    const [claimed] = claimSchema.parse(await http.request('POST', `${path}/claims`, { body: { generation, task: id } })).items;
+    const [claimed] = claimSchema.parse(await http.request('POST', `${path}/claims`, { query, body: { generation, task: id } })).items;
     if (claimed === undefined)
       throw new CliError(exitCodes.conflict, `task ${id} has gone to another agent`, `see \`quorate task get ${taskArgument(id)}\``);
     const { fence } = claimed;
@@ -63,6 +68,6 @@ async function complete({ id, requires, swarm }: TaskAnswer, agent: string, resu
       throw error;
     });
   } finally {
-    await http.request('DELETE', path).catch(() => {});
+    await http.request('DELETE', path, { query }).catch(() => {});
   }
 }

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { labelQuery } from '../../../src/client/calls/history.ts';
 import { changedRowsAnswer } from '../../../src/contract/answers/batches.ts';
+import { stepsAnswer } from '../../../src/contract/answers/steps.ts';
 import { lenient, pageWith } from '../../../src/contract/lenient.ts';
 import { baseStep } from '../../../src/core/source.ts';
 import type { FailedState, TaskState } from '../../../src/tasks/task.ts';
 import { batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
-import { taskPath, taskSchema } from '../../cli/answers/tasks.ts';
+import { type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import { somePairs } from '../../cli/arguments.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError, everyItem } from '../../cli/http.ts';
@@ -82,6 +83,24 @@ export async function retryMany(selection: Selection, states: readonly FailedSta
   if (left > 0) printer.note(`${count(left, 'more row')} had failed, and may be missing from the history; see \`quorate task results\``);
   if (counts.cancelled > 0 && !states.includes('cancelled'))
     printer.note(`--state cancelled requeues its ${count(counts.cancelled, 'cancelled task')}`);
+}
+
+/** Retries a failed row that only the history has, which its batch can bring back. Returns the task. */
+export async function retryArchivedRow(
+  { id, batch = '', row, state }: TaskAnswer,
+  from: string | undefined,
+  http: Session['http'],
+): Promise<unknown> {
+  if (from !== undefined) {
+    const { items } = lenient(stepsAnswer).parse(await http.request('GET', `${taskPath(id)}/steps`));
+    if (!items.some(({ name }) => name === from))
+      throw new CliError(exitCodes.notFound, `task ${id} has saved no step ${from}`, '`quorate task steps` lists them');
+  }
+  const request = { body: { row, states: [state], from }, idempotencyKey: crypto.randomUUID() };
+  const { changed, refused } = changedSchema.parse(await http.persistent('POST', batchPath(batch, '/retry'), request));
+  if (changed === 0)
+    throw new CliError(exitCodes.conflict, `task ${id} was not retried: ${refused[0]?.detail ?? `it is no longer ${state}`}`);
+  return await http.request('GET', taskPath(id));
 }
 
 /** Returns how many it has changed. */

@@ -4,6 +4,7 @@ import { pageWith } from '../../../src/contract/lenient.ts';
 import { rerunOf } from '../../../src/contract/rerun.ts';
 import { drawnId } from '../../../src/core/cell.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { baseStep } from '../../../src/core/source.ts';
 import { type FailedState, failedStates } from '../../../src/tasks/task.ts';
 import { submittedSchema, type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import { durationFrom, formerly, keyword, list, type PageFlags, someOf, wholeNumber, withPages } from '../../cli/arguments.ts';
@@ -21,7 +22,7 @@ import { startTime } from '../../cli/start-time.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
 import { addFile } from './attached-files.ts';
-import { cancelMany, checkSelection, retryMany, type Selection, withSelection } from './change-many.ts';
+import { cancelMany, checkSelection, retryArchivedRow, retryMany, type Selection, withSelection } from './change-many.ts';
 import { addChangeVerbs } from './change.ts';
 import { addResults, type SubmitFlags, submitPayloads, submitWholeTasks, withInputFlags } from './lists.ts';
 import { addOutput } from './output.ts';
@@ -118,6 +119,9 @@ export async function retryTask(id: string, { http, printer, context }: Session,
     .catch(async (error: unknown) => {
       if (!(error instanceof ApiError) || error.code !== 'unknown_task') throw error;
       const found = taskSchema.safeParse(await http.request('GET', taskPath(id)).catch(() => undefined)).data;
+      // Its batch can bring a row back, but not on a base of its own.
+      if (found?.archived === true && found.batch !== undefined && found.state !== 'succeeded' && from !== baseStep)
+        return await retryArchivedRow(found, from, http);
       throw found?.archived === true
         ? new CliError(error.exitCode, `only the history has task ${id}`, `\`quorate task rerun ${taskArgument(id)}\` submits a copy`)
         : error;
@@ -181,7 +185,7 @@ export function withSubmitFlags(submit: Command): Command {
     .optionsGroup('Many tasks from a file:')
     .option(
       '--from <file>',
-      'with a type, payloads as rows of CSV, lines of text, or JSON; without, whole tasks in JSON or YAML; - for stdin',
+      'with a type, payloads as rows of CSV, lines of text, a Markdown list, or JSON; without, whole tasks in JSON or YAML; - for stdin',
     );
   withTaskFlags(withInputFlags(submit))
     .optionsGroup('When it starts:')

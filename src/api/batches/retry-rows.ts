@@ -37,7 +37,8 @@ export async function retryRows(node: NodeService, id: string, request: RetryRow
   context.check({ batch: id });
   if (from !== undefined && version < versionWith.wholeRows)
     throw new QuorateError(upgradeNeeded('a retry of a batch from a step', versionWith.wholeRows, version));
-  if (from === baseStep && request.cursor === 0 && batch.source !== undefined) await moveSourceOf('batch', id, context);
+  if (from === baseStep && row === undefined && request.cursor === 0 && batch.source !== undefined)
+    await moveSourceOf('batch', id, context);
   if (from === undefined && states.every((state) => batch.counts[state] === 0)) return changedRowsView([], undefined);
   const failureOf = (task: Task): FailedState | undefined => states.find((state) => state === task.state);
   const range = row === undefined ? { after: request.cursor, limit: Infinity } : { after: row - 1, limit: 1 };

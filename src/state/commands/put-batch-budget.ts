@@ -1,5 +1,6 @@
-import { isSameUnit } from '../../tasks/usage.ts';
+import { newBudget } from '../../tasks/batches.ts';
 import { maxUnits } from '../../tasks/limits.ts';
+import { isSameUnit } from '../../tasks/usage.ts';
 import { command } from '../command.ts';
 import { taskName } from '../field.ts';
 import { done, refused } from '../machine.ts';
@@ -26,7 +27,7 @@ export const putBatchBudget = command({
     const kept = Object.entries(batch.budget?.limits ?? {}).filter(([old]) => !Object.keys(budget).some((unit) => isSameUnit(unit, old)));
     const limits = [...kept, ...Object.entries(budget)];
     if (limits.length > maxUnits) return refused('too_large', `the budget would have ${limits.length} units; the limit is ${maxUnits}`);
-    batches.put({ ...batch, budget: { limits: Object.fromEntries(limits), peak: batch.budget?.peak } });
+    batches.put({ ...batch, budget: { ...(batch.budget ?? newBudget({})), limits: Object.fromEntries(limits) } });
     return done;
   },
 });

@@ -1,6 +1,6 @@
 import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { dismiss } from '../../tasks/children.ts';
+import { dismiss, presentChildren } from '../../tasks/children.ts';
 import { owesCleanUp } from '../../tasks/clean-ups.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
 import { amended, type Logbook, rewound, stepNamed, unansweredFailures } from '../../tasks/logbook.ts';
@@ -86,6 +86,7 @@ export const retryTask = command({
     };
     keepRetried(machine, task);
     become(machine, task, isBlocked(machine, task.with({ extras })) ? 'blocked' : 'pending', changes, 'retried');
+    if (machine.version >= versionWith.questionsAskedAgain) askAgain(machine, task);
     return taskAccepted(task);
   },
 });
@@ -113,6 +114,22 @@ function logbookForRetry(logbook: Logbook, from: string | undefined, version: nu
   // A later checkpoint may be the handler's answer to a failure.
   const { checkpoint } = failed[0] === undefined ? logbook : rewound(logbook, steps.indexOf(failed[0]));
   return amended(logbook, { steps: steps.filter((step) => !failed.includes(step)), retries: [], checkpoint });
+}
+
+/**
+ * Brings back the questions that a retried task had open when it was cancelled or expired. Other children keep their
+ * end: they may have done half of their work, so the handler decides about them.
+ */
+export function askAgain(machine: Machine, task: StoredTask): void {
+  const { tasks } = machine;
+  for (const child of presentChildren(machine, task, logbookOf(task).children)) {
+    if (!child.requires.includes('person') || child.extras?.dismissal !== 'parent_ended') continue;
+    if (child.state !== 'cancelled') tasks.move(child, { extras: { ...child.extras, dismissal: undefined } });
+    else if (retryTask.apply(machine, { op: 'RetryTask', task: child.id }).ok) {
+      const ends = logbookOf(task).ends.filter(({ id }) => id !== child.id);
+      tasks.move(task, { extras: { ...task.extras, logbook: amended(logbookOf(task), { ends }) } });
+    }
+  }
 }
 
 /** Retries may fill the graph to this multiple of what submissions may. */

@@ -14,7 +14,7 @@ import { type RowProgress, rowProgressField } from '../row-progress.ts';
 import { unknownBatch } from '../row-rules.ts';
 import { needsSteps, taskSteps } from '../steps.ts';
 import { type Submission, taskFields } from '../work-fields.ts';
-import { forgetForRetry } from './retry-task.ts';
+import { askAgain, forgetForRetry } from './retry-task.ts';
 
 export const maxRevivedRows = Math.floor(maxAfterInCommand / maxAfter);
 
@@ -96,6 +96,7 @@ function resume(machine: Machine, row: StoredTask, progress: RowProgress, from: 
   const logbook = forgetForRetry(machine, row, from && stepNamed(logbookOf(row), from)?.name);
   machine.tasks.move(row, { extras: { ...row.extras, logbook } });
   for (const child of presentChildren(machine, row, logbookOf(row).children)) if (isTerminal(child.state)) tellParent(machine, child);
+  askAgain(machine, row);
 }
 
 /** The task keeps its digest if that is remembered. As with `RetryTask`, a longer timeout of its queue counts. */

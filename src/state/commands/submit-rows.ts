@@ -1,4 +1,5 @@
 import { defined } from '../../core/assert.ts';
+import { newBudget } from '../../tasks/batches.ts';
 import { idOfRow } from '../../tasks/rows.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
 import { admit, routeOf } from '../admission.ts';
@@ -65,7 +66,7 @@ export const submitRows = command({
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);
     const digest = rows.at(-1)?.digest ?? batch.input?.digest ?? '';
-    const budget = given.after === 0 ? given.budget && { limits: given.budget, peak: undefined } : batch.budget;
+    const budget = given.after === 0 ? given.budget && newBudget(given.budget) : batch.budget;
     batches.put({ ...batch, budget, input: { terms: model.digest, digest, columns, total, startTs, closings } });
     return done;
   },

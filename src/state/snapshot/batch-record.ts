@@ -20,7 +20,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
   batch.createdTs,
   batch.changedTs,
   ...trimmed([
-    budget === undefined ? null : [Object.entries(budget.limits), budget.peak === undefined ? null : [...budget.peak]],
+    budget === undefined ? null : [Object.entries(budget.limits), budget.peak === undefined ? null : [...budget.peak], budget.pricedKinds],
     failures === undefined ? null : [failures.attempts, failures.lastTasks],
     batch.source === undefined ? null : JSON.stringify(orderedSource(batch.source)),
   ]),
@@ -41,7 +41,11 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   createdIndex: fields.number(),
   createdTs: fields.number(),
   changedTs: fields.number(),
-  budget: fields.within((budget) => ({ limits: Object.fromEntries(asAmounts(budget)), peak: budget.maybe(asAmounts) })),
+  budget: fields.within((budget) => ({
+    limits: Object.fromEntries(asAmounts(budget)),
+    peak: budget.maybe(asAmounts),
+    pricedKinds: budget.texts(),
+  })),
   failures: fields.within((failures) => ({ attempts: failures.number(), lastTasks: failures.texts().map(taskId) })),
   source: fields.maybe((source) => source.field(storedSourceField)),
 });

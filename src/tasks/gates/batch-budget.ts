@@ -1,8 +1,8 @@
 import { defined } from '../../core/assert.ts';
 import { taskArgument } from '../../core/ids.ts';
-import { amountIn, type StoredBatch } from '../batches.ts';
+import { amountIn, isFreeOfCharge, isUnpricedChild, type StoredBatch } from '../batches.ts';
 import { raceOf } from '../races.ts';
-import { millionthsOf, type Task } from '../task.ts';
+import { type Amounts, millionthsOf, type Task } from '../task.ts';
 import type { GateReason, GateTables, TaskGate } from './gate.ts';
 
 type Tables = Pick<GateTables, 'tasks' | 'batches'>;
@@ -14,8 +14,8 @@ export const batchBudgetGate: TaskGate = {
   why({ batches }, task) {
     const batch = defined(batches.owning(task), 'only a batch closes this gate');
     const detail =
-      batch.budget?.peak === undefined
-        ? `batch ${batch.id} has a budget, and waits to see what its first attempt costs`
+      batch.budget?.peak === undefined || isUnpricedChild(batch.budget, task)
+        ? `batch ${batch.id} has a budget, and waits to see what the first such task costs`
         : `batch ${batch.id} reserves the rest of its budget for its running tasks`;
     return exhaustionOf(batch) ?? { detail };
   },
@@ -39,15 +39,18 @@ export function exhaustionOf(batch: StoredBatch | undefined): GateReason | undef
  */
 export function roomInBudget(tables: Tables, task: Task): number {
   const batch = tables.batches.owning(task);
-  // An answer to a question costs nothing.
-  if (batch?.budget === undefined || task.requires.includes('person')) return Infinity;
-  const { limits, peak } = batch.budget;
-  let fitting = Number.MAX_SAFE_INTEGER;
-  for (const [unit, limit] of Object.entries(limits)) {
-    const left = millionthsOf(limit) - amountIn(batch.usage, unit);
-    if (left <= 0) return 0;
-    const reserve = peak?.get(unit) ?? millionthsOf(tables.tasks.payerOf(task)?.extras?.budget?.[unit] ?? limit);
-    fitting = Math.min(fitting, Math.floor(left / reserve));
-  }
-  return Math.max(fitting, raceOf(tables, task)?.extras?.race?.length ?? 1) - tables.tasks.heldOf(batch);
+  if (batch?.budget === undefined || isFreeOfCharge(task)) return Infinity;
+  if (exhaustionOf(batch) !== undefined) return 0;
+  const [rows, children] = [tables.tasks.heldOf(batch, 'rows'), tables.tasks.heldOf(batch, 'children')];
+  const room = fitting(tables, task, batch, batch.budget.peak) - rows - children;
+  return isUnpricedChild(batch.budget, task) ? Math.min(room, fitting(tables, task, batch, undefined) - children) : room;
+}
+
+/** How many attempts of this cost may run at once. An unknown cost counts as the task's budget, or else the batch's. */
+function fitting(tables: Tables, task: Task, { budget, usage }: StoredBatch, cost: Amounts | undefined): number {
+  const counts = Object.entries(budget?.limits ?? {}).map(([unit, limit]) => {
+    const reserve = cost?.get(unit) ?? millionthsOf(tables.tasks.payerOf(task)?.extras?.budget?.[unit] ?? limit);
+    return Math.floor((millionthsOf(limit) - amountIn(usage, unit)) / reserve);
+  });
+  return Math.max(Math.min(...counts, Number.MAX_SAFE_INTEGER), raceOf(tables, task)?.extras?.race?.length ?? 1);
 }

@@ -269,7 +269,8 @@ describe('batches and their history @slow', () => {
     expect((await quorate('history export past-3')).err).to.contain('no task past-3');
     expect((await quorate('history get past-2')).out).to.match(/\n1 +clerk .*no such customer/);
     expect((await quorate('explain task past-2')).out).to.contain('quorate task rerun past-2');
-    expect((await quorate('task retry past-2')).err).to.contain('quorate task rerun past-2');
+    expect((await quorate('task retry past-1')).err).to.contain('quorate task rerun past-1');
+    expect((await quorate('task retry past-2 --from typo')).err).to.contain('no step typo');
     expect(await json('task rerun past-1 --wait')).to.deep.include({ payload: 'good', labels: { tenant: 'acme' }, state: 'succeeded' });
     expect((await quorate('history erase --label tenant=acme')).err).to.contain('would erase 3 tasks');
     expect(await json('history erase --label tenant=acme --yes')).to.deep.equal({ erased: 3 });
