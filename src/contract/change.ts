@@ -25,7 +25,7 @@ export const changeSchema = z.object({
   /** Absent without `--check`, or if this commit has not come that far. */
   check: z.object({ command: z.string(), passed: z.boolean(), rounds: z.number() }).optional(),
   vote: z.string().optional(),
-  /** The tool's answer, if it has changed no file. */
+  /** The tool's answer, if it has changed no file. A revision then has the files of the change before it. */
   answer: z.string().optional(),
 });
 export type Change = z.infer<typeof changeSchema>;

@@ -26,8 +26,8 @@ export const bindingAnswer = z.object({
     .enum(['here', 'elsewhere', 'unserved'])
     .describe("elsewhere: release the task; unserved: no worker has the source's repository"),
   source: sourceAnswer,
+  race: z.string().optional().describe('the race of which the task is a runner'),
 });
-export type BindingAnswer = z.infer<typeof bindingAnswer>;
 
 export const baseFailureBody = z.strictObject({ fence, commit: commitSchema });
 export const baseFailureAnswer = z.object({ paused: z.boolean().describe("whether the task's batch is paused now") });

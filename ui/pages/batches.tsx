@@ -146,7 +146,7 @@ const changeColumns = {
     </div>,
     <Pill state={state} />,
     made && <ChangeSize change={made} />,
-    made && <CheckPill check={made.check} files={made.files} />,
+    made && <CheckPill change={made} />,
     mainCost(usage),
     made && (
       <>

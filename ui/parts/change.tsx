@@ -1,5 +1,6 @@
 import type { changeFiles } from '../../src/contract/change.ts';
 import type { ChangeAnswer, ChangeSummary } from '../../src/contract/reviews.ts';
+import { checkOutcomeOf } from '../../src/core/check-outcome.ts';
 import type { Task, TaskHistory } from '../data/answers.ts';
 import { download } from '../data/download.ts';
 import { linkTo } from '../data/place.ts';
@@ -31,9 +32,7 @@ export const ChangeSize = ({ change }: { readonly change: ChangeSummary }) => (
   </span>
 );
 
-export const CheckPill = ({ check, files }: Pick<ChangeSummary, 'check' | 'files'>) => (
-  <Pill state={check?.passed === false ? 'failed' : files === 0 ? 'no_changes' : check === undefined ? 'not_run' : 'passed'} />
-);
+export const CheckPill = ({ change }: { readonly change: ChangeSummary }) => <Pill state={checkOutcomeOf(change) ?? 'not_run'} />;
 
 /** The way back from a revision to the task that it revises. */
 export function RevisionNote({ task: { payload } }: { readonly task: Task }) {
@@ -63,7 +62,7 @@ export const ChangeView = ({ task, change }: OfChange & { readonly task: Task })
 );
 
 function Summary({ task, change }: OfChange & { readonly task: Task }) {
-  const { repository, branch, base, commit, check } = change;
+  const { repository, branch, base, commit } = change;
   const summary = textOf(fieldOf(task.result, 'summary'));
   return (
     <section class="card wide">
@@ -79,7 +78,7 @@ function Summary({ task, change }: OfChange & { readonly task: Task }) {
       <Facts
         facts={{
           Size: <ChangeSize change={change} />,
-          Check: <CheckPill check={check} files={change.files} />,
+          Check: <CheckPill change={change} />,
           Cost: cost(task.spent) || 'not reported',
           Agent: task.agent && <AgentLink id={task.agent} />,
           Winner: change.task !== task.id && <a href={linkTo('tasks', change.task)}>{change.task}</a>,
@@ -134,7 +133,7 @@ function Check({ change }: OfChange) {
   return (
     <Card
       title="Check"
-      aside={check && `${!check.passed ? 'failed' : change.files === 0 ? 'no changes' : 'passed'} in round ${check.rounds}`}
+      aside={check && `${checkOutcomeOf(change)?.replace('_', ' ')} in round ${check.rounds}`}
     >
       {check === undefined ? <p class="quiet">No check has run on this commit.</p> : <code>{check.command}</code>}
       {checkBytes > 0 && <CheckLog change={change} />}

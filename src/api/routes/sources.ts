@@ -4,6 +4,7 @@ import { baseFailureAnswer, baseFailureBody, bindingAnswer, bindingBody } from '
 import { taskId } from '../../core/ids.ts';
 import { isSameRepository, repositoryCapability } from '../../core/source.ts';
 import type { NodeService } from '../../node/service.ts';
+import { raceOf } from '../../tasks/races.ts';
 import { sourcePlaceOf, wantedSourceOf } from '../../tasks/sources.ts';
 import { resultOf, route, type Route } from '../route.ts';
 import { taskHeldBy } from '../saved-steps.ts';
@@ -28,7 +29,7 @@ export const sourceRoutes = (node: NodeService): Route[] => [
         : task.requires.includes(repositoryCapability(source))
           ? 'elsewhere'
           : 'unserved';
-      return { body: { outcome, source: sourceView(source) } };
+      return { body: { outcome, source: sourceView(source), race: raceOf(node.state(), task)?.id } };
     },
   }),
   route({

@@ -6,6 +6,7 @@ import type { Requester } from './requester.ts';
 interface SourceBinding {
   readonly outcome: 'here' | 'elsewhere' | 'unserved';
   readonly source: Omit<TaskSource, 'commit'> & { readonly commit?: string };
+  readonly race?: string;
 }
 
 /** Each call waits out an outage. It returns undefined if the cluster has a state version without sources. */

@@ -5,11 +5,17 @@ import { unlessPaused } from './run-step.ts';
 /** Time for a worker that was started together with the submission to register. */
 const registrationMs = 5000;
 
+export interface BoundTask {
+  /** The commit of the task's source. */
+  readonly commit: string;
+  readonly race?: string | undefined;
+}
+
 /**
- * Has the cluster bind the task to a repository, and returns the commit of its source. If the task belongs to another
- * repository than this one, the execution ends with a wait, after which a worker of that repository gets the task.
+ * Has the cluster bind the task to a repository. If that is another repository than this one, the execution ends with
+ * a wait, after which a worker of that repository gets the task.
  */
-export async function bindToRepository(execution: Execution, repository: Repository): Promise<string> {
+export async function bindToRepository(execution: Execution, repository: Repository): Promise<BoundTask> {
   const { task, context, host, note, ended: signal } = execution;
   const offer = await repository.head();
   const bind = (adopt: boolean) => host.client.sources.bind(task.id, { fence: context.fence, offer, adopt }, { signal });
@@ -26,5 +32,5 @@ export async function bindToRepository(execution: Execution, repository: Reposit
     note(`it is left to the workers of ${binding.source.name}`);
     await wait(`to-repository-${context.fence}`, 1);
   }
-  return binding?.source.commit ?? offer.commit;
+  return { commit: binding?.source.commit ?? offer.commit, race: binding?.race };
 }

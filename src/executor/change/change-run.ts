@@ -18,6 +18,7 @@ import { reasonOf } from './flag-command.ts';
 import { handIn } from './hand-in.ts';
 import { checkFeedback, commitMessage, earlierWorkText, wholeSummary } from './messages.ts';
 import type { ChangeParts } from './options.ts';
+import { revisionOf } from './origin.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
 import { stepOf } from './run-step.ts';
 import type { TrialOutcome } from './trial.ts';
@@ -146,12 +147,17 @@ export class ChangeRun {
     const { origin, worktree } = this.#opened;
     const { note, ended } = this.#execution;
     ended.throwIfAborted();
+    const revised = revisionOf(this.#execution.task)?.commit;
+ const start = revised && (await repository.resolve(revised));
+    const isUnchanged = (await changedPaths(repository.git, start ?? origin.commit, verdict.commit)).length === 0;
+    const answer = isUnchanged ? shortenedText(summary, maxAnswerLength) : undefined;
+    // A tool that refuses the task is the fastest, and would stop the tool that does it.
+    if (isUnchanged && origin.race !== undefined) throw new FatalTaskError(`no changes, which wins no race: ${answer}`);
     const branch = branchOf(repository.branchPrefix, origin.worktree, verdict.fence);
     await repository.publish(verdict.commit, branchRef(branch));
     const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch };
     // Without a changed file the commit is the base, which no judge is shown.
     const vote = options.vote && change.files > 0 ? await openVote(this.#execution, change) : undefined;
-    const answer = change.files === 0 ? shortenedText(summary, maxAnswerLength) : undefined;
     await handIn(this.#execution, repository.git, { ...change, vote, answer }, verdict);
     const { base, commit, files, added, removed } = change;
     const leftOut = await this.#opened.snapshots.files.leftOut();

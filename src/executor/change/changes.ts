@@ -5,7 +5,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import type { Execution } from '../execution/execution.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { SetupError } from '../setup-error.ts';
-import { bindToRepository } from './binding.ts';
+import { bindToRepository, type BoundTask } from './binding.ts';
 import { ChangeRun } from './change-run.ts';
 import { WorkspaceOpener } from './change-workspace.ts';
 import { withEarlyEnd } from './early-end.ts';
@@ -40,8 +40,8 @@ export const makeChange = (parts: ChangeParts, execution: Execution): Promise<un
     if (execution.task.createdIndex === undefined) throw new WorkerBrokenError(needsUpgrade);
     // A task that has begun has its base. One of release 1.1.0 is not bound, and must stay free to return to its files.
     const hasBegun = execution.checkpoint.read('change', progressSchema) !== undefined;
-    const sourceCommit = hasBegun ? (await repository.head()).commit : await bindToRepository(execution, repository);
-    const origin = originSchema.parse(await stepOf(execution, baseStep, () => originOf(execution, repository, sourceCommit)));
+    const { commit, race }: BoundTask = hasBegun ? await repository.head() : await bindToRepository(execution, repository);
+    const origin = originSchema.parse(await stepOf(execution, baseStep, async () => ({ ...(await originOf(execution, repository, commit)), race })));
     return await withPort((port) => workFrom(origin, parts, { ...shortened, env: changeEnv(shortened.env, port) }));
   });
 

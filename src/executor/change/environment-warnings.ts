@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { delimiter, isAbsolute } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
@@ -34,6 +35,8 @@ export async function environmentWarnings(
   const warnings: string[] = [];
   for (const name of searchPaths)
     if (await leadsInto(root, env[name]?.split(delimiter) ?? [])) warnings.push(`$${name} ${effect}; unset it, or make its paths relative`);
+  if (await leadsInto(root, env['PATH']?.split(delimiter).filter((path) => existsSync(path)) ?? []))
+    warnings.push(`$PATH leads into the checkout ${root}, as after npx, so the check may use programs that a change has removed or edited`);
   if (await leadsInto(root, await pythonProjects(repository, env)))
     warnings.push(`the Python environment has an editable install that ${effect}; deactivate it, and ${ownEnvironment}`);
   if (/\bpip3? install\b[^;&|]* (-e|--editable|["']?\.)/.test(setup) && !/venv|virtualenv|--target|--prefix/.test(setup))

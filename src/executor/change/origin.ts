@@ -19,6 +19,8 @@ export const originSchema = z.object({
   worktree: z.string().transform(slugOf).pipe(slugSchema),
   /** The commit of the task's source, if the task's payload or predecessors have chosen another base. */
   sourceCommit: commitSchema.optional(),
+  /** The race of which the task is a runner. */
+  race: z.string().optional(),
   /** Set if the base is a merge of several predecessors. */
   conflicts: z.array(z.string()).readonly().optional(),
 });

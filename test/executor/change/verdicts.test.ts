@@ -2,7 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { endOf, idOf, quorate, resultOf, shop, start, submit, submitNight, textIn, useWorkshop } from './workshop.ts';
+import { until } from '../../end-to-end/dev-cluster.ts';
+import { client, endOf, idOf, quorate, resultOf, shop, start, submit, submitNight, textIn, useWorkshop } from './workshop.ts';
 
 describe('agent run --worktree: a verdict is about the commit @slow', () => {
   useWorkshop();
@@ -84,6 +85,17 @@ describe('agent run --worktree: a verdict is about the commit @slow', () => {
       expect((await quorate(shop.first, line)).out)
         .to.match(/no changes.*I may not write/s)
         .and.not.contain('passed');
+  });
+
+  it('lets no tool win a race by changing nothing', async () => {
+    start(shop.first, 'echo I may not write.', '--capabilities', 'idle');
+    await submit('t', { race: ['idle', 'busy'] });
+    await until('the runners', async () => (await client.tasks.get('t')).runners);
+    expect((await endOf('t.idle')).error).to.match(/^no changes.*I may not write/);
+
+    start(shop.first, 'touch new', '--capabilities', 'busy');
+
+    expect(await resultOf('t')).to.include({ files: 1 });
   });
 
   it('warns of a Python environment that imports the checkout', async () => {
