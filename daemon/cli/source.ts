@@ -55,8 +55,11 @@ export async function noteSource({ source: own, type, batch }: Submitted, sessio
   const source = (batch === undefined ? undefined : (await readBatch(batch, session).catch(() => undefined))?.source) ?? own;
   if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}`);
   if (served.length === 0 || (own !== undefined && served.includes(own.repository))) return;
-  const why = own === undefined ? 'this folder is in no git repository' : `no worker runs in the repository ${own.name} yet`;
+  const why =
+    own === undefined
+      ? 'this folder is in no git repository, so'
+      : `no worker runs in the repository ${own.name} yet; unless one is just starting,`;
   printer.note(
-    `warning: ${why}, so changes may be made in ${served.join(' or ')}, at its worker's HEAD. Submit in the checkout that you mean, while its worker runs`,
+    `warning: ${why} changes may be made in ${served.join(' or ')}, at its worker's HEAD. Submit in the checkout that you mean, while its worker runs`,
   );
 }

@@ -131,10 +131,7 @@ function Patch({ change }: OfChange) {
 function Check({ change }: OfChange) {
   const { check, checkBytes = 0 } = change;
   return (
-    <Card
-      title="Check"
-      aside={check && `${checkOutcomeOf(change)?.replace('_', ' ')} in round ${check.rounds}`}
-    >
+    <Card title="Check" aside={check && `${checkOutcomeOf(change)?.replace('_', ' ')} in round ${check.rounds}`}>
       {check === undefined ? <p class="quiet">No check has run on this commit.</p> : <code>{check.command}</code>}
       {checkBytes > 0 && <CheckLog change={change} />}
     </Card>

@@ -148,7 +148,7 @@ export class ChangeRun {
     const { note, ended } = this.#execution;
     ended.throwIfAborted();
     const revised = revisionOf(this.#execution.task)?.commit;
- const start = revised && (await repository.resolve(revised));
+    const start = revised && (await repository.resolve(revised));
     const isUnchanged = (await changedPaths(repository.git, start ?? origin.commit, verdict.commit)).length === 0;
     const answer = isUnchanged ? shortenedText(summary, maxAnswerLength) : undefined;
     // A tool that refuses the task is the fastest, and would stop the tool that does it.

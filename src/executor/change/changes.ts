@@ -41,7 +41,9 @@ export const makeChange = (parts: ChangeParts, execution: Execution): Promise<un
     // A task that has begun has its base. One of release 1.1.0 is not bound, and must stay free to return to its files.
     const hasBegun = execution.checkpoint.read('change', progressSchema) !== undefined;
     const { commit, race }: BoundTask = hasBegun ? await repository.head() : await bindToRepository(execution, repository);
-    const origin = originSchema.parse(await stepOf(execution, baseStep, async () => ({ ...(await originOf(execution, repository, commit)), race })));
+    const origin = originSchema.parse(
+      await stepOf(execution, baseStep, async () => ({ ...(await originOf(execution, repository, commit)), race })),
+    );
     return await withPort((port) => workFrom(origin, parts, { ...shortened, env: changeEnv(shortened.env, port) }));
   });
 

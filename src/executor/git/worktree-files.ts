@@ -35,7 +35,8 @@ export const bareBaseline: Baseline = { edits: [], ignored: [], atMs: 0 };
 
 /**
  * Turns the files of a worktree into a git tree, and back. The tree differs from the base by exactly the tool's work.
- * The worktree's own index and `HEAD` belong to the tool, and can hide nothing. Calls must not overlap.
+ * The worktree's own index and `HEAD` belong to the tool, and count only for ignored files.
+ * Calls must not overlap.
  */
 export class WorktreeFiles {
   readonly #options: WorktreeFilesOptions;
@@ -82,7 +83,7 @@ export class WorktreeFiles {
     await this.#git.run(['read-tree', '--reset', '-u', wanted]);
     await addPaths(
       this.#tools,
-      (await forcedIn(this.#git)).filter((path) => edits.has(path)),
+      (await this.#git.lines(listIgnored)).filter((path) => edits.has(path)),
     );
   }
 
@@ -99,7 +100,7 @@ export class WorktreeFiles {
     return (await this.#ignored()).filter((path) => !known.has(path));
   }
 
-  /** Fills the index with the files that the base tracks, that git doesn't ignore, or that the tool has forced in. */
+  /** Fills the index with the files that git doesn't ignore, and with the ignored ones that the tool tracks. */
   async #allFiles(): Promise<{ readonly tree: string; readonly edits: FileEdits }> {
     const { base } = this.#options;
     // From the base each time, so that a file drops out once the tool has added it to `.gitignore`.
@@ -107,14 +108,27 @@ export class WorktreeFiles {
     // Git would add no file at all if one of them has no commit.
     const excluded = (await this.#nestedRepositories()).map((path) => `:(exclude,literal)${path}`);
     await this.#git.run(['add', '--all', '--', ...excluded]);
-    await addPaths(this.#git, await forcedIn(this.#tools));
+    await this.#trackIgnoredLikeTool();
     for (;;) {
       const tree = await this.#git.run(['write-tree']);
       const edits = await editsBetween(this.#git, base, tree);
       const stale = await this.#formerSpellings(edits);
       if (stale.length === 0) return { tree, edits };
-      await this.#git.run(['update-index', '--force-remove', '--stdin'], `${stale.join('\n')}\n`);
+      await removePaths(this.#git, stale);
     }
+  }
+
+  /** Follows the tool's `git add --force` and `git rm --cached` of ignored files. */
+  async #trackIgnoredLikeTool(): Promise<void> {
+    const listed = await this.#tools.ask(listIgnored);
+    // The tool has destroyed its own index.
+    if (listed === undefined) return;
+    const wanted = new Set(listed.split('\n').filter((path) => path !== ''));
+    await removePaths(
+      this.#git,
+      (await this.#git.lines(listIgnored)).filter((path) => !wanted.has(path)),
+    );
+    await addPaths(this.#git, [...wanted]);
   }
 
   /** The paths of the index that the tool has renamed to another case, on a file system that ignores case. */
@@ -170,9 +184,12 @@ export class WorktreeFiles {
   }
 }
 
-/** The ignored files that an index has, as after `git add --force`. The tool may have destroyed its own index. */
-const forcedIn = async (git: Git): Promise<string[]> =>
-  ((await git.ask(['ls-files', '--cached', '--ignored', '--exclude-standard'])) ?? '').split('\n').filter((path) => path !== '');
+/** Lists the files that an index has although a rule ignores them. */
+const listIgnored = ['ls-files', '--cached', '--ignored', '--exclude-standard'];
+
+async function removePaths(git: Git, paths: readonly string[]): Promise<void> {
+  if (paths.length > 0) await git.run(['update-index', '--force-remove', '--stdin'], `${paths.join('\n')}\n`);
+}
 
 async function addPaths(git: Git, paths: readonly string[]): Promise<void> {
   if (paths.length > 0) await git.run(['update-index', '--add', '--remove', '--replace', '--stdin'], `${paths.join('\n')}\n`);

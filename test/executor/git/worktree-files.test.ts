@@ -41,6 +41,10 @@ const cases: Record<string, Case> = {
     tool: 'mv price.txt Price.txt',
     diff: ['100644 A Price.txt 2', '000000 D price.txt'],
   },
+  'drops a newly ignored file only if the tool has untracked it': {
+    tool: 'git rm -q --cached dos.txt; echo "*.txt" > .gitignore',
+    diff: ['100644 M .gitignore 6', '000000 D dos.txt'],
+  },
   'has an ignored file only if the tool has forced it in': {
     tool: 'mkdir node_modules; touch node_modules/a node_modules/b; git add -f node_modules/a',
     diff: ['100644 A node_modules/a 0'],
