@@ -9,7 +9,7 @@ import { bareBaseline, type Baseline } from '../git/worktree-files.ts';
 import type { LockHolder } from '../git/worktree-lock.ts';
 import { Worktree } from '../git/worktree.ts';
 import { ruleOutSetupFault, setupFault } from './base-faults.ts';
-import { briefReasonOf, type CommandEnd, runFlagCommand, workspaceIn } from './flag-command.ts';
+import { briefReasonOf, type CommandEnd, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
 import { conflictRequest, summaryIn } from './messages.ts';
 import type { ChangeParts } from './options.ts';
 import { type Origin, revisionOf } from './origin.ts';
@@ -106,13 +106,16 @@ export class WorkspaceOpener {
   async #build(commit: string): Promise<Baseline> {
     const [{ setup, setupFiles }, { note }, base] = [this.#parts.options, this.#execution, this.#origin.commit];
     const { files } = this.#snapshots(bareBaseline);
-    await this.worktree.create(base);
-    if (!(await isThere(this.#workspace.folder)))
-      throw new FatalTaskError(`the base ${base.slice(0, 12)} has no folder ${this.#parts.subfolder}, which --dir names`);
-    if (commit !== base) await files.restore(commit);
+    const end = await despitePauses<CommandEnd>(this.#execution, async () => {
+      await this.worktree.create(base);
+      if (!(await isThere(this.#workspace.folder)))
+        throw new FatalTaskError(`the base ${base.slice(0, 12)} has no folder ${this.#parts.subfolder}, which --dir names`);
+      if (commit !== base) await files.restore(commit);
+      if (setup === undefined) return { output: '' };
+      note(`setup: ${setup}`);
+      return await runFlagCommand(setup, this.#execution, this.#workspace);
+    });
     if (setup === undefined) return bareBaseline;
-    note(`setup: ${setup}`);
-    const end = await runFlagCommand(setup, this.#execution, this.#workspace);
     if (end.failure !== undefined && commit !== base) {
       // A save may have caught a manifest in mid-edit. Only the tool can mend that.
       note('the setup fails on the saved files, so it runs on the base');

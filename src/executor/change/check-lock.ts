@@ -52,12 +52,20 @@ async function holdersIn(folder: string): Promise<string[]> {
   const holders: string[] = [];
   for (const name of await readdir(folder)) {
     const [file, pid] = [join(folder, name), Number.parseInt(name, 10)];
-    const touched = await stat(file).catch(() => undefined);
-    if (touched === undefined) continue;
-    if (exists(pid) && Date.now() - touched.mtimeMs < staleMs) holders.push(file);
+    // After a pause of the whole machine every file is old, so its holder gets time to touch it again.
+    if (exists(pid) && ((await ageMsOf(file)) ?? 0) >= staleMs) await pause(2 * touchMs);
+    const ageMs = await ageMsOf(file);
+    if (ageMs === undefined) continue;
+    if (exists(pid) && ageMs < staleMs) holders.push(file);
     else await rm(file, { force: true });
   }
   return holders;
+}
+
+/** Undefined if the file is gone. */
+async function ageMsOf(file: string): Promise<number | undefined> {
+  const touched = await stat(file).catch(() => undefined);
+  return touched && Date.now() - touched.mtimeMs;
 }
 
 function exists(pid: number): boolean {

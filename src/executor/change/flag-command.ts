@@ -21,6 +21,8 @@ export interface CommandEnd {
   readonly failure?: string | undefined;
   /** The end of stdout and stderr together. */
   readonly output: string;
+  /** The machine was paused while the command ran. */
+  readonly wasPaused?: boolean | undefined;
 }
 
 /** The one for which a setup or check runs: an execution, or the worker at its start. */
@@ -62,7 +64,7 @@ export async function runFlagCommand(
     tail = `${tail}${text}`.slice(-4 * tailBytes);
   };
   const streams = { stdin: '', onStdout: onText, onStderr: onText };
-  const { ended } = await runBounded({
+  const { ended, wasPaused } = await runBounded({
     command,
     cwd,
     env: { ...owner.env, ...env },
@@ -78,8 +80,20 @@ export async function runFlagCommand(
     .subarray(-tailBytes)
     .toString()
     .replace(/^\uFFFD+/, '');
-  if (ended === undefined) return { failure: `timed out after ${timeoutMs / 1000} s`, output };
-  return { failure: ended.exit === 0 ? undefined : exitText(ended.exit), output };
+  if (ended === undefined) return { failure: `timed out after ${timeoutMs / 1000} s`, output, wasPaused };
+  return { failure: ended.exit === 0 ? undefined : exitText(ended.exit), output, wasPaused };
+}
+
+/** A command that exhausts the machine's memory may itself cause a pause in each run. */
+const maxRepeats = 5;
+
+/** Repeats a run that has failed across a pause, because the command's own timers and connections saw the pause. */
+export async function despitePauses<End extends CommandEnd>({ note }: Pick<CommandOwner, 'note'>, run: () => Promise<End>): Promise<End> {
+  for (let repeats = 0; ; repeats++) {
+    const end = await run();
+    if (end.failure === undefined || end.wasPaused !== true || repeats === maxRepeats) return end;
+    note('the command has failed across a pause of this machine, so it is repeated');
+  }
 }
 
 /** The failure with the last lines of the output, short enough for a task's error. */

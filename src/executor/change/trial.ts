@@ -4,7 +4,7 @@ import { changedPaths, someOf } from '../git/diff.ts';
 import { bareBaseline, type Baseline, type WorktreeFiles } from '../git/worktree-files.ts';
 import { withScratchWorktree, type Worktree } from '../git/worktree.ts';
 import { type CheckMode, withCheckLock } from './check-lock.ts';
-import { type CommandEnd, type CommandOwner, runFlagCommand, workspaceIn } from './flag-command.ts';
+import { type CommandEnd, type CommandOwner, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
 import type { ChangeParts } from './options.ts';
 
 // A *trial* runs setup and check on a commit in a checkout of its own. The checkout has nothing but the commit's files,
@@ -55,17 +55,17 @@ export async function runCheck(
   { workspace, files, commit }: { readonly workspace: Workspace; readonly files: WorktreeFiles; readonly commit: string },
 ): Promise<TrialOutcome> {
   if (check === undefined) return { output: '' };
-  const { failure, output } = await runFlagCommand(check, owner, workspace, checkTimeoutMs);
+  const { failure, output, wasPaused } = await runFlagCommand(check, owner, workspace, checkTimeoutMs);
   // The filter leaves out the files that the check has added.
   const changed = failure === undefined ? await changedPaths(repository.git, commit, await files.tree(), '--diff-filter=a') : [];
   const why = changed.length > 0 ? `it changed tracked files, which is undone: ${someOf(changed)}` : failure;
-  return why === undefined ? { output } : { failedAt: 'check', failure: `\`${check}\`: ${why}`, output };
+  return why === undefined ? { output } : { failedAt: 'check', failure: `\`${check}\`: ${why}`, output, wasPaused };
 }
 
 /** Tests whose own server couldn't start may have passed against the server of another change. */
 const portClash = /EADDRINUSE|address already in use/i;
 
-/** Returns an outcome of `attempt` that no other check of this clone has caused. */
+/** Returns an outcome of `attempt` that neither a pause nor another check of this clone has caused. */
 export async function undisturbed(
   { repository }: ChangeParts,
   owner: CommandOwner,
@@ -74,7 +74,7 @@ export async function undisturbed(
 ): Promise<TrialOutcome> {
   const folder = join(repository.recordsFolder, '.checks');
   for (let mode = firstMode; ; mode = 'alone') {
-    const { value, hadCompany } = await withCheckLock(folder, mode, owner.ended, attempt);
+    const { value, hadCompany } = await withCheckLock(folder, mode, owner.ended, () => despitePauses(owner, attempt));
     if (mode === 'alone' || !hadCompany || (value.failure === undefined && !portClash.test(value.output))) return value;
     owner.note('other checks ran at the same time, and may have disturbed this one, so it is repeated alone');
   }
