@@ -35,4 +35,7 @@ export const gateLines = (gates: readonly ClosedGate[] = []): string[] =>
 /** Characters of an error in a table. */
 const maxErrorShown = 60;
 
-export const shortError = (error: string): string => (error.length > maxErrorShown ? `${error.slice(0, maxErrorShown - 1)}…` : error);
+export function shortError(error: string): string {
+  const line = error.replaceAll(/[\n\r]+/g, ' ');
+  return line.length > maxErrorShown ? `${line.slice(0, maxErrorShown - 1)}…` : line;
+}

@@ -25,7 +25,9 @@ export async function sourceOfCommand({ folder, env }: Context): Promise<TaskSou
 }
 
 export const sourceHeaders = (source: TaskSource | undefined): Record<string, string> =>
-  source === undefined ? {} : { [sourceHeader]: new URLSearchParams({ ...source }).toString() };
+  source === undefined
+    ? {}
+    : { [sourceHeader]: new URLSearchParams({ ...source, hadWorkers: `${source.hadWorkers === true}` }).toString() };
 
 /** A retry from the step `base` moves changes to the commit that the user has checked out. */
 export const retryHeaders = async (from: string | undefined, context: Context): Promise<Record<string, string>> =>
@@ -45,9 +47,8 @@ export async function noteSource({ source: own, type, batch }: Submitted, sessio
   const { http, printer, context } = session;
   if (context.folder === undefined) return;
   const listed = await http.request('GET', '/v1/agents', { query: { limit: 200, consistency: 'local' } }).catch(() => undefined);
-  const agents = (agentsSchema.safeParse(listed).data?.items ?? []).filter(
-    ({ labels = {} }) => type === undefined || claimsType(labels, type),
-  );
+  const registered = agentsSchema.safeParse(listed).data?.items ?? [];
+  const agents = registered.filter(({ labels = {} }) => type === undefined || claimsType(labels, type));
   const served = [...new Set(agents.flatMap(({ repository }) => repository ?? []))];
   // The worker of a batch is often started in the same breath, and has not registered yet.
   if (served.length === 0 && (agents.length > 0 || batch === undefined)) return;
@@ -55,6 +56,8 @@ export async function noteSource({ source: own, type, batch }: Submitted, sessio
   const source = (batch === undefined ? undefined : (await readBatch(batch, session).catch(() => undefined))?.source) ?? own;
   if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}`);
   if (served.length === 0 || (own !== undefined && served.includes(own.repository))) return;
+  if (own?.hadWorkers === true && registered.every(({ repository }) => repository !== own.repository))
+    return printer.note(`They wait for a worker of ${own.name}. To change another repository, submit in its checkout`);
   const why =
     own === undefined
       ? 'this folder is in no git repository, so'

@@ -30,7 +30,7 @@ const registration = (repository: string): Command => ({
 /** Workers of two repositories come and go, and take the rows of a batch from one of them, a third, or none. */
 export function drillSources(bench: Bench, steps: number): void {
   const { state } = bench;
-  const source = bench.oneIn(4) ? undefined : headOf(bench, bench.pick([...repositories, 'scripts']));
+  const source = bench.oneIn(4) ? undefined : { ...headOf(bench, bench.pick([...repositories, 'scripts'])), hadWorkers: bench.oneIn(4) };
   for (const repository of repositories) bench.send(registration(repository));
   bench.send(rowsLike({ ...job(batch, { type: 'fix' }), options: source && { source } }, 0, 12));
   const book = new SourceBook(batch, source);

@@ -1,4 +1,4 @@
-import { sourceBody } from '../contract/source.ts';
+import { sourceHeaderFields } from '../contract/source.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
 import { baseStep, sourceHeader, type TaskSource } from '../core/source.ts';
 import type { NodeService } from '../node/service.ts';
@@ -11,7 +11,9 @@ import { parsePart, resultOf, type RouteContext } from './route.ts';
 /** The source that a request names. @throws QuorateError if it is not valid. */
 export function sourceOfRequest(header: RouteContext['header']): TaskSource | undefined {
   const given = header(sourceHeader);
-  return given === undefined ? undefined : parsePart(sourceBody, Object.fromEntries(new URLSearchParams(given)), 'header Quorate-Source');
+  return given === undefined
+    ? undefined
+    : parsePart(sourceHeaderFields, Object.fromEntries(new URLSearchParams(given)), 'header Quorate-Source');
 }
 
 export const sourceView = ({ repository, name, commit }: StoredSource): StoredSource => ({ repository, name, commit });

@@ -8,6 +8,8 @@ export const sourceBody = z.strictObject({
   commit: commitSchema,
 });
 
+export const sourceHeaderFields = sourceBody.extend({ hadWorkers: z.stringbool().optional() });
+
 export const sourceAnswer = z.object({
   ...sourceBody.shape,
   commit: commitSchema.optional().describe('absent until the next worker has brought its own'),

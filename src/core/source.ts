@@ -7,6 +7,8 @@ export interface TaskSource {
   /** The remote's URL without credentials, or else the folder's name. */
   readonly name: string;
   readonly commit: string;
+  /** Set by a submitter in whose clone a worker has run before. Its tasks wait for that worker's return. */
+  readonly hadWorkers?: boolean | undefined;
 }
 
 export const repositoryPattern = /^[\w.-]{1,64}$/;

@@ -11,11 +11,12 @@ export class SourceBook {
   readonly #batch: string;
   readonly #failed = new Set<string>();
   #source: (Pick<TaskSource, 'repository'> & { readonly commit: string | undefined }) | undefined;
-  #phase: 'submitted' | 'begun' | 'paused' = 'submitted';
+  #phase: 'submitted' | 'settled' | 'paused';
 
   constructor(batch: string, source: TaskSource | undefined) {
     this.#batch = batch;
     this.#source = source;
+    this.#phase = source?.hadWorkers === true ? 'settled' : 'submitted';
   }
 
   /** Takes a command that was accepted. */
@@ -23,7 +24,7 @@ export class SourceBook {
     const { source, isPaused, counts } = state.batches.get(this.#batch) ?? {};
     if (command.op === 'BindTask') this.#onBind(command, state);
     if (command.op === 'MoveSource') this.#onMove(command.to);
-    if ((command.op === 'MoveSource' || command.op === 'SteerBatch') && this.#phase === 'paused') this.#phase = 'begun';
+    if ((command.op === 'MoveSource' || command.op === 'SteerBatch') && this.#phase === 'paused') this.#phase = 'settled';
     const isNewFailure = command.op === 'ReportBaseFailure' && command.commit === this.#source?.commit && !this.#failed.has(command.task);
     if (isNewFailure && this.#failed.add(command.task).size === 2 && counts?.waiting !== 0) this.#phase = 'paused';
     const [found, expected] = [source, this.#source].map((each) => `${each?.repository} at ${each?.commit}`);
@@ -38,7 +39,7 @@ export class SourceBook {
     else if (isOpen) return;
     const { repository, commit } = this.#source;
     if (repository === offer.repository) this.#source = { repository, commit: commit ?? offer.commit };
-    if (this.#phase === 'submitted') this.#phase = 'begun';
+    if (this.#phase === 'submitted') this.#phase = 'settled';
     const bound = repositoryAmong(tasks.get(task)?.requires ?? []);
     hold(bound === repository, 'batches-keep-their-source', () => `${task} is bound to ${bound}, and its batch to ${repository}`);
   }

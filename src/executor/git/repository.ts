@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
 import type { TaskSource } from '../../core/source.ts';
@@ -6,6 +5,7 @@ import { Git } from './git.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
 import { Remote, RemoteDownError } from './remote.ts';
+import { recordsFolderIn } from './source.ts';
 
 /** Whether `commit.gpgsign` is set, and whether git could sign without a terminal when the worker started. */
 export type CommitSigning = { readonly is: 'off' | 'on' } | { readonly is: 'impossible'; readonly why: string };
@@ -57,12 +57,12 @@ export class Repository {
 
   /** This repository, with the commit that the user has checked out now. */
   async head(): Promise<TaskSource> {
-    return { ...this.#source, commit: (await this.resolve('HEAD')) ?? this.#source.commit };
+    const { repository, name, commit } = this.#source;
+    return { repository, name, commit: (await this.resolve('HEAD')) ?? commit };
   }
 
-  /** The folder of the worktrees' records and locks. */
   get recordsFolder(): string {
-    return join(this.gitFolder, 'quorate');
+    return recordsFolderIn(this.gitFolder);
   }
 
   /** The commit with this name in the clone. */

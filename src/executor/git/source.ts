@@ -1,7 +1,11 @@
 import { hash } from 'node:crypto';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { maxSourceName, type TaskSource } from '../../core/source.ts';
+import { isThere } from '../../storage/files.ts';
 import { type Git, withoutCredentials } from './git.ts';
+
+/** The folder of the worktrees' records and locks. A worker makes it at its start. */
+export const recordsFolderIn = (gitFolder: string): string => join(gitFolder, 'quorate');
 
 /**
  * The repository around the folder of `git`, with its `HEAD`. Undefined if there is no commit.
@@ -24,5 +28,5 @@ export async function sourceAt(git: Git): Promise<TaskSource | undefined> {
     .replace(/.*[/:]/, '')
     .toLowerCase();
   const repository = `${lastPart.replaceAll(/[^\w.-]/g, '-').slice(0, 40)}-${hash('sha256', `${firstCommit} ${lastPart}`).slice(0, 12)}`;
-  return { repository, name: name.slice(-maxSourceName) || '/', commit };
+  return { repository, name: name.slice(-maxSourceName) || '/', commit, hadWorkers: await isThere(recordsFolderIn(gitFolder)) };
 }

@@ -55,8 +55,10 @@ const hasEqualRows = ({ batch }: SourcePlace): boolean => batch?.input !== undef
 const isSettled = (place: SourcePlace): boolean =>
   place.source?.boundIndex !== undefined && (place.batch === undefined || hasEqualRows(place));
 
-/** Whether an agent of the repository could take the task, now or once the agent is up again. */
+/** Whether an agent of the repository could take the task, now or once the agent is back. */
 function isServed({ registry }: Machine, task: StoredTask, source: StoredSource): boolean {
+  const [registered] = registry.query({ all: [repositoryCapability(source)], any: [], none: [], swarm: undefined }, undefined);
+  if (registered === undefined) return source.hadWorkers === true;
   const all = [...ownNeedsOf(task), repositoryCapability(source)];
   for (const agent of registry.query({ all, any: [], none: [], swarm: task.swarm }, undefined))
     if (servesQueue(agent, task.queue) && claimsType(agent.labels, task.type)) return true;

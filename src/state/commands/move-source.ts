@@ -44,9 +44,9 @@ export const moveSource = command({
 });
 
 function moved({ index }: Machine, source: StoredSource, to: TaskSource | undefined): StoredSource {
-  const { repository, name, boundIndex } = source;
+  const { repository, name, hadWorkers, boundIndex } = source;
   const commit = to !== undefined && isSameRepository(source, to) ? to.commit : undefined;
-  return { repository, name, commit, boundIndex: boundIndex === undefined ? undefined : index };
+  return { repository, name, commit, hadWorkers, boundIndex: boundIndex === undefined ? undefined : index };
 }
 
 /** Workers may rest because their setup failed on the former commit. The rests of accounts stay. */

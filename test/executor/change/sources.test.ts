@@ -25,6 +25,19 @@ describe('agent run --worktree: a change knows where it belongs @slow', () => {
     expect(shop.refs(other, 'refs')).to.have.length(1);
   });
 
+  it('waits for the stopped worker of its repository', async () => {
+    const [stranger, own] = [start(blog(), 'true'), start(shop.first, 'true')];
+    await Promise.all([stranger, own].map(idOf));
+    await own.stop('SIGTERM');
+
+    const { err } = await submitNight(shop.first, 1);
+    await stranger.says('it is left to the workers of');
+    start(shop.first, 'touch new');
+
+    expect(err).to.contain('wait for a worker');
+    expect(await basesOf(1)).to.deep.equal([shop.base]);
+  });
+
   it('keeps the base of the submission, also for rows that are added on another branch', async () => {
     await submitNight(shop.first, 1);
     shop.git(shop.first, 'checkout', '-b', 'wip');
