@@ -162,6 +162,7 @@ export class ChangeRun {
     const { base, commit, files, added, removed } = change;
     const leftOut = await this.#opened.snapshots.files.leftOut();
     if (leftOut.length > 0) note(`git ignores these new files, so the commit lacks them: ${someOf(leftOut)}`);
+    for (const caveat of this.#parts.caveats) this.#execution.context.output(`quorate: warning: ${caveat}\n`);
     note(files === 0 ? `no file has changed, so ${branch} is the base` : `${branch} has the change`);
     await this.#keepSession();
     await worktree.remove().catch((error: unknown) => note(`the worktree stays: ${messageOf(error)}`));

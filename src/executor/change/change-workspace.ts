@@ -4,6 +4,7 @@ import { FatalTaskError } from '../../client/index.ts';
 import { isThere } from '../../storage/files.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
+import { someOf } from '../git/diff.ts';
 import type { WorktreeSnapshots } from '../git/snapshots.ts';
 import { bareBaseline, type Baseline } from '../git/worktree-files.ts';
 import type { LockHolder } from '../git/worktree-lock.ts';
@@ -125,7 +126,11 @@ export class WorkspaceOpener {
     }
     if (end.failure !== undefined) await this.#onFailedSetup(end);
     const baseline = await files.baselineFrom(commit);
-    return setupFiles === 'committed' ? { ...baseline, edits: [] } : baseline;
+    if (setupFiles === 'committed') return { ...baseline, edits: [] };
+    const paths = baseline.edits.map(([path]) => path);
+    if (paths.length > 0)
+      note(`after the setup these files differ, and are left out unless the tool changes them further: ${someOf(paths)}`);
+    return baseline;
   }
 
   /** Returns only if the tool may be able to mend the cause. */

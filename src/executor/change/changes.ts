@@ -1,9 +1,11 @@
+import * as z from 'zod';
 import { failedWith } from '../../client/answers.ts';
 import type { QuorateClient } from '../../client/index.ts';
 import { baseStep } from '../../core/source.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Execution } from '../execution/execution.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
+import type { Repository } from '../git/repository.ts';
 import { SetupError } from '../setup-error.ts';
 import { bindToRepository, type BoundTask } from './binding.ts';
 import { ChangeRun } from './change-run.ts';
@@ -12,7 +14,7 @@ import { withEarlyEnd } from './early-end.ts';
 import { changeEnv } from './flag-command.ts';
 import { renameLookalikes } from './hand-in.ts';
 import type { ChangeParts } from './options.ts';
-import { type Origin, originOf, originSchema } from './origin.ts';
+import { type Origin, originOf, originSchema, revisionOf } from './origin.ts';
 import { withPort } from './ports.ts';
 import { progressSchema } from './progress.ts';
 import { errorOfAttempt, stepOf } from './run-step.ts';
@@ -36,16 +38,25 @@ export async function checkStateVersion(client: QuorateClient, signal: AbortSign
 /** Returns the task's result. */
 export const makeChange = (parts: ChangeParts, execution: Execution): Promise<unknown> =>
   withEarlyEnd(execution, async (shortened) => {
-    const { repository } = parts;
     if (execution.task.createdIndex === undefined) throw new WorkerBrokenError(needsUpgrade);
-    // A task that has begun has its base. One of release 1.1.0 is not bound, and must stay free to return to its files.
-    const hasBegun = execution.checkpoint.read('change', progressSchema) !== undefined;
-    const { commit, race }: BoundTask = hasBegun ? await repository.head() : await bindToRepository(execution, repository);
-    const origin = originSchema.parse(
-      await stepOf(execution, baseStep, async () => ({ ...(await originOf(execution, repository, commit)), race })),
-    );
+    const origin = await savedOriginOf(execution, parts.repository);
     return await withPort((port) => workFrom(origin, parts, { ...shortened, env: changeEnv(shortened.env, port) }));
   });
+
+/** Until a task's tool has begun, the task follows its source. A person may move that while a setup is failing. */
+async function savedOriginOf(execution: Execution, repository: Repository): Promise<Origin> {
+  const { checkpoint } = execution;
+  // A begun task of release 1.1.0 is not bound, and must stay free to return to its files.
+  const hasBegun = checkpoint.read('change', progressSchema) !== undefined;
+  const { commit, race }: BoundTask = hasBegun ? await repository.head() : await bindToRepository(execution, repository);
+  const saved = async (step: string): Promise<Origin> =>
+    originSchema.parse(await stepOf(execution, step, async () => ({ ...(await originOf(execution, repository, commit)), race })));
+  const first = await saved(baseStep);
+  const followsSource = !hasBegun && first.sourceCommit === undefined && revisionOf(execution.task) === undefined;
+  if (followsSource) checkpoint.amend({ baseStep: first.commit === commit ? undefined : `${baseStep}-${commit.slice(0, 12)}` });
+  const later = checkpoint.read('baseStep', z.string());
+  return later === undefined ? first : await saved(later);
+}
 
 async function workFrom(origin: Origin, parts: ChangeParts, execution: Execution): Promise<unknown> {
   const opener = new WorkspaceOpener(parts, execution, origin);

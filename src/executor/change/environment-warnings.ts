@@ -26,7 +26,7 @@ const searchPaths = ['PYTHONPATH', 'NODE_PATH', 'RUBYLIB', 'PERL5LIB', 'CLASSPAT
 
 /** The ways in which setup and check may reach other code than that of the commit which they judge. */
 export async function environmentWarnings(
-  { options: { setup = '', check }, repository }: ChangeParts,
+  { options: { setup = '', check }, repository }: Pick<ChangeParts, 'options' | 'repository'>,
   env: Environment,
 ): Promise<string[]> {
   if (check === undefined) return [];

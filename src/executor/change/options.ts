@@ -36,4 +36,6 @@ export interface ChangeParts {
   /** The folder of `options.dir`, from the top of the repository. Empty for the top itself. */
   readonly subfolder: string;
   readonly driver: Driver;
+  /** The reasons for which a check may pass a broken change. The output of each change repeats them. */
+  readonly caveats: readonly string[];
 }

@@ -28,10 +28,10 @@ export async function prepareChanges(folder: string, options: ChangeOptions, dri
   const { env, log } = host;
   const [start, repository] = [await realpath(folder), await openRepository(folder, options, env)];
   const subfolder = await subfolderOf(repository, start, options.dir);
-  const parts = { options, repository, subfolder, driver };
+  const parts = { options, repository, subfolder, driver, caveats: await environmentWarnings({ options, repository }, env) };
   log(`each task runs ${subfolder === '' ? 'at the top' : `in ${subfolder}`} of a worktree of its own, in ${repository.workFolder}`);
   for await (const warning of warningsOf(parts, start)) log(`warning: ${warning}`);
-  for (const warning of await environmentWarnings(parts, env)) log(`warning: ${warning}`);
+  for (const warning of parts.caveats) log(`warning: ${warning}`);
   const sweepNow = (): void => void sweep(repository, Date.now(), log).then(() => setTimeout(sweepNow, sweepEveryMs).unref());
   sweepNow();
   void tryHead(parts, host).catch((error: unknown) => {
@@ -75,7 +75,8 @@ async function tryHead(parts: ChangeParts, host: ExecutorHost): Promise<void> {
   const [commands, base] = [[setup && '--setup', check && '--check'].filter(Boolean).join(' and '), `the base ${commit.slice(0, 12)}`];
   host.log(`trying ${commands} on ${base}`);
   const outcome = await withPort((port) => tryBase(parts, { host, env: changeEnv(host.env, port), ended: host.stop }, commit, 'check'));
-  if (outcome.failedAt === undefined) host.log(`${base} passes ${commands}`);
+  if (outcome.failedAt === undefined)
+    host.log(`${base} passes ${commands}${parts.caveats.length === 0 ? '' : ', but see the warnings above'}`);
   else if (outcome.failedAt === 'setup')
     host.log(`warning: --setup fails on ${base}, so tasks wait until it passes: ${briefReasonOf(outcome)}`);
   else host.log(`warning: --check fails on ${base}, so a change passes only if it mends that: ${reasonOf(outcome)}`);

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { TaskContext, WorkerTask } from '../../client/index.ts';
 
-/** `session` and `spent` belong to the conversation with a coding tool, `change` to the worktree. */
-type PartName = 'session' | 'spent' | 'change';
+/** `session` and `spent` belong to the conversation with a coding tool, `change` and `baseStep` to the worktree. */
+type PartName = 'session' | 'spent' | 'change' | 'baseStep';
 type Parts = Readonly<Partial<Record<PartName, unknown>>>;
 
 const sharedSchema = z.object({ 'quorate.worker': z.record(z.string(), z.unknown()), command: z.unknown().optional() });

@@ -15,12 +15,9 @@ describe('agent run --worktree: no task pays for its environment @slow', () => {
     const worker = start(shop.first, 'echo ran >> "$ROOT/log"', '--setup', 'npm ci --offline --no-audit --no-update-notifier');
     await worker.says('can only install with an existing package-lock.json');
     await submit('t', { maxAttempts: 1 }).then(() => waiting('package-lock.json'));
-    await quorate(shop.first, 'queue pause default');
-    await until('the end of the setup', async () => (await client.tasks.get('t')).state === 'pending' || undefined);
 
     const base = shop.commit(shop.first, { 'package-lock.json': manifest });
     await client.tasks.retry('t', { from: 'base' });
-    await quorate(shop.first, 'queue resume default');
 
     expect(await resultOf('t')).to.include({ base });
     expect(await shop.written('log')).to.equal('ran');
