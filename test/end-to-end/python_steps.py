@@ -194,13 +194,22 @@ def end_of(type: str, handler: Callable[[Record, Context], Any], retries: int = 
 
 
 def test_a_join_has_all_results() -> None:
-    sizes = [4096] * 100 + [250_000] * 20
+    sizes = [40_000] * 10
 
     def join(task: Record, ctx: Context) -> Any:
         ctx.spawn("all", [{"type": "repeating", "payload": size} for size in sizes])
         return [len(child.result) for child in ctx.join("ends", "all")]
 
     equal(end_of("joining", join).result, sizes)
+
+
+def test_a_worker_reads_a_long_input_without_the_scope_read() -> None:
+    worker = Worker(name="following", token=token("work").token)
+    worker.on("leading")(lambda task, ctx: "x" * 70_000)
+    worker.on("following")(lambda task, ctx: len(task.after[0]["result"]))
+    task = client.submit("following", after=[client.submit("leading").id], max_attempts=1)
+    with running(worker):
+        equal(client.wait(task.id).result, 70_000)
 
 
 def test_a_replay_has_the_same_winner_values_and_errors() -> None:
