@@ -167,4 +167,7 @@ function cancel(bench: Bench): void {
 function retry(bench: Bench): void {
   const task = bench.oneIn(3) ? bench.recent('cancelled', 'expired') : bench.recent('dead');
   if (task !== undefined) bench.send({ op: 'RetryTask', task: task.id, from: bench.maybe(2, bench.one(logbookOf(task).steps)?.name) });
+  const waiting = bench.recent('blocked', 'pending', 'retry_wait');
+  const step = waiting && bench.one(logbookOf(waiting).steps);
+  if (waiting !== undefined && step !== undefined) bench.send({ op: 'RewindTask', task: waiting.id, from: step.name });
 }

@@ -173,6 +173,9 @@ export class Diaries {
     } else if (command.op === 'FailStep') {
       const { name, attempt } = command;
       if (!diary.steps.some((step) => step.name === name)) diary.failures.set(name, Math.max(attempt, diary.failures.get(name) ?? 0));
+    } else if (command.op === 'RewindTask') {
+      rewind(diary, command.from, version);
+      [diary.wait, diary.attemptsBefore] = [undefined, diary.last.attempt];
     } else if (command.op === 'RetryTask') {
       rewind(diary, command.from, version);
       if (diary.payer !== undefined && !(isKept(diary.payer.id) && this.of(diary.payer.id) === diary.payer)) diary.payer = undefined;

@@ -49,7 +49,7 @@ function isRepeat(diary: Diary, write: Write): boolean {
 const isBeingCancelled = ({ last }: Diary, state: ClusterState, isIdle: boolean): boolean =>
   last.state === 'cancelling' || (!isIdle && (state.nextDueTs() ?? Infinity) <= state.ts);
 
-/** Only the current fence adds steps. A saved step changes only by `RetryTask`. */
+/** Only the current fence adds steps. A saved step changes only by `RetryTask` or `RewindTask`. */
 const stepsAreFenced: StepRule = {
   onWrite(diary, write, { ok }) {
     if (!ok || isRepeat(diary, write)) return;

@@ -73,9 +73,9 @@ export function timeoutsHold(): WorkInvariant {
 export const failuresAreRemembered: WorkInvariant = {
   name: 'failures-are-remembered',
   afterCommand: ({ live, upgradedAt }, { tasks }) =>
-    firstFlaw(live, ({ id, last: { state, ran, index } }) =>
+    firstFlaw(live, ({ id, last: { state, ran, index, reason } }) =>
       unless(
-        state !== 'retry_wait' || index < upgradedAt || tasks.get(id)?.excluded.at(-1) === ran?.agent,
+        state !== 'retry_wait' || reason === 'rewound' || index < upgradedAt || tasks.get(id)?.excluded.at(-1) === ran?.agent,
         () => `${id} has forgotten its failure at ${ran?.agent}`,
       ),
     ),

@@ -30,7 +30,7 @@ export function onlyAbleAgents(): WorkInvariant {
     name: 'only-able-agents',
     onCommand(_book, command) {
       if (command.op === 'ReleaseTask' && command.to !== undefined) passedTo.set(command.task, command.to);
-      if (command.op === 'RetryTask') passedTo.delete(command.task);
+      if (command.op === 'RetryTask' || command.op === 'RewindTask') passedTo.delete(command.task);
       return undefined;
     },
     onEvent({ diaries, tasks }, event, command) {

@@ -31,9 +31,10 @@ export const rewindTask = command({
     if (stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
     const kept = forgetForRetry(machine, task, from);
     const logbook = kept && amended(kept, { wait: undefined });
-    const rewound = task.with({ extras: { ...task.extras, logbook, attemptsBefore: task.attempt, wokenTs: machine.ts } });
-    const state = task.state === 'blocked' && !isBlocked(machine, rewound) ? 'pending' : task.state;
-    become(machine, task, state, passedOn(rewound, undefined), 'rewound', from);
+    const extras = { ...task.extras, logbook, attemptsBefore: task.attempt };
+    const wakes = task.state === 'blocked' && !isBlocked(machine, task.with({ extras }));
+    const rewound = task.with({ extras: wakes ? { ...extras, wokenTs: machine.ts } : extras });
+    become(machine, task, wakes ? 'pending' : task.state, passedOn(rewound, undefined), 'rewound', from);
     return taskAccepted(task);
   },
 });
