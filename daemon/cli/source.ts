@@ -48,7 +48,7 @@ export async function noteSource({ source: own, type, batch }: Submitted, sessio
   if (context.folder === undefined) return;
   const listed = await http.request('GET', '/v1/agents', { query: { limit: 200, consistency: 'local' } }).catch(() => undefined);
   const registered = agentsSchema.safeParse(listed).data?.items ?? [];
-  const agents = registered.filter(({ labels = {} }) => type === undefined || claimsType(labels, type));
+  const agents = registered.filter(({ labels }) => type === undefined || claimsType(labels, type));
   const served = [...new Set(agents.flatMap(({ repository }) => repository ?? []))];
   // The worker of a batch is often started in the same breath, and has not registered yet.
   if (served.length === 0 && (agents.length > 0 || batch === undefined)) return;

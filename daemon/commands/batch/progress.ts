@@ -40,7 +40,7 @@ const countsText = (counts: Readonly<Record<string, number>>): string =>
 
 /** Returns for example `batch spring: 198 succeeded, 2 dead; cost usd=3.1`. */
 export function summaryOf({ id, counts, total, submitted, usage, budget, paused }: BatchAnswer): string {
-  const [cost, limits = ''] = [pairsText(usage), pairsText(budget)];
+  const [cost, limits] = [pairsText(usage), pairsText(budget)];
   return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
 }
 

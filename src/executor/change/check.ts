@@ -28,9 +28,11 @@ export async function checkCommit(
   const objection = await objectionTo(parts, opened, commit);
   if (objection !== undefined || (setup ?? check) === undefined) return { failure: objection, output: '' };
   if (checkIn === 'worktree')
-    return await undisturbed(parts, execution, () =>
-      runCheck(parts, execution, { workspace, files, commit }).finally(() => files.restore(commit)),
-    );
+    return await undisturbed(parts, execution, async () => {
+      const outcome = await runCheck(parts, execution, { workspace, files, commit });
+      await files.restore(commit);
+      return outcome;
+    });
   const outcome = await undisturbed(parts, execution, () =>
     runTrial(parts, execution, { commit, base: origin.commit, shownFolder: opened.worktree.folder, upTo: 'check' }),
   );

@@ -1,10 +1,10 @@
 import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
 import type { TaskSource } from '../../core/source.ts';
-import { Git } from './git.ts';
+import type { Git } from './git.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
-import { Remote, RemoteDownError } from './remote.ts';
+import { type Remote, RemoteDownError } from './remote.ts';
 import { recordsFolderIn } from './source.ts';
 
 /** Whether `commit.gpgsign` is set, and whether git could sign without a terminal when the worker started. */

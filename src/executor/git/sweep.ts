@@ -31,5 +31,10 @@ async function removeIfOld(worktree: Worktree, nowMs: number): Promise<void> {
 }
 
 async function removeIfUnused(worktree: Worktree): Promise<void> {
-  if ((await isThere(worktree.recordFile)) && (await worktree.lock.take())) await worktree.erase().finally(() => worktree.lock.release());
+  if (!(await isThere(worktree.recordFile)) || !(await worktree.lock.take())) return;
+  try {
+    await worktree.erase();
+  } finally {
+    await worktree.lock.release();
+  }
 }
