@@ -39,11 +39,12 @@ export const sourceText = ({ name, commit }: NonNullable<BatchAnswer['source']>)
 interface Submitted {
   readonly source: TaskSource | undefined;
   readonly type?: string | undefined;
+  readonly after?: readonly string[] | undefined;
   readonly batch?: string | undefined;
 }
 
 /** Says where submitted tasks will be made, if they may be changes. Best effort, because it needs the scope `read`. */
-export async function noteSource({ source: own, type, batch }: Submitted, session: Session): Promise<void> {
+export async function noteSource({ source: own, type, after, batch }: Submitted, session: Session): Promise<void> {
   const { http, printer, context } = session;
   if (context.folder === undefined) return;
   const listed = await http.request('GET', '/v1/agents', { query: { limit: 200, consistency: 'local' } }).catch(() => undefined);
@@ -51,10 +52,11 @@ export async function noteSource({ source: own, type, batch }: Submitted, sessio
   const agents = registered.filter(({ labels }) => type === undefined || claimsType(labels, type));
   const served = [...new Set(agents.flatMap(({ repository }) => repository ?? []))];
   // The worker of a batch is often started in the same breath, and has not registered yet.
-  if (served.length === 0 && (agents.length > 0 || batch === undefined)) return;
+  if (served.length === 0 && own?.hadWorkers !== true && (agents.length > 0 || batch === undefined)) return;
   // A batch that is continued keeps its first source.
   const source = (batch === undefined ? undefined : (await readBatch(batch, session).catch(() => undefined))?.source) ?? own;
-  if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}`);
+  const exception = after === undefined ? '' : ', unless the tasks of --after are changes: then only their commits are the base';
+  if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}${exception}`);
   if (served.length === 0 || (own !== undefined && served.includes(own.repository))) return;
   if (own?.hadWorkers === true && registered.every(({ repository }) => repository !== own.repository))
     return printer.note(`They wait for a worker of ${own.name}. To change another repository, submit in its checkout`);

@@ -23,7 +23,7 @@ export interface BatchOrder extends InputFlags {
   readonly from: string;
   readonly id: string;
   /** The fields of all rows. */
-  readonly task: { readonly type: string };
+  readonly task: { readonly type: string; readonly after?: readonly string[] };
   /** The limits for each row, and for all rows together. */
   readonly rowBudget: Limits | undefined;
   readonly batchBudget: Limits | undefined;
@@ -49,7 +49,7 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
         existed: await new Feeder({ ...order, headers }, session, line, endMs).feed(list).finally(() => line.end()),
       };
     });
-    await noteSource({ source, type: order.task.type, batch: id }, session);
+    await noteSource({ source, type: order.task.type, after: order.task.after, batch: id }, session);
     const text = `batch ${id}: ${submittedText(total - existed, existed)}`;
     if (wait) {
       printer.note(text);

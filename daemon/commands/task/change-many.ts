@@ -3,6 +3,7 @@ import { labelQuery } from '../../../src/client/calls/history.ts';
 import { changedRowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { stepsAnswer } from '../../../src/contract/answers/steps.ts';
 import { lenient, pageWith } from '../../../src/contract/lenient.ts';
+import { taskArgument } from '../../../src/core/ids.ts';
 import { baseStep } from '../../../src/core/source.ts';
 import type { FailedState, TaskState } from '../../../src/tasks/task.ts';
 import { batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
@@ -114,10 +115,14 @@ async function changeMany(change: Change, selection: Selection, session: Session
   } = await (batch === undefined ? changeListed(change, selection, session) : changeRows(change, batch, selection, session));
   const { field, done } = words[change.verb];
   if (changed + refused === 0) await checkQueue(selection, session.http);
+  const retried = batch === undefined || change.verb !== 'retry' ? undefined : await readBatch(batch, session).catch(() => undefined);
+  const moved = from === baseStep ? retried?.source : undefined;
+  const effect = moved === undefined ? stepText(from, stepCounts) : `; failed and waiting rows now begin in ${sourceText(moved)}`;
   session.printer.value(
     { [field]: changed, refused, withStep: stepCounts },
-    () => `${done} ${count(changed, `${change.kind} task`)}${stepText(from, stepCounts)}`,
+    () => `${done} ${count(changed, `${change.kind} task`)}${effect}`,
   );
+  if (retried?.paused === true) session.printer.note(`The batch is paused. Next: quorate batch resume ${taskArgument(retried.id)}`);
   if (example === undefined) return changed;
   const { id, error } = example;
   const why = `${refused} of ${changed + refused} were rejected, such as ${id}: ${error.message}`;
@@ -138,7 +143,7 @@ function countRefusal(tally: Tally, id: string | undefined, error: ApiError): vo
 }
 
 async function changeRows({ verb, states }: Change, batch: string, { queue, label, from }: Selection, session: Session): Promise<Tally> {
-  const { http, printer, context } = session;
+  const { http, context } = session;
   const headers = await retryHeaders(from, context);
   const tally: Tally = { changed: 0, refused: 0 };
   let cursor: string | undefined;
@@ -155,8 +160,6 @@ async function changeRows({ verb, states }: Change, batch: string, { queue, labe
     for (const { id, code, detail } of page.refused) countRefusal(tally, id, new ApiError(code, detail, 0));
     cursor = page.cursor;
   } while (cursor !== undefined);
-  const source = from === baseStep ? (await readBatch(batch, session).catch(() => undefined))?.source : undefined;
-  if (source !== undefined) printer.note(`Changes now begin in ${sourceText(source)}`);
   return tally;
 }
 

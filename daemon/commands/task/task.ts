@@ -233,7 +233,7 @@ async function submitOne(
   const isDeleted = known === undefined && terminal.has(state);
   const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
   if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
-  if (known === undefined && !isDeleted) await noteSource({ source, type: body.type }, session);
+  if (known === undefined && !isDeleted) await noteSource({ source, type: body.type, after: body.after }, session);
   if (known === undefined && startAt !== undefined) session.printer.note(`It starts at ${startAt}`);
   if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${taskArgument(id)}\``);
   if (wait) await waitFor(id, session);

@@ -1,5 +1,6 @@
 import { dateAt } from '../../core/dates.ts';
 import { taskArgument } from '../../core/ids.ts';
+import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { distrusts } from '../avoidance.ts';
@@ -78,6 +79,9 @@ export const restText = ({ untilTs, reason, account }: AgentRest, ts: number): s
 function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
   const [away] = registry.query({ all: requires, any: [], none: [], swarm }, undefined);
   if (away !== undefined) return `no agent that can do it is up: ${away.id} is ${away.state}`;
+  const repository = repositoryAmong(requires);
+  if (repository !== undefined && registry.able([repositoryCapability({ repository })], undefined).next().done === true)
+    return `no worker of the repository ${repository} is up; start one with --worktree in its checkout`;
   const needs = [...requires, ...(swarm === undefined ? [] : [`the swarm ${swarm}`])];
   let [closest, looked]: [{ id: string; lacks: readonly string[] } | undefined, number] = [undefined, 0];
   for (const id of registry.able([], undefined)) {

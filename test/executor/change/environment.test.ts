@@ -33,9 +33,9 @@ describe('agent run --worktree: no task pays for its environment @slow', () => {
     expect(await shop.written('turns')).to.have.length(8);
 
     const base = shop.commit(shop.first, { mend: '' });
-    const { err } = await quorate(shop.first, 'task retry --batch night --from base');
+    const { out } = await quorate(shop.first, 'task retry --batch night --from base');
 
-    expect(err).to.contain(base.slice(0, 12));
+    expect(out).to.contain(base.slice(0, 12));
     for (const id of ['night-1', 'night-2', 'night-3']) expect(await resultOf(id)).to.include({ base });
   });
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { until } from '../../end-to-end/dev-cluster.ts';
 import { idOf, outputOf, quorate, resultOf, shop, start, submit, submitNight, textIn, useWorkshop } from './workshop.ts';
 
 describe('agent run --worktree: a change knows where it belongs @slow', () => {
@@ -32,6 +33,7 @@ describe('agent run --worktree: a change knows where it belongs @slow', () => {
 
     const { err } = await submitNight(shop.first, 1);
     await stranger.says('it is left to the workers of');
+    await until('the reason', async () => /start one with --worktree/.exec((await quorate(shop.first, 'explain task night-1')).out)?.[0]);
     start(shop.first, 'touch new');
 
     expect(err).to.contain('wait for a worker');
