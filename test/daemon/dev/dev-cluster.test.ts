@@ -56,7 +56,7 @@ describe('daemon: dev cluster @slow', () => {
       let asked = 0;
       createServer((request, response) => {
         const answer = { ...${JSON.stringify(status)}, commitIndex: 1, appliedIndex: 1, lost: ++asked < 4 ? 'store' : null };
-        response.setHeader('content-type', 'application/json').end(JSON.stringify(answer));
+        response.setHeader('server', 'fake').setHeader('content-type', 'application/json').end(JSON.stringify(answer));
       }).listen(${ports.httpPort}, '127.0.0.1');`,
     );
     const cluster = new DevCluster(join(folder, 'dev'), daemon, new AbortController().signal);
