@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import type { Workspace } from '../drivers/driver.ts';
+import { type LockMode, withCloneLock } from '../git/clone-lock.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { bareBaseline, type Baseline, type WorktreeFiles } from '../git/worktree-files.ts';
 import { withScratchWorktree, type Worktree } from '../git/worktree.ts';
-import { type CheckMode, withCheckLock } from './check-lock.ts';
 import { type CommandEnd, type CommandOwner, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
 import type { ChangeParts } from './options.ts';
 
@@ -70,11 +70,11 @@ export async function undisturbed(
   { repository }: ChangeParts,
   owner: CommandOwner,
   attempt: () => Promise<TrialOutcome>,
-  firstMode: CheckMode = 'shared',
+  firstMode: LockMode = 'shared',
 ): Promise<TrialOutcome> {
   const folder = join(repository.recordsFolder, '.checks');
   for (let mode = firstMode; ; mode = 'alone') {
-    const { value, hadCompany } = await withCheckLock(folder, mode, owner.ended, () => despitePauses(owner, attempt));
+    const { value, hadCompany } = await withCloneLock(folder, mode, owner.ended, () => despitePauses(owner, attempt));
     if (mode === 'alone' || !hadCompany || (value.failure === undefined && !portClash.test(value.output))) return value;
     owner.note('other checks ran at the same time, and may have disturbed this one, so it is repeated alone');
   }

@@ -1,6 +1,8 @@
+import { join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
 import type { TaskSource } from '../../core/source.ts';
+import { withCloneLock } from './clone-lock.ts';
 import type { Git } from './git.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
@@ -36,8 +38,7 @@ export class Repository {
   readonly signing: CommitSigning;
   /** The remote of `--push`. */
   readonly target: Remote | undefined;
-  /** For calls that read the list of worktrees. Git fails on one that is half made. */
-  readonly exclusively = oneAtATime();
+  readonly #inOrder = oneAtATime();
   readonly #source: TaskSource;
   readonly #upstream: Remote | undefined;
 
@@ -54,6 +55,10 @@ export class Repository {
     this.#source = parts.source;
     this.#upstream = parts.upstream;
   }
+
+  /** For calls that read the list of worktrees. Git fails on a worktree that any worker has half made. */
+  readonly exclusively = <Value>(call: () => Promise<Value>): Promise<Value> =>
+    this.#inOrder(async () => (await withCloneLock(join(this.recordsFolder, '.worktrees'), 'alone', undefined, call)).value);
 
   /** This repository, with the commit that the user has checked out now. */
   async head(): Promise<TaskSource> {

@@ -30,6 +30,19 @@ describe('agent run: a worktree @slow', () => {
     return worktree;
   }
 
+  it('is made by one worker of a clone at a time', async () => {
+    const turns: string[] = [];
+    const take = async (): Promise<void> => {
+      turns.push('begins');
+      await repository.git.run(['worktree', 'list']);
+      turns.push('ends');
+    };
+
+    await Promise.all([repository, await openRepository(shop.first, {}, shop.env)].map((each) => each.exclusively(take)));
+
+    expect(turns).to.deep.equal(['begins', 'ends', 'begins', 'ends']);
+  });
+
   it('goes after 7 days with its files committed, unless it is in use', async () => {
     const [left, busy] = [await used('left'), await used('busy')];
     await left.lock.release();

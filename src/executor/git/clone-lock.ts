@@ -4,19 +4,19 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { codeOf } from '../../core/errors.ts';
 
-// A reader-writer lock among the checks of all workers in one clone. Each check writes a file `PID.UUID.MODE` before it
+// A reader-writer lock among all workers of one clone. Each holder writes a file `PID.UUID.MODE` before it
 // looks for others, so of two that come together at least one sees the other. A file that isn't empty has had company.
 
-export type CheckMode = 'shared' | 'alone';
+export type LockMode = 'shared' | 'alone';
 
 /** A holder touches its file, so that a frozen worker, or a pid from before a reboot, holds up no other worker. */
 const [touchMs, staleMs] = [2000, 20_000];
 
-/** Runs `use` under the lock in `folder`, and tells whether another check ran at the same time. */
-export async function withCheckLock<Value>(
+/** Runs `use` under the lock in `folder`, and tells whether it had another holder at the same time. */
+export async function withCloneLock<Value>(
   folder: string,
-  mode: CheckMode,
-  signal: AbortSignal,
+  mode: LockMode,
+  signal: AbortSignal | undefined,
   use: () => Promise<Value>,
 ): Promise<{ readonly value: Value; readonly hadCompany: boolean }> {
   const own = join(folder, `${process.pid}.${randomUUID()}.${mode}`);
@@ -32,7 +32,7 @@ export async function withCheckLock<Value>(
   }
 }
 
-async function tryToEnter(folder: string, own: string, mode: CheckMode): Promise<boolean> {
+async function tryToEnter(folder: string, own: string, mode: LockMode): Promise<boolean> {
   await writeFile(own, '');
   const others = (await holdersIn(folder)).filter((file) => file !== own);
   if (others.length === 0) return true;
@@ -40,9 +40,9 @@ async function tryToEnter(folder: string, own: string, mode: CheckMode): Promise
     await rm(own, { force: true });
     return false;
   }
-  // Its file stays, so no further check begins while it waits.
+  // Its file stays, so no further holder enters while it waits.
   if (mode === 'alone') return false;
-  // Another check may have ended meanwhile.
+  // Another holder may have left meanwhile.
   await Promise.allSettled([own, ...others].map((file) => truncate(file, 1)));
   return true;
 }
