@@ -31,7 +31,7 @@ export class StepsHold implements Invariant {
     const own = 'task' in command && command.task !== undefined ? diaries.of(command.task) : undefined;
     if (own !== undefined && isWrite(command) && state.tasks.get(own.id) !== undefined)
       for (const rule of stepRules) rule.onWrite?.(own, command, result, state);
-    if (result.ok) diaries.onCommand(command, state, (task) => state.tasks.get(task) !== undefined);
+    if (result.ok) diaries.onCommand(command, state, (task) => state.tasks.get(task));
     if (result.ok && result.value.kind === 'saved' && own?.isOverBudget === true)
       hold(result.value.next !== 'continue', 'within-task-budget', () => `${own.id} is told to go on beyond its budget`);
     this.#touched.add(own).add(own?.payer);

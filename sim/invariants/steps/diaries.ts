@@ -3,7 +3,7 @@ import type { StepKind } from '../../../src/core/steps.ts';
 import { type Command, type CommandOf, commandsIn, submissionsIn } from '../../../src/state/commands.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
-import { isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
+import { isHeld, isTerminal, type Task, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
 
 export type TaskEvent = Extract<StateEvent, { readonly kind: 'task' }>;
 const writes = ['SaveStep', 'FailStep', 'SaveCheckpoint', 'SpawnTasks', 'SaveCleanUp', 'WaitTask'] as const;
@@ -134,9 +134,13 @@ export const endsText = (ends: unknown): string => JSON.stringify(ends, ['id', '
 
 export const millionths = (amount: number): number => Math.round(amount * 1e6);
 
+/** Undefined if the state has removed the task. */
+type KeptTask = (id: TaskId) => Pick<Task, 'requires' | 'state'> | undefined;
+
 /**
  * The simulator's own account of steps, waits, children and budgets, by the rules of docs/guide/steps.md. It is kept
- * from commands and events, and uses no code of logbooks. From the state it takes only which tasks were removed.
+ * from commands and events, and uses no code of logbooks. From the state it takes only which tasks were removed,
+ * and which questions are open.
  */
 export class Diaries {
   /** Unfinished tasks. */
@@ -160,7 +164,7 @@ export class Diaries {
   }
 
   /** Notes an accepted command, before its events. */
-  onCommand(command: Command, { ts, version }: { readonly ts: number; readonly version: number }, isKept: (task: TaskId) => boolean): void {
+  onCommand(command: Command, { ts, version }: { readonly ts: number; readonly version: number }, keptTask: KeptTask): void {
     const diary = 'task' in command && command.task !== undefined ? this.of(command.task) : undefined;
     if (diary === undefined) return;
     if ('usage' in command && diary.isHeldUnder(command.fence)) charge(diary, command.usage ?? {});
@@ -177,8 +181,7 @@ export class Diaries {
       rewind(diary, command.from, version);
       [diary.wait, diary.attemptsBefore] = [undefined, diary.last.attempt];
     } else if (command.op === 'RetryTask') {
-      rewind(diary, command.from, version);
-      if (diary.payer !== undefined && !(isKept(diary.payer.id) && this.of(diary.payer.id) === diary.payer)) diary.payer = undefined;
+      this.#retry(diary, command.from, version, keptTask);
     } else if (this.isProgress(command)) {
       diary.attemptsBefore = diary.last.attempt - 1;
       if (command.op === 'WaitTask') diary.wait = { ...command, untilTs: ts + (command.ms ?? Infinity) };
@@ -187,6 +190,22 @@ export class Diaries {
         diary.steps = [...diary.steps, { ...stepOf(command), ...(command.error !== undefined && { span }) }];
         diary.failures.delete(command.name);
       } else diary.steps = [...diary.steps, stepOf(command)];
+    }
+  }
+
+  /** From version 7, the questions that the task's end has dismissed are asked again. */
+  #retry(diary: Diary, from: string | undefined, version: number, keptTask: KeptTask): void {
+    const kept = (other: Diary): ReturnType<KeptTask> => (this.of(other.id) === other ? keptTask(other.id) : undefined);
+    rewind(diary, from, version);
+    if (diary.payer !== undefined && kept(diary.payer) === undefined) diary.payer = undefined;
+    if (version < 7) return;
+    for (const child of diary.children) {
+      const question = kept(child);
+      if (question?.requires.includes('person') !== true) continue;
+      if (child.dismissal === 'parent_ended') child.dismissal = undefined;
+      if (child.last.state !== 'cancelled' || question.state === 'cancelled') continue;
+      child.firstEnd = undefined;
+      this.#retry(child, undefined, version, keptTask);
     }
   }
 

@@ -85,13 +85,20 @@ export class WorkIsInOrder implements Invariant {
     if (isFirst && result.ok && result.index === index && isRealState(state)) this.take(command, effects, state, isStateAhead);
   }
 
+  #takeCommand(command: Command, effects: readonly StateEvent[], state: ClusterState): void {
+    this.#check('onCommand', (each) => each.onCommand?.(this.#book, command, effects, state.ts));
+    this.#book.onCommand(command, state);
+  }
+
   /** Books an accepted command. `state` is the one right after it, or after its batch. */
   take(command: Command, effects: readonly StateEvent[], state: ClusterState, isStateAhead = false): void {
     const book = this.#book;
     evaluated(this.name);
-    this.#check('onCommand', (each) => each.onCommand?.(book, command, effects, state.ts));
-    book.onCommand(command, state);
+    this.#takeCommand(command, effects, state);
     for (const event of effects) {
+      // The retry of a task also retries the questions that its end has cancelled.
+      if (command.op === 'RetryTask' && event.kind === 'task' && event.reason === 'retried' && event.task !== command.task)
+        this.#takeCommand({ op: 'RetryTask', task: event.task }, [event], state);
       this.#check('onEvent', (each) => each.onEvent?.(book, event, command));
       if (event.kind === 'task' && event.state === 'assigned' && event.agent !== undefined) {
         const start = { task: defined(book.tasks.get(event.task), 'an assigned task was submitted'), ts: event.ts };

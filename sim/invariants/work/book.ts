@@ -138,7 +138,7 @@ export class Book {
   onCommand(command: Command, { version, queues, tasks: kept, ts, index }: ClusterState): void {
     this.version = version;
     if (version >= 6) this.upgradedAt = Math.min(this.upgradedAt, index);
-    this.diaries.onCommand(command, { ts, version }, (task) => kept.get(task) !== undefined);
+    this.diaries.onCommand(command, { ts, version }, (task) => kept.get(task));
     if (command.op === 'PutQueue') {
       const queue = this.queue(command.queue);
       const { settings } = queues.of(command);

@@ -31,6 +31,14 @@ const excused: Readonly<Record<string, readonly string[]>> = {
     'log the disk answers again',
     "log the disk doesn't answer",
   ],
+  'the drill sends it to a state machine without a cluster': [
+    'command BindTask',
+    'command ExtendAttempts',
+    'command MoveSource',
+    'command PutBatchBudget',
+    'command ReportBaseFailure',
+    'command RewindTask',
+  ],
   'no scenario reaches it yet': [
     'log RAFT_DIVERGENCE: a follower says',
     'log cannot write',
