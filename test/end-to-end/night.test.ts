@@ -34,11 +34,11 @@ describe('end to end: a night', function () {
     renameSync(join(folder, 'next'), join(folder, 'ahead'));
   }
 
-  async function start(nodes: number) {
+  async function start(nodes: number, jumps: 'sleep' | 'work' = 'sleep') {
     [folder, workers, aheadMs] = [makeDirectory(), [], 0];
     moveClock(0);
     const { NODE_OPTIONS: before = '' } = process.env;
-    process.env['NODE_OPTIONS'] = `--import=${import.meta.resolve('./moved-clock.js')}?ahead=${encodeURIComponent(join(folder, 'ahead'))}`;
+    process.env['NODE_OPTIONS'] = `--import=${import.meta.resolve('./moved-clock.js')}?ahead=${encodeURIComponent(join(folder, 'ahead'))}&jumps=${jumps}`;
     cluster = await DevCluster.up(nodes, ...steady).finally(() => (process.env['NODE_OPTIONS'] = before));
     client = createClient({ endpoints: cluster.endpoints });
   }
@@ -69,7 +69,7 @@ describe('end to end: a night', function () {
   });
 
   it('with a broken worker, a limit of five hours and an attempt that hangs ends with all 200 results', async () => {
-    await start(3);
+    await start(3, 'work');
     const steps = ['fetch', 'build', 'check', 'publish'];
     const flows = Array.from({ length: 50 }, (_, flow) =>
       steps.map((type, at) => ({
