@@ -36,6 +36,7 @@ const storeCheckMs = 1000;
 
 /** Settings of one node. */
 export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
+  readonly countPauses?: boolean;
   readonly history: HistoryLimits;
   /** Of all machines. */
   readonly ids: readonly NodeId[];
@@ -73,6 +74,8 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, ha
     stateVersion,
     release,
     // A test may skip days, which the timers of its clients don't notice. So they would not renew their sessions.
+    // A user's test moves the clocks to let timeouts pass.
+    countPauses: hasGuests,
     limits: hasGuests ? { sessionTtlMs: Infinity, ...limits } : limits,
     work,
     // Files need the usual room, and a user's handlers may attach some.
@@ -146,6 +149,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
       appendBytes,
       readMode,
       auditEveryMs,
+      countPauses: settings.countPauses,
       knownVersion: release,
       ...settings.limits,
     },

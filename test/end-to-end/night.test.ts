@@ -38,7 +38,8 @@ describe('end to end: a night', function () {
     [folder, workers, aheadMs] = [makeDirectory(), [], 0];
     moveClock(0);
     const { NODE_OPTIONS: before = '' } = process.env;
-    process.env['NODE_OPTIONS'] = `--import=${import.meta.resolve('./moved-clock.js')}?ahead=${encodeURIComponent(join(folder, 'ahead'))}&jumps=${jumps}`;
+    process.env['NODE_OPTIONS'] =
+      `--import=${import.meta.resolve('./moved-clock.js')}?ahead=${encodeURIComponent(join(folder, 'ahead'))}&jumps=${jumps}`;
     cluster = await DevCluster.up(nodes, ...steady).finally(() => (process.env['NODE_OPTIONS'] = before));
     client = createClient({ endpoints: cluster.endpoints });
   }

@@ -117,6 +117,16 @@ describe('quorate/testing with steps', () => {
       expect(simulation.now()).to.be.below(5000);
     }));
 
+  it('lets an attempt time out during a skip @slow', () =>
+    simulate(small, async ({ worker, client, skip }) => {
+      worker().onTask('order', (_, { signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(null))));
+      await client.tasks.submit({ id: 'order-1', type: 'order', maxAttempts: 1, attemptTimeoutMs: 3_600_000 });
+
+      await skip('2 h');
+
+      expect(await client.tasks.get('order-1')).to.include({ state: 'dead' });
+    }));
+
   it('skips one wait after the other, and no further than it is told', () =>
     simulate(small, async (simulation) => {
       const { skip, client } = simulation;
