@@ -5,7 +5,7 @@ import type { HaFigures } from '../../daemon/commands/bench/ha.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { DevCluster, executable, json, quorate, until } from './dev-cluster.ts';
 
-describe('end to end: bench ha', function () {
+describe('end to end: bench ha @soak', function () {
   this.timeout(240_000);
 
   it('upgrades a cluster under load without a failed request', async () => {

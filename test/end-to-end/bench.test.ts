@@ -61,7 +61,7 @@ describe('end to end: bench kv', () => {
   });
 });
 
-describe('end to end: bench session', () => {
+describe('end to end: bench session @soak', () => {
   it('loses no session and ends none early while a leader is killed, and sees abandoned ones expire', async () => {
     const short = ['--seconds', '1', '--outstanding', '2', '--rate', '100', '--sessions', '20', '--ttl', '600ms', '--kills', '1'];
 

@@ -172,7 +172,7 @@ describe('end to end: the client port', function () {
 
   after(() => cluster.down());
 
-  it(`survives ${requests} requests that go wrong`, async () => {
+  it(`survives ${requests} requests that go wrong @soak`, async () => {
     const [base = ''] = cluster.endpoints;
     const pid = cluster.pid(1);
     const { paths } = (await json(`${base}/openapi.json`)) as { paths: Record<string, object> };

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { countLoad } from '../../tools/counts.ts';
 
-describe('bench counts', () => {
+describe('bench counts @soak', () => {
   it('counts what a write costs each process, and names the most-called functions', async function () {
     this.timeout(120_000);
     const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));

@@ -221,7 +221,7 @@ describe('end to end: a node that leaves', function () {
   });
 });
 
-describe('end to end: a cluster that grows and shrinks under load', function () {
+describe('end to end: a cluster that grows and shrinks under load @soak', function () {
   this.timeout(120_000);
 
   it('grows from one node to three and five and shrinks to one, and nothing acknowledged is lost', async () => {

@@ -118,7 +118,7 @@ describe('end to end: secrets that no node can read', function () {
     expect(JSON.parse(listed.stdout)).to.have.nested.property('items[0].problem', null);
   });
 
-  it('opens with two of four members replaced and a third one down', async () => {
+  it('opens with two of four members replaced and a third one down @soak', async () => {
     const [first = ''] = cluster.endpoints;
     const isShared = (): Promise<true> =>
       until('all members to have a share', async () => {

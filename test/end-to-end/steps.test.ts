@@ -130,7 +130,7 @@ describe('end to end: steps on three daemons', () => {
     });
   });
 
-  it('ends 1,000 tasks of 10 steps rightly while workers and leaders are killed, and runs no saved step again', async () => {
+  it('ends 1,000 tasks of 10 steps rightly while workers and leaders are killed, and runs no saved step again @soak', async () => {
     const file = join(cluster.directory, 'runs');
     appendFileSync(file, '');
     const work = (agent: string) => start('./steps-worker.js', agent, file, ...cluster.endpoints);

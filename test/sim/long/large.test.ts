@@ -23,7 +23,7 @@ function raise(): never {
  */
 const boundMs = (nodes: number): number => 1000 * (12 + 1 + 4 * Math.log10(nodes));
 
-describe('sim: more nodes than can all tell each other directly', () => {
+describe('sim: more nodes than can all tell each other directly @soak', () => {
   it('all learn of a failure by SWIM within its time limit, and who reported it, and later of the return', () => {
     const world = new LargeWorld({ seed: 1, nodes: 70 });
     world.run(7000);
