@@ -49,11 +49,10 @@ describe('the suites', () => {
   });
 
   it('are all in test:all', () => {
-    const partsOfLong = ['test:cluster', 'test:sim'];
-
     expect(Object.keys(scripts).filter((name) => name.startsWith('test'))).to.have.members([
       'test:all',
-      ...partsOfLong,
+      // A part of test:sim and test:cluster.
+      'test:long',
       ...scriptsIn(scripts['test:all']),
     ]);
   });
