@@ -13,6 +13,12 @@ const placeOf = ({ id, signature }: StoredTask): string => id + signature;
 /** Says by the starts so far how urgent a task has become (docs/guide/work.md, "Which task is next"). */
 export class Overtakings {
   readonly #starts: Start[] = [];
+  readonly #returnedTs = new Map<string, number>();
+
+  /** Lanes age, and not tasks. While a budget held this task back, a younger one may have reset its lane's clock. */
+  onReturn(id: string, ts: number): void {
+    this.#returnedTs.set(id, ts);
+  }
 
   onStart({ queue, signature, priority }: StoredTask, rivals: readonly StoredTask[], ts: number): void {
     this.#starts.push({ queue, signature, priority, ts, rivals: rivals.map(placeOf) });
@@ -24,8 +30,9 @@ export class Overtakings {
     const own = this.#starts.findLast(({ signature, priority }) => signature === task.signature && priority === task.priority);
     const sinceTs = Math.max(task.notBeforeTs, own?.ts ?? 0);
     const higher = this.#starts.filter((start) => start.queue === task.queue && start.priority > task.priority && start.ts >= sinceTs);
+    const presentTs = Math.max(sinceTs, this.#returnedTs.get(task.id) ?? 0);
     const certain =
-      task.extras?.key === undefined ? higher.find((start) => start.ts > sinceTs && start.rivals.includes(placeOf(task))) : undefined;
+      task.extras?.key === undefined ? higher.find((start) => start.ts > presentTs && start.rivals.includes(placeOf(task))) : undefined;
     const since = (start: Start | undefined): number =>
       start === undefined || agingMs === 0 ? task.priority : Math.min(9, task.priority + Math.floor((ts - start.ts) / agingMs));
     return { least: since(certain), most: since(higher[0]) };

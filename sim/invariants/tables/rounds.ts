@@ -65,6 +65,7 @@ export class Rounds {
     for (const memory of [this.#memory, this.#groupingMemory]) memory.onApplied(events, queues);
     for (const event of events)
       if (event.kind === 'agent' && (event.state === 'down' || event.state === 'gone')) this.#given.delete(event.agent);
+      else if (event.kind === 'task' && event.reason === 'budget_raised') this.#overtakings.onReturn(event.task, event.ts);
   }
 
   /** Assigns all that can be assigned. `apply` must not move the state's time. */
