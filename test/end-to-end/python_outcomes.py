@@ -52,6 +52,7 @@ def test_a_limit_rests_the_account_until_it_is_woken_and_another_wins_the_race()
 
     client.submit("raced", id="raced", race=["ours", "theirs"])
     with running(limited):
+        until(lambda: refusal(client.request, "GET", "/v1/agents/ours") != "unknown_agent")
         equal(until(lambda: client.request("GET", "/v1/agents/ours").get("rest"))["account"], "team")
         with running(other):
             equal(client.wait("raced").winner, "raced.theirs")
