@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { certificateFiles, type ClusterInUse } from '../../src/client/contexts/cluster-choice.ts';
+import type { KnownCluster } from '../../src/client/contexts/contexts-file.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { unitRemarks } from './arguments.ts';
@@ -26,6 +28,7 @@ export interface Session {
   readonly printer: Printer;
   readonly settings: ClientSettings;
   readonly context: Context;
+  readonly cluster: ClusterInUse;
   /** Path of the genesis that is stored with the context in use. */
   readonly genesis: string | undefined;
 }
@@ -81,7 +84,7 @@ function sessionOf(command: Command, context: Context, ownToken?: string, only?:
   const isOperator = isOperatorToken(token);
   if (isOperator && endpoints.length > 1)
     throw usageError("an operator's token is for one node", 'name its URL with --endpoints; `quorate member list` shows them');
-  const certificates = tlsIn(flags, env);
+  const certificates = tlsIn(flags, env, cluster);
   // A node's certificate has the name by which others know it, and seldom the address on which it listens.
   const tls = only !== undefined && isOfThisMachine(only) ? { ...certificates, checkServerIdentity: () => undefined } : certificates;
   const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
@@ -104,15 +107,15 @@ function sessionOf(command: Command, context: Context, ownToken?: string, only?:
     printer: new Printer(context, format),
     settings: { ...given, token, tls },
     context,
+    cluster,
     genesis: cluster.genesis,
   };
 }
 
 /** Certificates for https: those to trust, and the client's own for nodes that want one. @throws CliError */
-export function tlsIn({ ca }: GlobalFlags, env: Environment): ClientTls | undefined {
-  const files = { ca: ca ?? env['QUORATE_CA'], cert: env['QUORATE_CLIENT_CERT'], key: env['QUORATE_CLIENT_KEY'] };
-  const given = Object.entries(files).filter(([, path = '']) => path !== '');
-  return given.length === 0 ? undefined : Object.fromEntries(given.map(([name, path = '']) => [name, readPem(path)]));
+export function tlsIn({ ca }: GlobalFlags, env: Environment, cluster: Partial<KnownCluster> = {}): ClientTls | undefined {
+  const files = Object.entries(certificateFiles(cluster, { ...env, QUORATE_CA: ca ?? env['QUORATE_CA'] }));
+  return files.length === 0 ? undefined : Object.fromEntries(files.map(([field, path]) => [field, readPem(path)]));
 }
 
 function readPem(path: string): string {

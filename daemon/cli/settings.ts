@@ -1,6 +1,6 @@
 import { endpointOf } from '../../src/client/link/endpoints.ts';
 import type { ClientTls } from '../../src/client/types.ts';
-import { editDistance } from '../../src/core/edit-distance.ts';
+import { editDistance, nearest } from '../../src/core/edit-distance.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { choiceIn, durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
@@ -126,19 +126,4 @@ function oneOf<T extends string>(known: readonly T[], given: { readonly text: st
       `try ${nearest(given.text, known) ?? known[0] ?? ''}`,
     );
   return found;
-}
-
-/**
- * Returns the known word with the smallest edit distance (Levenshtein) to `word`, if it is close enough to be a typo.
- */
-export function nearest(word: string, known: Iterable<string>): string | undefined {
-  let best: string | undefined;
-  let bestDistance = Math.max(2, Math.floor(word.length / 2)) + 1;
-  for (const candidate of known) {
-    const distance = editDistance(word, candidate);
-    if (distance >= bestDistance) continue;
-    best = candidate;
-    bestDistance = distance;
-  }
-  return best;
 }

@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { boundedLines } from '../../src/client/bounded-lines.ts';
+import { maxSettingsBytes, settingsBytes } from '../../src/client/contexts/settings-file.ts';
 import { decoded, encodingOf, isWestern, wideEncodingOf } from '../../src/client/encoding.ts';
 import type { Context } from './context.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
@@ -14,8 +15,6 @@ const mebibyte = 2 ** 20;
 
 /** Limit of a value or a flow. A request has at most 1 MiB, and UTF-16 or indentation make its file larger. */
 export const maxValueBytes = 4 * mebibyte;
-/** Limit of settings, keys and certificates. Chains of epochs and the settings of MCP clients grow with time. */
-const maxSettingsBytes = 64 * mebibyte;
 /** Limit of a list of tasks or a history, which is held in memory several times over. */
 export const maxListBytes = Math.min(256, Math.floor(getHeapStatistics().heap_size_limit / 8 / mebibyte)) * mebibyte;
 
@@ -132,20 +131,9 @@ export const settingsFile = async (path: string): Promise<UserFile> => ({ name: 
 export const readSettings = async (path: string): Promise<string> => settingsIn(await settingsFile(path));
 
 export function readSettingsSync(path: string): string {
-  const file = openSync(path, 'r');
-  try {
-    const pieces: Buffer[] = [];
-    for (let length = 0; length <= maxSettingsBytes; ) {
-      const piece = Buffer.alloc(65_536);
-      const read = readSync(file, piece);
-      if (read === 0) return settingsIn({ name: path, bytes: Buffer.concat(pieces) });
-      pieces.push(piece.subarray(0, read));
-      length += read;
-    }
-    throw tooLarge(path, maxSettingsBytes);
-  } finally {
-    closeSync(file);
-  }
+  const bytes = settingsBytes(path);
+  if (bytes === undefined) throw tooLarge(path, maxSettingsBytes);
+  return settingsIn({ name: path, bytes });
 }
 
 /** The lines of a file of any size, in UTF-8 or UTF-16. */

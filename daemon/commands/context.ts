@@ -1,15 +1,18 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { devName, endpointsIn, type KnownCluster } from '../../src/client/contexts/contexts-file.ts';
 import type { Context } from '../cli/context.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { clusterNamed, devName, endpointsIn, type KnownCluster, readClusters, writeClusters } from '../cli/known-clusters.ts';
+import { clusterNamed, readClusters, writeClusters } from '../cli/known-clusters.ts';
 import { printerOf } from '../cli/session.ts';
 import { checkedEndpoint, type GlobalFlags } from '../cli/settings.ts';
 
 interface AddFlags extends GlobalFlags {
   readonly tokenFile?: string;
   readonly genesis?: string;
+  readonly clientCert?: string;
+  readonly clientKey?: string;
 }
 
 /** `context add`, `use`, `list`, `remove`: named clusters. */
@@ -19,13 +22,15 @@ export function addContextCommands(program: Command, context: Context): void {
 
   contexts
     .command('add')
-    .description('store a cluster under a name, or change it')
+    .description('store a cluster under a name, with its --endpoints and --ca, or change it')
     .argument('<name>')
     .option(
       '--genesis <file>',
       "the cluster's genesis.json; `vote verify` checks certificates with it. Its members are the default --endpoints",
     )
     .option('--token-file <file>', 'file with a token of the cluster')
+    .option('--client-cert <file>', "the client's certificate (PEM), for nodes that ask for one")
+    .option('--client-key <file>', 'the key of --client-cert')
     .addHelpText('after', example('quorate context add prod --endpoints http://10.0.0.1:7401,http://10.0.0.2:7401 --genesis genesis.json'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       if (name === devName) throw usageError(`${devName} is the cluster of \`dev up\` in the working directory`, 'choose another name');
@@ -58,12 +63,13 @@ export function addContextCommands(program: Command, context: Context): void {
       const { current, clusters } = readClusters(env);
       const dev: KnownCluster = { endpoints: [] };
       const items = Object.entries({ [devName]: dev, ...clusters }).map(([name, one]) => ({ name, isCurrent: name === current, ...one }));
-      printerOf(command, context).rows({ items }, items, ['', 'NAME', 'ENDPOINTS', 'GENESIS', 'TOKEN FILE'], (one) => [
+      printerOf(command, context).rows({ items }, items, ['', 'NAME', 'ENDPOINTS', 'GENESIS', 'TOKEN FILE', 'CA'], (one) => [
         one.isCurrent ? '*' : '',
         one.name,
         one.endpoints.join(',') || 'those of `dev up` in the working directory',
         one.genesis ?? '-',
         one.tokenFile ?? '-',
+        one.ca ?? '-',
       ]);
     });
 
@@ -82,11 +88,9 @@ export function addContextCommands(program: Command, context: Context): void {
 }
 
 /** @throws CliError if the flags name no nodes. */
-function clusterOf({ endpoints, genesis, tokenFile }: AddFlags): KnownCluster {
-  const files = {
-    ...(genesis === undefined ? {} : { genesis: resolve(genesis) }),
-    ...(tokenFile === undefined ? {} : { tokenFile: resolve(tokenFile) }),
-  };
+function clusterOf({ endpoints, genesis, tokenFile, ca, clientCert: cert, clientKey: key }: AddFlags): KnownCluster {
+  const paths = Object.entries({ genesis, tokenFile, ca, cert, key });
+  const files = Object.fromEntries(paths.flatMap(([field, path]) => (path ? [[field, resolve(path)]] : [])));
   if (endpoints !== undefined) return { endpoints: endpoints.split(',').map((text) => checkedEndpoint(text, '--endpoints')), ...files };
   if (genesis === undefined) throw usageError('no nodes are given', 'set --endpoints or --genesis');
   try {

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
+import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
 import { regionOf } from '../../src/placement/layout.ts';
 import { duration, formerly, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { devDirectory } from '../cli/known-clusters.ts';
 import { visible } from '../cli/output.ts';
 import { type RegionFlags, regionPlanOf, withRegionOptions } from '../cli/regions.ts';
 import { openSession, printerOf } from '../cli/session.ts';
@@ -227,7 +227,12 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     String(term),
   ]);
   const first = rows[0]?.url ?? '';
-  const isDefault = openSession(command, context).settings.endpoints.includes(first);
+  const { settings, cluster: asked } = openSession(command, context);
+  const isDefault = settings.endpoints.includes(first);
+  if (!isDefault && asked.context !== undefined) {
+    const variable = flags.dir === devDirectory ? 'QUORATE_CONTEXT=dev' : `QUORATE_ENDPOINTS=${first}`;
+    printer.note(`Commands and programs ask the context ${asked.context}, not this cluster. For this shell: export ${variable}`);
+  }
   if (printer.format === 'table') printer.note(`Next: quorate status${isDefault ? '' : ` --endpoints ${first}`}`);
   if (printer.format === 'table') printer.note(`Dashboard: ${first}/ui/`);
   if (detach) return;

@@ -12,9 +12,9 @@ import { createProgram } from '../../daemon/program.ts';
 import { eventText } from '../../daemon/commands/events.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
+import { nearest } from '../../src/core/edit-distance.ts';
 import { run, runWith } from './run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
-import { nearest } from '../../daemon/cli/settings.ts';
 import { executable } from '../end-to-end/dev-cluster.ts';
 
 describe('daemon: usage errors', () => {

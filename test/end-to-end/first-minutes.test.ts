@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { devDirectory } from '../../daemon/cli/known-clusters.ts';
+import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
 import { freePorts } from './dev-cluster.ts';
 
 const execute = promisify(execFile);

@@ -19,6 +19,7 @@ import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
 import { Judge } from './judge.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
@@ -202,8 +203,10 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
     QUORATE_TOKEN_FILE: _file,
     QUORATE_JOIN_TOKEN: _join,
     QUORATE_JOIN_TOKEN_FILE: _joinFile,
-    ...env
+    ...inherited
   } = context.env;
+  const { context: named } = command.optsWithGlobals<GlobalFlags>();
+  const env = named === undefined ? inherited : { ...inherited, QUORATE_CONTEXT: named };
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
   // `--race` names tools as capabilities.

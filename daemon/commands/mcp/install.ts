@@ -103,6 +103,7 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
   if (client === 'codex' && flags.project === true)
     printer.note('Codex reads this file only in a folder that it trusts: start it here once without `exec`, and trust the folder.');
   const handOver = client === 'vscode' && flags.http === true ? ', enter the token when it asks' : ' with QUORATE_TOKEN set';
-  const token = usesToken(settings) ? handOver : '';
+  const isStored = flags.http !== true && session.cluster.tokenFile !== undefined && settings.origins['token'] === undefined;
+  const token = usesToken(settings) && !isStored ? handOver : '';
   printer.note(`Written to ${named}. Next: start ${client}${token}, and tell it to join the swarm and take work`);
 }

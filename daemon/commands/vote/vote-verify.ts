@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type Command, Option } from 'commander';
+import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
 import { commitSchema } from '../../../src/contract/change.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { jsonIn } from '../../../src/core/parse-json.ts';
@@ -17,7 +18,6 @@ import {
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { devDirectory } from '../../cli/known-clusters.ts';
 import { noteTo, visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
 import { openSession, type Session } from '../../cli/session.ts';

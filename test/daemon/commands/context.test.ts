@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterInUse } from '../../../daemon/cli/known-clusters.ts';
+import { tlsIn } from '../../../daemon/cli/session.ts';
 import { type Ended, runWith } from '../run.ts';
 
 describe('daemon: named clusters', () => {
@@ -51,6 +52,18 @@ describe('daemon: named clusters', () => {
 
     expect(clusterInUse({}, env).tokenFile).to.equal(join(home, 'token'));
     expect(clusterInUse({ endpoints: 'http://x' }, env).tokenFile).to.equal(undefined);
+  });
+
+  it('keep the files of their certificates, which give way to --ca and never serve other nodes', async () => {
+    for (const name of ['ca', 'cert', 'key', 'other']) writeFileSync(name, `the ${name}`);
+    await context('add', 'prod', '--endpoints', 'https://prod', '--ca', 'ca', '--client-cert', 'cert', '--client-key', 'key');
+    await context('use', 'prod');
+    process.chdir(tmpdir());
+    const tlsWith = (flags = {}): unknown => tlsIn(flags, env, clusterInUse(flags, env));
+
+    expect(tlsWith()).to.deep.equal({ ca: 'the ca', cert: 'the cert', key: 'the key' });
+    expect(tlsWith({ ca: join(home, 'other') })).to.include({ ca: 'the other' });
+    expect(tlsWith({ endpoints: 'https://x' })).to.equal(undefined);
   });
 
   it('take their nodes from the genesis', async () => {

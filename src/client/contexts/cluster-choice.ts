@@ -1,0 +1,55 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Environment } from '../../core/environment.ts';
+import { contextNamed, endpointsIn, type KnownCluster, readContexts } from './contexts-file.ts';
+
+/** Default directory of `dev up`. */
+export const devDirectory = '.quorate/dev';
+
+/** The cluster that a client asks. */
+export interface ClusterInUse extends KnownCluster {
+  /** The source of this choice, for messages. */
+  readonly from: string;
+  /** Set if the cluster is a stored context. */
+  readonly context?: string;
+}
+
+/**
+ * Chooses the cluster of a client that was given no endpoints. The first of these counts: the `context` argument,
+ * QUORATE_ENDPOINTS, QUORATE_CONTEXT, `context use`, the cluster of `dev up` in the working directory.
+ *
+ * @throws SettingsError if the context doesn't exist.
+ */
+export function chooseCluster(context: string | undefined, env: Environment): ClusterInUse {
+  const variable = env['QUORATE_ENDPOINTS'] ?? '';
+  if (context === undefined && variable !== '') return { endpoints: variable.split(','), from: 'QUORATE_ENDPOINTS' };
+  const known = readContexts(env);
+  const name = context ?? (env['QUORATE_CONTEXT'] || known.current);
+  const cluster = contextNamed(name, known);
+  if (cluster !== undefined) return { ...cluster, from: `context ${name}`, context: name };
+  return devCluster() ?? { endpoints: ['http://127.0.0.1:7401'], from: 'default' };
+}
+
+/** Omits the genesis, because `vote verify` trusts it and anybody may have created this directory. */
+function devCluster(): ClusterInUse | undefined {
+  try {
+    const tokenFile = join(devDirectory, 'admin.token');
+    return {
+      endpoints: endpointsIn(join(devDirectory, 'genesis.json')),
+      from: `the cluster in ${devDirectory}`,
+      ...(existsSync(tokenFile) ? { tokenFile } : {}),
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+/** The paths of a client's certificates, by their field of `ClientTls`. A variable wins over the context. */
+export function certificateFiles(cluster: Partial<KnownCluster>, env: Environment): Readonly<Record<string, string>> {
+  const files = {
+    ca: env['QUORATE_CA'] || cluster.ca,
+    cert: env['QUORATE_CLIENT_CERT'] || cluster.cert,
+    key: env['QUORATE_CLIENT_KEY'] || cluster.key,
+  };
+  return Object.fromEntries(Object.entries(files).flatMap(([field, path]) => (path ? [[field, path]] : [])));
+}
