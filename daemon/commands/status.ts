@@ -1,17 +1,21 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
+import { hasAutoRole } from '../../src/placement/auto-roles.ts';
 import { type Located, regionOf, zoneOf } from '../../src/placement/layout.ts';
+import { machineOf } from '../../src/placement/machines.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { ApiError, pause } from '../cli/http.ts';
+import { ApiError, type Http, pause } from '../cli/http.ts';
+import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { cellHealth, statusOfCells } from './doctor/cell-checks.ts';
 import { chaosOf, type Check, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from './doctor/member-view.ts';
 import { withoutTls } from './doctor/security-checks.ts';
+import { awaitingThird, surveyMachines } from './doctor/tolerance.ts';
 
 const probes = ['live', 'ready'] as const;
 type Probe = (typeof probes)[number];
@@ -67,12 +71,13 @@ const limitOf = ({ settings }: Session, endMs = Infinity, nodes = settings.endpo
  * @throws CliError if none has passed by `endMs`, or without it at the first attempt.
  */
 async function probe(session: Session, check: Probe, endMs: number | undefined): Promise<void> {
-  const { at, printer, settings, context } = session;
+  const { printer, context } = session;
+  const ports = await portsToProbe(session);
   for (;;) {
     const failures: string[] = [];
-    for (const url of settings.endpoints) {
+    for (const { url, http } of ports) {
       try {
-        return printer.value(await at(url).request('GET', `/${check}z`, limitOf(session, endMs, 1)), () => `${url} is ${check}`);
+        return printer.value(await http.request('GET', `/${check}z`, limitOf(session, endMs, 1)), () => `${url} is ${check}`);
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         failures.push(`${url} is not ${check}: ${error.message}`);
@@ -82,6 +87,16 @@ async function probe(session: Session, check: Probe, endMs: number | undefined):
       throw new CliError(exitCodes.unavailable, failures.join('; '), 'run `quorate doctor`');
     await pause(Math.min(lookMs, endMs - performance.now()), context.interrupt);
   }
+}
+
+/** A service has its node in QUORATE_DATA_DIR. That node's settings tell the scheme, which TLS changes. */
+async function portsToProbe({ at, settings, cluster, context }: Session): Promise<readonly { url: string; http: Http }[]> {
+  const named = settings.endpoints.map((url) => ({ url, http: at(url) }));
+  const dataDir = context.env['QUORATE_DATA_DIR'];
+  const own = dataDir ? await (await import('../node/own-port.ts')).ownPort(dataDir, context) : undefined;
+  if (own === undefined || cluster.from === '--endpoints') return named;
+  const isNamed = named.some(({ url }) => new URL(url).port === new URL(own.url).port && isOfThisMachine(url));
+  return cluster.from === 'default' || isNamed ? [own, ...named] : named;
 }
 
 /** Returns when the cluster is healthy or the time is over. @throws CliError if the nodes refuse the token. */
@@ -98,7 +113,7 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
   }
 }
 
-function healthOf({ status, misplaced, voter, isStarting, wantsToken, tlsRefusal }: MemberView): string {
+function healthOf({ status, misplaced, voter, isStarting, wantsToken, tlsRefusal, labels }: MemberView): string {
   if (status?.disk.isHung === true) return "disk doesn't answer";
   if (status?.isDraining === true) return 'draining';
   // A node that has just joined can't tell yet that it had nothing to lose.
@@ -108,7 +123,7 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken, tlsRefusal
   if (status !== undefined) return status.partition.state;
   if (isStarting === true) return 'starting';
   if (tlsRefusal !== undefined) return 'TLS fails';
-  if (wantsToken === true) return 'runs; name it in --endpoints for more';
+  if (wantsToken === true) return hasAutoRole({ labels }) ? 'runs' : 'runs; name it in --endpoints for more';
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
 
@@ -139,14 +154,16 @@ function showStatus({ printer }: Session, { answer, status, views, cells }: Foun
   const checks = healthChecks(status, views);
   const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, tlsRefusal, ...member }) => ({
     ...member,
+    machine: machineOf(member, views),
     role: !member.voter && member.spare === true ? 'spare' : (own?.role ?? (member.voter ? 'voter' : 'learner')),
     health: healthOf({ status: own, misplaced, isStarting, wantsToken, tlsRefusal, ...member }),
     term: own?.term,
     commitIndex: own?.commitIndex,
     appliedIndex: own?.appliedIndex,
   }));
+  const { losses, critical, verdict } = surveyMachines(views);
   if (printer.format !== 'table') {
-    printer.value({ ...z.looseObject({}).parse(answer), nodes: rows }, () => '');
+    printer.value({ ...z.looseObject({}).parse(answer), nodes: rows, machineTolerance: { losses, critical } }, () => '');
     return;
   }
   const leader = status.members.find(({ nodeId }) => nodeId === status.leader?.nodeId);
@@ -182,6 +199,7 @@ function showStatus({ printer }: Session, { answer, status, views, cells }: Foun
     text(row.appliedIndex),
     /answer|^lost|^low/.test(row.health) ? printer.colors.red(row.health) : row.health,
   ]);
+  if (verdict !== undefined) printer.line([verdict, awaitingThird(views) ?? []].flat().join('; '));
   showOtherCells(status.cell?.number, cells, printer);
 }
 

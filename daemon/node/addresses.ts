@@ -1,12 +1,11 @@
 import { randomInt } from 'node:crypto';
 import { createServer, isIPv6 } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
 import { codeOf } from '../../src/core/errors.ts';
 import type { NodeId } from '../../src/core/ids.ts';
-import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import type { NodeSettings } from './config.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
+import { machineNames, sourceAddress } from './machine-addresses.ts';
 
 export interface Addresses {
   /** URL of the client port. */
@@ -37,9 +36,16 @@ export function advertisedAddresses(node: Hosts, clusterUrl?: string): Addresses
   return { http: http.origin, peer };
 }
 
+/** The same for a node that joins at `url`. If it listens on all addresses, it names the one with a route to there. */
+export async function joiningAddresses(node: Hosts, url: string): Promise<Addresses> {
+  const reachable = async (host: string): Promise<string> =>
+    isWildcard(host) ? ((await sourceAddress(new URL(url).hostname, isIPv6(host) ? 0 : 4)) ?? host) : host;
+  return advertisedAddresses({ ...node, httpHost: await reachable(node.httpHost), peerHost: await reachable(node.peerHost) }, url);
+}
+
 /**
- * The names that a node accepts as `Host`. All come from its operator. A liar could put its own domain into any record
- * of the log, also this node's, and use it for DNS rebinding.
+ * The names that a node accepts as `Host`. All come from its operator or its machine. A liar could put its own domain
+ * into any record of the log, also this node's, and use it for DNS rebinding.
  */
 export function ownHostNames(
   { httpHost, httpAllowedHosts, advertiseHttp }: Pick<NodeSettings, 'httpHost' | 'httpAllowedHosts' | 'advertiseHttp'>,
@@ -48,7 +54,7 @@ export function ownHostNames(
 ): readonly string[] {
   const urls = [advertiseHttp, founders.find(({ nodeId }) => nodeId === self)?.http];
   const named = urls.flatMap((url = '') => (URL.canParse(url) ? new URL(url).hostname : []));
-  return [httpHost, ...httpAllowedHosts, ...named].map((name) => name.toLowerCase());
+  return [httpHost, ...httpAllowedHosts, ...named, ...machineNames()].map((name) => name.toLowerCase());
 }
 
 /** Where a node's operator reaches it from its own machine. */
@@ -61,6 +67,9 @@ export function localUrl({ httpTls, httpHost }: Hosts, port: number): string {
 /** In the notation of `URL`. */
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]']);
 
+/** True for a host of the settings that means all addresses of the machine. */
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || /^[0:]+:0*$/.test(host);
+
 function check(address: string, mayBeLoopback: boolean, next: string): void {
   if (!URL.canParse(`http://${address}`)) throw usageError(`${address} is not an address`, 'write it like 10.0.0.4:7501 or [fd00::4]:7501');
   const { hostname, port } = new URL(`http://${address}`);
@@ -69,32 +78,12 @@ function check(address: string, mayBeLoopback: boolean, next: string): void {
   if (port === '0') throw usageError(`other nodes can't connect to port 0: the system chooses another port at each start`, next);
 }
 
-/** Ends the advice to choose another port. The others keep dialling the one that they know. */
-export const tellMembers = '; for a member, then tell the others with `quorate member add`';
-
-const atOtherPorts =
-  'the members know this node by other ports than its settings name; unless those are forwarded, tell them with `quorate member add`';
-
-const portsOf = ({ http, peer }: Addresses): string => `${new URL(http).port} ${peer.split(':').at(-1)}`;
-
-/** Time in which a node learns the addresses that the members were told while it was down. */
-const catchUpMs = 5000;
-
-/** Warns if the members know the node by other ports. Hosts aren't compared, because it may listen on all of them. */
-export async function checkPorts(knownNow: () => Addresses | undefined, hosts: Hosts, logger: Logger, signal: AbortSignal): Promise<void> {
-  const known = await pause(catchUpMs, undefined, { signal }).then(knownNow, () => undefined);
-  const { httpPort, peerPort, httpTls, advertiseHttp, advertisePeer = `:${peerPort}` } = hosts;
-  const http = advertiseHttp ?? `${httpTls === undefined ? 'http' : 'https'}://localhost:${httpPort}`;
-  if (known === undefined || !URL.canParse(known.http) || !URL.canParse(http)) return;
-  if (portsOf(known) !== portsOf({ http, peer: advertisePeer })) logger.warn({ http: known.http, peer: known.peer }, atOtherPorts);
-}
-
 /** Explains why the client port can't be opened. */
 export function cannotListen(error: unknown, { httpHost, httpPort }: Pick<NodeSettings, 'httpHost' | 'httpPort'>): CliError {
   const isTaken = codeOf(error) === 'EADDRINUSE';
   const why = isTaken ? `the port ${hostPort(httpHost, httpPort)} is in use` : messageOf(error);
   const next = isTaken
-    ? `stop the process that uses it, or set --http-port${tellMembers}`
+    ? 'stop the process that uses it, or set --http-port'
     : 'set --http-host to an address of this machine, and --http-port to a port that this user may open';
   return new CliError(exitCodes.error, why, next, { cause: error });
 }

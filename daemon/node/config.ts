@@ -37,7 +37,7 @@ export interface NodeSettings {
   readonly advertisePeer: string | undefined;
   /** Stored in the cluster when this node joins, and when it starts as a voter. */
   readonly labels: NonNullable<NodeConfig['labels']>;
-  readonly role: 'voter' | 'spare' | 'learner';
+  readonly role: NodeKeys['role'];
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
@@ -140,7 +140,7 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
 export const nodeSettings = (sources: NodeConfigSources): NodeSettings => settingsOf(mergedKeys(sources));
 
 export function settingsOf(keys: NodeKeys): NodeSettings {
-  const { 'http-tls-cert': cert, 'http-tls-key': key, region, zone, lead } = keys;
+  const { 'http-tls-cert': cert, 'http-tls-key': key, region, zone, machine, lead, role } = keys;
   return Object.freeze({
     name: keys.name,
     genesis: keys.genesis,
@@ -158,8 +158,14 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     peerPort: keys['peer-port'],
     advertiseHttp: keys['advertise-http'],
     advertisePeer: keys['advertise-peer'],
-    labels: { ...(region !== '' && { region }), ...(zone !== '' && { zone }), ...(lead === 'last' && { lead }) },
-    role: keys.role,
+    labels: {
+      ...(region !== '' && { region }),
+      ...(zone !== '' && { zone }),
+      ...(machine !== '' && { machine }),
+      ...(lead === 'last' && { lead }),
+      ...(role === 'auto' && { voting: role }),
+    },
+    role,
     heartbeatMs: keys.heartbeat,
     electionTimeoutMs: keys['election-timeout'],
     requestTimeoutMs: keys['request-timeout'],

@@ -20,7 +20,7 @@ import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { ApiError, Http, pause } from '../cli/http.ts';
 import { readSettings } from '../cli/user-file.ts';
-import { advertisedAddresses, checkFree, hostPort } from './addresses.ts';
+import { checkFree, hostPort, joiningAddresses } from './addresses.ts';
 import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
 import { createKey, makePrivate, parseGenesis, privateMode } from './genesis.ts';
@@ -62,7 +62,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   const joinToken = readJoinToken(token);
   if (joinToken === undefined) throw usageError('--token is not a join token', 'create one with `quorate member token`');
   const settings = settingsOf(keys);
-  const addresses = advertisedAddresses(settings, url);
+  const addresses = await joiningAddresses(settings, url);
   // Checked before the cluster stores the addresses.
   await checkFree([hostPort(settings.peerHost, settings.peerPort)]);
   await makeDirectory(dataDir, privateMode);

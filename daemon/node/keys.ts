@@ -78,8 +78,9 @@ export const nodeKeys = z.strictObject({
     .optional(),
   region: z.string().max(maxLabel),
   zone: z.string().max(maxLabel),
+  machine: z.string().max(maxLabel),
   lead: choice(['normal', 'last'], 'must be normal or last'),
-  role: choice(['voter', 'spare', 'learner']),
+  role: choice(['voter', 'spare', 'learner', 'auto']),
   heartbeat: duration(10, 60_000),
   'election-timeout': duration(50, 600_000),
   'request-timeout': duration(100, 600_000),
@@ -123,6 +124,7 @@ export const nodeDefaults = {
   'peer-port': 7501,
   region: '',
   zone: '',
+  machine: '',
   lead: 'normal',
   role: 'voter',
   heartbeat: 100,
@@ -169,8 +171,9 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'advertise-peer': ['address', 'host:port of the peer port for other nodes (default: from peer-host and peer-port)'],
   region: ['name', 'region of this node, stored when it joins, and when it starts as a voter'],
   zone: ['name', 'zone of this node within its region, stored in the same way'],
+  machine: ['name', 'machine of this node, stored in the same way; without it, nodes at one address count as one machine'],
   lead: ['when', 'normal, or last: it stands last in elections, and hands over as soon as another voter has caught up'],
-  role: ['role', 'role to join with: voter, learner, or spare (a learner that may replace a lost voter)'],
+  role: ['role', 'role to join with: voter, learner, spare (may replace a lost voter), or auto (votes if that makes the cluster stronger)'],
   heartbeat: ['duration', "interval of the leader's heartbeats, at most 2 s; shorter detects a lost leader sooner and costs traffic"],
   'election-timeout': ['duration', 'time without a heartbeat until an election; at least 5 heartbeats, the same on all nodes'],
   'request-timeout': ['duration', 'time limit of a request of a client'],
@@ -224,7 +227,7 @@ export const written = <T>(key: NodeKey, value: T): T | string =>
 export const shownKeys = (keys: NodeKeys): NodeKeys => (keys['notify-url'] === undefined ? keys : { ...keys, 'notify-url': '(set)' });
 
 /** Keys that the previous release refuses. A node that joins during an upgrade must be able to go back to it. */
-const newKeys: ReadonlySet<NodeKey> = new Set(['lead', 'allow-chaos', 'count-pauses']);
+const newKeys: ReadonlySet<NodeKey> = new Set(['machine', 'lead', 'allow-chaos', 'count-pauses']);
 const defaultTexts = new Map(keyTexts({}).map(({ key, value }) => [key, value]));
 
 function lineOf({ key, value }: KeyText): string {

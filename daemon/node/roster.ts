@@ -179,15 +179,19 @@ const seekTwinEveryMs = 10_000;
  * contradict each other in elections and votes, and take each other's links. Resolves with undefined once the signal
  * aborts.
  */
-export async function findTwin({ service, peers }: Pick<Node, 'service' | 'peers'>, ask: AskRoster, signal: AbortSignal) {
-  const { nodeId } = service.status();
+export async function findTwin(node: Pick<Node, 'service' | 'peers'>, ask: AskRoster, signal: AbortSignal) {
+  const { nodeId } = node.service.status();
   while (!signal.aborted) {
-    const url = peers.infoOf(nodeId)?.http;
-    const before = peers.answers;
-    const answer = url === undefined ? undefined : await ask(url, signal);
-    // As a rule, this process itself has answered.
-    if (answer?.by === nodeId && peers.answers === before) return url;
+    const url = node.peers.infoOf(nodeId)?.http;
+    if (url !== undefined && (await isTwinAt(url, nodeId, node, ask, signal))) return url;
     await pause(seekTwinEveryMs, signal);
   }
   return undefined;
+}
+
+/** True if another process answers for this node at the URL. */
+export async function isTwinAt(url: string, self: NodeId, { peers }: Pick<Node, 'peers'>, ask: AskRoster, signal: AbortSignal) {
+  const before = peers.answers;
+  // As a rule, this process itself has answered.
+  return (await ask(url, signal))?.by === self && peers.answers === before;
 }

@@ -22,8 +22,9 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { cannotListen, checkPorts, hostPort, tellMembers, localUrl, ownHostNames } from './addresses.ts';
+import { cannotListen, hostPort, localUrl, ownHostNames } from './addresses.ts';
 import { urlFile } from '../cli/operator-token.ts';
+import { Announcer } from './announcer.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
@@ -117,7 +118,7 @@ export async function runNode(
     const rollCalls = Promise.all([
       callRoll(node, ask, 2 * settings.electionTimeoutMs, rollCall.signal),
       followCells(rollCall.signal),
-      checkPorts(() => node.peers.infoOf(node.service.status().nodeId), settings, logger, rollCall.signal),
+      new Announcer({ node, dataDir, settings, ask, logger }).run(rollCall.signal),
       succession.run(reachOf(dataDir, settings, rollCall.signal), rollCall.signal),
       findTwin(node, ask, rollCall.signal).then((url) => url !== undefined && end.fail(runsTwice(dataDir, url))),
     ]);
@@ -193,7 +194,7 @@ const runsTwice = (dataDir: string, url: string): CliError =>
   new CliError(
     exitCodes.error,
     `this node also runs at ${url}, from another copy of ${dataDir}`,
-    'keep one copy: delete this one, or stop the other one, tell the cluster the address of this one with `quorate member add`, and start it again',
+    'keep one copy: delete this one, or stop the other one and start this one again',
   );
 
 function endBadly(error: Error, end: Ending, logger: ReturnType<typeof createLogger>): void {
@@ -280,7 +281,7 @@ async function findMembers(node: Node, url: string, ask: AskRoster, signal: Abor
   node.peers.hear(found, true);
   const known = node.peers.infoOf(found.by)?.http;
   if (known === undefined || (await ask(known, signal))?.by === found.by) return;
-  logger.warn({ url, known }, 'this member has moved; tell the cluster its new address with `quorate member add`');
+  logger.warn({ url, known }, 'this member has moved; dialling it at the host of --join');
   node.peers.dialAt(found.by, new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'));
 }
 
@@ -344,7 +345,7 @@ async function cannotStart(error: unknown, crashes: Crashes): Promise<never> {
 
 function adviceFor(error: unknown): string | undefined {
   const code = codeOf(error);
-  if (code === 'port_in_use' || code === 'EADDRINUSE') return `stop what uses the port, or choose another with --peer-port${tellMembers}`;
+  if (code === 'port_in_use' || code === 'EADDRINUSE') return 'stop what uses the port, or choose another with --peer-port';
   if (deniedCodes.has(code)) return asOwner;
   if (code === 'cannot_listen') return 'set --peer-host to an address of this machine, and --peer-port to a port that this user may open';
   return undefined;

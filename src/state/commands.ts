@@ -1,6 +1,7 @@
 import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
+import { moveMember } from './commands/move-member.ts';
 import { putBatchBudget } from './commands/put-batch-budget.ts';
 import { bindTask } from './commands/bind-task.ts';
 import { moveSource } from './commands/move-source.ts';
@@ -133,6 +134,7 @@ const types = [
   agentsDown,
   tick,
   putMember,
+  moveMember,
   putLayout,
   putAutopilot,
   recordExchange,

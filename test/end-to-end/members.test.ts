@@ -34,7 +34,7 @@ describe('end to end: members that come, move and go', function () {
       const status = await statusOf(name);
       return (status?.['leader'] ?? null) === null
         ? undefined
-        : (status?.['members'] as { nodeId: string; name: string; voter: boolean }[]);
+        : (status?.['members'] as { nodeId: string; name: string; peer: string; voter: boolean }[]);
     });
 
   function start(name: string, ...flags: string[]): void {
@@ -74,7 +74,7 @@ describe('end to end: members that come, move and go', function () {
     await until('the founder to be whole', async () => (await statusOf('node-1'))?.['lost'] === null || undefined);
   });
 
-  it('all nodes at new addresses find each other through one that --join names, and can be told to the cluster', async function () {
+  it('all nodes at new addresses find each other through one that --join names, and announce them', async function () {
     // Other systems have only one loopback address.
     if (process.platform !== 'linux') this.skip();
     await daemons.kill(...names);
@@ -84,10 +84,10 @@ describe('end to end: members that come, move and go', function () {
     await until('the first node', async () => (await statusOf('node-1'))?.['role']);
     for (const name of ['second', 'third']) start(name, '--join', urlOf('node-1'));
 
-    for (const { nodeId, name } of await membersAt('node-1')) {
-      const told = await at('node-1', 'member', 'add', nodeId, '--name', name, '--http', urlOf(name), '--peer', peerOf(name));
-      expect(told.code, told.stderr).to.equal(0);
-    }
+    await untilSlowly(
+      'the new addresses',
+      async () => (await membersAt('node-1')).every(({ name, peer }) => peer === peerOf(name)) || undefined,
+    );
     await succeeds('a healthy cluster', 'node-1', 'status', '--check');
   });
 

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { Daemons } from './daemons.ts';
@@ -42,11 +42,12 @@ describe('end to end: the log of a node', function () {
     }
   });
 
-  it('warns if the members know the node by another port', async () => {
+  it('warns if the members know the node by a port that was never its own', async () => {
+    rmSync(join(daemons.directory, 'node-1', 'addresses'), { force: true });
     daemons.start('node-1', ['--peer-port', `${port + 2}`]);
 
     const lines = (): string[] => readFileSync(join(daemons.directory, 'node-1.log'), 'utf8').split('\n');
-    const warning = await until('the warning', () => lines().find((line) => line.includes('quorate member add')));
+    const warning = await until('the warning', () => lines().find((line) => line.includes('unless those are forwarded')));
 
     expect(warning).to.include(`127.0.0.1:${port + 1}`);
   });

@@ -100,6 +100,7 @@ const ops: readonly Step['op'][] = [
   'MoveSource',
   'SteerBatch',
   'PutMember',
+  'MoveMember',
   'PutJoinToken',
   'RevokeJoinTokens',
   'JoinMember',
@@ -391,6 +392,8 @@ function commandOf(step: Step, state: ClusterState): Command {
         ahead: step.bit ? step.small : undefined,
         labels: { z: '1', a: `${step.small}` },
       });
+    case 'MoveMember':
+      return { op: step.op, node: nodeId(`n${step.task}`), http: 'http://g:1', peer: 'g:2' };
     case 'PutMember':
       return {
         op: step.op,

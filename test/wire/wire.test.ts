@@ -199,6 +199,7 @@ const commands: readonly Command[] = [
   { op: 'CancelAck', task, fence: 1 },
   { op: 'ReceiveTasks', tasks: [{ task, fence: 1 }] },
   { op: 'AssignTasks', assignments: [{ task, agent, generation: 3 }] },
+  { op: 'MoveMember', node: nodeId('n4'), http: 'https://10.0.0.9:7401', peer: '10.0.0.9:7501' },
   { op: 'ExtendAttempts', attempts: [{ task, fence: 1 }], pausedMs: 45_000 },
   { op: 'ExpireLeases', leases: [{ task, fence: 1 }] },
   { op: 'AgentsDown', agents: [{ agent, generation: 3 }] },

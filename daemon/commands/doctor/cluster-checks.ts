@@ -3,6 +3,7 @@ import { CliError, type ExitCode, exitCodes } from '../../cli/errors.ts';
 import type { Printer } from '../../cli/output.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { lostStores, type MemberView, turnoutOf } from './member-view.ts';
+import { awaitingThird, surveyMachines } from './tolerance.ts';
 
 /** Result of one check. */
 export interface Check {
@@ -259,13 +260,6 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
 export function setupChecks(views: readonly MemberView[]): readonly Check[] {
   const damages = views.flatMap((view) => damageOf(view) ?? []);
   const versions = new Set(views.flatMap(({ status }) => status?.version ?? []));
-  const voters = views.filter(({ voter }) => voter);
-  const unchecked = voters.filter(({ wantsToken }) => wantsToken === true).length;
-  const silent = voters.filter(({ status }) => status === undefined).length - unchecked;
-  const lost = voters.filter(({ status }) => (status?.lost ?? null) !== null).length;
-  const mayFail = Math.max(0, Math.ceil(voters.length / 2) - 1 - silent - lost);
-  const missing = `${silent === 0 ? '' : `, ${silent} without an answer`}${lost === 0 ? '' : `, ${lost} to be repaired`}`;
-  const tolerate = unchecked > 0 ? `, ${unchecked} not checked with this token, tolerate at most` : `${missing === '' ? '' : ','} tolerate`;
   return [
     {
       name: 'versions',
@@ -282,11 +276,29 @@ export function setupChecks(views: readonly MemberView[]): readonly Check[] {
       detail: damages.length === 0 ? 'no member has found damage on its disk' : damages.join('; '),
       next: 'check the disk; see docs/operations.md, "When a disk is damaged"',
     },
-    {
-      name: 'tolerance',
-      ok: voters.length === 1 || mayFail > 0,
-      detail: `${voters.length} voters${missing}${tolerate} ${mayFail} failure${mayFail === 1 ? '' : 's'}`,
-      next: missing === '' ? 'add a third voter: two voters tolerate no failure' : 'stop no other node before they are back',
-    },
+    toleranceCheck(views),
   ];
+}
+
+function toleranceCheck(views: readonly MemberView[]): Check {
+  const voters = views.filter(({ voter }) => voter);
+  const unchecked = voters.filter(({ wantsToken }) => wantsToken === true).length;
+  const silent = voters.filter(({ status }) => status === undefined).length - unchecked;
+  const lost = voters.filter(({ status }) => (status?.lost ?? null) !== null).length;
+  const { machines, losses, verdict } = surveyMachines(views);
+  // On one machine, as in development, only single nodes can fail without stopping the cluster.
+  const mayFail = machines > 1 ? losses : Math.max(0, Math.ceil(voters.length / 2) - 1 - silent - lost);
+  const missing = `${silent === 0 ? '' : `, ${silent} without an answer`}${lost === 0 ? '' : `, ${lost} to be repaired`}`;
+  const tolerate = unchecked > 0 ? `, ${unchecked} not checked with this token, tolerate at most` : `${missing === '' ? '' : ','} tolerate`;
+  const isShared = machines < voters.length;
+  const where = isShared ? ` on ${machines} machine${machines === 1 ? '' : 's'}` : '';
+  const failures = `${isShared ? (machines === 1 ? 'node ' : 'machine ') : ''}failure${mayFail === 1 ? '' : 's'}`;
+  const count = voters.length === 1 ? `1 voter${missing}` : `${voters.length} voters${where}${missing}${tolerate} ${mayFail} ${failures}`;
+  const spread = voters.length === 2 ? 'add a third voter: two voters tolerate no failure' : 'put one voter on each of three machines';
+  return {
+    name: 'tolerance',
+    ok: voters.length === 1 || mayFail > 0,
+    detail: [count, losses === 0 ? verdict : undefined, awaitingThird(views)].filter((part) => part !== undefined).join('; '),
+    next: missing === '' ? spread : 'stop no other node before they are back',
+  };
 }

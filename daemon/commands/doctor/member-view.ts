@@ -10,6 +10,7 @@ export interface MemberView {
   readonly nodeId: string;
   readonly name: string;
   readonly http: string;
+  readonly peer: string;
   readonly voter: boolean;
   readonly spare?: boolean | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -75,7 +76,7 @@ export const viewsOf = (
   answers?: readonly Answer[],
 ): Promise<readonly MemberView[]> =>
   Promise.all(
-    asked.members.map(async ({ nodeId, name, http, voter, spare, labels }) => {
+    asked.members.map(async ({ nodeId, name, http, peer, voter, spare, labels }) => {
       const isMember = (status: Status | undefined): boolean => status?.nodeId === nodeId && status.clusterId === asked.clusterId;
       const way = wayTo({ voter }, session);
       const isAsked = nodeId === asked.nodeId;
@@ -83,19 +84,20 @@ export const viewsOf = (
       const found = isAsked && answers === undefined ? asked : await askStatus(http, way);
       const stranger =
         found && !isMember(found) ? `at the address of ${name} (${http}) answers ${found.name} of cluster ${found.clusterId}` : undefined;
-      if (isAsked) return { nodeId, name, http, voter, spare, labels, status: asked, ...(stranger && { misplaced: stranger }) };
+      if (isAsked) return { nodeId, name, http, peer, voter, spare, labels, status: asked, ...(stranger && { misplaced: stranger }) };
       if (found !== undefined && isMember(found)) {
         const hasForgotten = found.role === 'leader' && !found.members.some((one) => one.nodeId === asked.nodeId);
         const misplaced = `${name} leads a cluster of its own, without ${asked.name}: it started from scratch on an empty disk`;
-        if (!hasForgotten || found.commitIndex > asked.commitIndex) return { nodeId, name, http, voter, spare, labels, status: found };
-        return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced };
+        if (!hasForgotten || found.commitIndex > asked.commitIndex)
+          return { nodeId, name, http, peer, voter, spare, labels, status: found };
+        return { nodeId, name, http, peer, voter, spare, labels, status: undefined, misplaced };
       }
       const elsewhere = answers?.find(({ status }) => isMember(status));
       const misplaced = elsewhere === undefined ? stranger : `${name} answers at ${elsewhere.url}, but the cluster looks for it at ${http}`;
       const refusal = misplaced === undefined ? await refusalOf(http, way) : undefined;
-      if (isOfTls(refusal)) return { nodeId, name, http, voter, spare, labels, status: undefined, tlsRefusal: refusal };
+      if (isOfTls(refusal)) return { nodeId, name, http, peer, voter, spare, labels, status: undefined, tlsRefusal: refusal };
       const wantsToken = way.at === session.atLearner && refusal?.status === 401;
-      return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
+      return { nodeId, name, http, peer, voter, spare, labels, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
     }),
   );
 

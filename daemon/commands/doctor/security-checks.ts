@@ -1,6 +1,7 @@
 import { clientTokensAnswer } from '../../../src/contract/answers/tokens.ts';
 import { itemOf, pageWith, pickFields } from '../../../src/contract/lenient.ts';
 import { isLoopback } from '../../../src/core/loopback.ts';
+import { loopbackMachine, machineOf } from '../../../src/placement/machines.ts';
 import { exitCodes, tooFewVotersAdvice } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
@@ -99,9 +100,9 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
     voters.length < 4 || isUnguarded
       ? newEpochAdvice(barred[0])
       : 'start the voters that are down, or approve the open `membership` vote; see docs/guide/votes.md#epochs';
-  const elsewhere = voters.filter((view) => !isLoopback(hostOf(view)));
-  const shared = [...new Set(elsewhere.map(hostOf))].flatMap((host) => {
-    const there = elsewhere.filter((view) => hostOf(view) === host).map(({ name }) => name);
+  const elsewhere = voters.filter((view) => machineOf(view, views) !== loopbackMachine);
+  const shared = [...new Set(elsewhere.map((view) => machineOf(view, views)))].flatMap((host) => {
+    const there = elsewhere.filter((view) => machineOf(view, views) === host).map(({ name }) => name);
     return there.length > 1 ? `${there.join(' and ')} share ${host}` : [];
   });
   const local = voters.length - elsewhere.length;
@@ -112,7 +113,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
       name: 'TLS',
       ok: unencrypted === undefined,
       detail: unencrypted ?? 'clients reach all members by https or on their own machine',
-      next: 'set http-tls-cert and http-tls-key, and an https URL in advertise-http; see docs/security.md',
+      next: 'set http-tls-cert and http-tls-key, make advertise-http https if it is set, and restart the node; see docs/security.md',
     },
     {
       name: 'client ports',

@@ -16,9 +16,10 @@ import {
 import { upgradeBody } from '../../contract/requests/upgrade.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type NodeId, nodeId } from '../../core/ids.ts';
-import type { CurrentMember } from '../../node/members/genesis.ts';
+import { type CurrentMember, hasNoOtherVoter } from '../../node/members/genesis.ts';
 import { createJoinToken, isProvedJoin, markOfCells, tokenHash } from '../../node/members/join-token.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
+import { hasAutoRole } from '../../placement/auto-roles.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';
 import type { MemberRecord } from '../../state/members.ts';
@@ -79,6 +80,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       idOf(node, id);
       const leaving: MemberChange[] = replaces === undefined ? [] : [{ type: 'remove', node: idOf(node, replaces) }];
       if (role === 'voter') {
+        if (replaces === undefined) await endAutoRole(node, submit, id);
         await change(node, { by, signal, certificate }, { type: 'add-voter', node: id }, ...leaving);
       } else {
         await putRole(node, submit, id, role);
@@ -130,7 +132,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
         throw new QuorateError(failure('token_refused', 'the request is not signed by a token of this cluster and by the node itself'));
       if (cells !== undefined && cells !== markOfCells(node.genesis(), node.cells?.records))
         throw new QuorateError(failure('token_refused', 'the voters of another cell have changed since the token was made; use a new one'));
-      const { labels = {} } = where;
+      const labels = { ...where.labels, ...(role === 'auto' && { voting: role }) };
       // Older releases don't know labels, and a lost node must be replaced also while an upgrade isn't finished.
       const member = { ...newcomer, labels: Object.keys(labels).length === 0 ? undefined : labels, ...recordOf(role) };
       checkName(node, member);
@@ -256,14 +258,21 @@ const exchangeRoute = (node: NodeService): Route =>
 
 /** Stores what a member is for once it doesn't vote. This comes before its demotion, or it could be promoted again. */
 async function putRole(node: NodeService, submit: Submit, id: NodeId, role: 'spare' | 'learner'): Promise<void> {
+  await endAutoRole(node, submit, id);
   const { voter: _, ...member } = memberOf(node, id);
   const founder = node.genesis().members.find((each) => each.nodeId === id);
   const known = node.state().members.get(id) ?? { ...member, promote: false, spare: founder?.voter === false };
   if (known.promote || (known.spare === true) !== (role === 'spare')) await putMember(node, submit, { ...known, ...recordOf(role) });
 }
 
+/** Comes before a person's promotion or demotion, which the leader would otherwise undo. */
+async function endAutoRole(node: NodeService, submit: Submit, id: NodeId): Promise<void> {
+  const { voter: _, ...member } = memberOf(node, id);
+  if (hasAutoRole(member)) await putMember(node, submit, { ...member, promote: false, labels: { ...member.labels, voting: 'manual' } });
+}
+
 /** The role as a member's record stores it. `spare` is omitted unless true, because older releases don't know it. */
-const recordOf = (role: 'voter' | 'spare' | 'learner'): Pick<MemberRecord, 'promote' | 'spare'> => ({
+const recordOf = (role: 'voter' | 'spare' | 'learner' | 'auto'): Pick<MemberRecord, 'promote' | 'spare'> => ({
   promote: role === 'voter',
   spare: role === 'spare' ? true : undefined,
 });
@@ -325,8 +334,16 @@ async function change(node: NodeService, { by, signal, certificate: context = ''
   await withNames(node, node.changeMembers({ transition: 'auto', changes, context }, { signal }));
 }
 
+/** The promotion of a learner with the role `auto`, if the only voter is leaving. */
+function successionOf(node: NodeService, leaving: NodeId): MemberChange[] {
+  const { members, partition } = node.status();
+  if (!hasNoOtherVoter(members, leaving)) return [];
+  const heir = members.find((member) => !member.voter && hasAutoRole(member) && partition.reachable.includes(member.name));
+  return heir === undefined ? [] : [{ type: 'add-voter', node: heir.nodeId }];
+}
+
 const remove = (node: NodeService, asker: Asker, id: NodeId): Promise<void> =>
-  change(node, asker, { type: 'remove', node: id }).catch((error: unknown) => {
+  change(node, asker, ...successionOf(node, id), { type: 'remove', node: id }).catch((error: unknown) => {
     // A node may learn of its own removal before the leader's answer arrives.
     if (id !== node.status().nodeId || !node.isRemoved) throw error;
   });

@@ -52,7 +52,7 @@ const base64 = z.string().regex(/^[\w-]{43}([\w-]{43})?$/, 'must be base64url of
 
 export const joinBody = z.strictObject({
   ...memberFields,
-  role: memberRole,
+  role: z.enum([...memberRole.unwrap().options, 'auto']).default('voter'),
   cells: z.string().max(64).optional().describe('The part of the token that identifies the voters of the other cells.'),
   tokenKey: base64,
   tokenSignature: base64,

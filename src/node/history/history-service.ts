@@ -91,7 +91,10 @@ export class HistoryService implements NodeHistory {
 
   async checkLeaving(member: NodeId): Promise<void> {
     const { replica, nameOf } = this.#parts;
-    const staying = replica.raft.configuration.voters.filter((voter) => voter !== member);
+    const { voters, learners } = replica.raft.configuration;
+    const others = voters.filter((voter) => voter !== member);
+    // A learner takes the place of the only voter.
+    const staying = others.length > 0 ? others : learners;
     const voter = await promiseOf(this.#history.dependentOn(replica.id, member, staying));
     if (voter === undefined) return;
     const detail = `${nameOf(voter) ?? voter} has yet to copy a part of the history that ${nameOf(member) ?? member} has`;

@@ -13,8 +13,14 @@ import { type Genesis, layoutOf } from '../members/genesis.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Peers } from '../members/peers.ts';
 
-/** The labels that a node's settings ask for. Without a region or a zone, the cluster's stays. */
-export type OwnLabels = { readonly region?: string; readonly zone?: string; readonly lead?: 'last' };
+/** The labels that a node's settings ask for. Without a region, a zone or a machine, the cluster's stays. */
+export type OwnLabels = {
+  readonly region?: string;
+  readonly zone?: string;
+  readonly machine?: string;
+  readonly lead?: 'last';
+  readonly voting?: 'auto';
+};
 
 interface PlacementPorts {
   readonly replica: Replica;
@@ -115,11 +121,13 @@ export class NodePlacement {
 
   /** Stores the labels of the settings if the log has others. Only a voter may write the record of a member. */
   #label(nowMs: number): void {
-    const { replica, peers, labels: wanted } = this.#ports;
+    const { replica, peers, labels } = this.#ports;
     const { id, raft, state } = replica;
     const own = peers.infoOf(id);
-    if (wanted === undefined || own === undefined || nowMs < this.#labelDueMs) return;
+    if (labels === undefined || own === undefined || nowMs < this.#labelDueMs) return;
     const { lead, ...kept } = own.labels ?? {};
+    // A person's promotion or demotion outlasts the role `auto`.
+    const wanted = kept['voting'] === undefined ? labels : { ...labels, voting: kept['voting'] };
     if (lead === wanted.lead && Object.entries(wanted).every(([name, value]) => own.labels?.[name] === value)) return;
     if (state.version < versionWith.memberLabels || raft.leader === undefined || !raft.configuration.voters.includes(id)) return;
     this.#labelDueMs = nowMs + readPauseMs;

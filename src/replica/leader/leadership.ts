@@ -29,6 +29,7 @@ import { Membership } from './membership.ts';
 import { FirstReplies } from './first-replies.ts';
 import { CommitTimes, replicationOf } from './replication.ts';
 import { refusalOfSender } from '../senders.ts';
+import { RoleKeeper } from './role-keeper.ts';
 import { Timetable } from './timetable.ts';
 import { auditCommand, Upgrade } from './upgrade.ts';
 
@@ -72,6 +73,7 @@ export class Leader {
   readonly #refill: Alarm;
   readonly #keyTimers: KeyTimers;
   readonly #membership: Membership;
+  readonly #roles: RoleKeeper;
   readonly #enactments: Enactments;
   readonly #upgrade: Upgrade;
   readonly #propose: Propose;
@@ -102,6 +104,7 @@ export class Leader {
     this.#keyTimers = new KeyTimers(context, parts.reads);
     this.#enactments = new Enactments(context, divergence, pipeline);
     this.#membership = new Membership(context, divergence, pipeline);
+    this.#roles = new RoleKeeper(context, pipeline, this.#membership);
     this.autopilot = new Autopilot(context, { divergence, pipeline, membership: this.#membership });
   }
 
@@ -146,6 +149,7 @@ export class Leader {
     this.#membership.end();
     this.#firstReplies.clear();
     this.autopilot.end();
+    this.#roles.end();
     this.#enactments.end();
     this.#upgrade.end();
   }
@@ -325,6 +329,7 @@ export class Leader {
     // Like a client's tasks, those of schedules have to wait while there is no room.
     if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), ts, this.#propose);
     this.#membership.patrol(state.members, nowMs);
+    this.#roles.patrol(nowMs);
     this.#upgrade.patrol(nowMs);
     this.#makeHandleKey();
     if (divergence.audit.takeDue(ts)) this.audit();
@@ -357,6 +362,7 @@ export class Leader {
     else if (command.op === 'SetStateVersion') this.#upgrade.onRaised();
     else if (command.op === 'ForgetMember') this.#membership.onForgotten(command.node);
     else if (command.op === 'RevokeJoinTokens') this.#membership.onJoinTokensRevoked();
+    else if (command.op === 'MoveMember') this.#membership.onMoved(command.node, command);
     else this.#onRecord(command);
   }
 

@@ -6,7 +6,7 @@ import { prices } from '../../intake/budgets.ts';
 import { changeConfiguration, isJoint, isVoter, members } from '../../raft/configuration.ts';
 import { type ConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { MemberTable } from '../../state/members.ts';
+import type { MemberInfo, MemberTable } from '../../state/members.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
@@ -144,6 +144,15 @@ export class Membership {
     // A voter can have any number of records refused, and each would cost an entry to forget it.
     const isKnown = (applier.state.members.get(node) ?? applier.state.secrets.keyOf(node)) !== undefined;
     if (raft.role === 'leader' && isKnown) this.#strangers.set(node, clock.monotonicMs());
+  }
+
+  /** A member has announced new addresses. A founder may have no record to change, and the state lacks the genesis. */
+  onMoved(node: NodeId, { http, peer }: Pick<MemberInfo, 'http' | 'peer'>): void {
+    const { leader, applier, placing } = this.#context;
+    const founder = applier.state.members.get(node) === undefined ? placing?.infoOf(node) : undefined;
+    if (founder === undefined || !leader.isServing || !this.#members.includes(node)) return;
+    const { name, labels, spare } = founder;
+    this.#pipeline.proposeNow({ op: 'PutMember', member: { nodeId: node, name, http, peer, labels, spare, promote: false } });
   }
 
   /** A node with a record joins without a token, so a liar's records must end with its tokens. */

@@ -166,7 +166,7 @@ describe('daemon: joining a cluster', () => {
   });
 
   it('does not ask with an address that the others cannot call', async () => {
-    const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-host': '0.0.0.0' } });
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'advertise-peer': '0.0.0.0:7501' } });
 
     const error: unknown = await joinCluster(join(folder, 'n4'), { url, token }, keys, bareContext({ out: () => {}, err: () => {} })).catch(
       (why: unknown) => why,

@@ -280,6 +280,7 @@ function addMembers(log: Writer): void {
   log.add(
     { op: 'BeginTerm', node: n1, name: 'node-1', term: 1 },
     { op: 'PutMember', member: { ...member('x'), labels: { zone: 'a' }, spare: true } },
+    { op: 'MoveMember', node: nodeId('x'), http: 'https://moved:1', peer: 'moved:2' },
     { op: 'PutMember', member: member('y') },
     { op: 'ForgetMember', node: nodeId('y') },
     joinToken('12'),

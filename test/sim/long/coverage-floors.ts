@@ -17,6 +17,7 @@ const excused: Readonly<Record<string, readonly string[]>> = {
     'log the seal key is damaged',
   ],
   'it needs real files, sockets or telemetry': [
+    'command MoveMember',
     'log could not determine the free disk space',
     'log could not start gossipsub',
     'log some events are missing',

@@ -93,7 +93,7 @@ describe('daemon: security of a cluster', () => {
   });
 
   it('does not say of voters on loopback that each has a machine', () => {
-    const local = views().map((view) => ({ ...view, http: 'http://127.0.0.1:7401' }));
+    const local = views().map((view) => ({ ...view, http: 'http://127.0.0.1:7401', peer: '127.0.0.1:7501' }));
 
     expect(securityChecks(local, []).find(({ name }) => name === 'machines')?.detail).to.contain('3 voters are on loopback');
   });
@@ -126,7 +126,7 @@ describe('daemon: security of a cluster', () => {
   });
 
   it('names open ports, machines that count twice, and voters that lost their votes', () => {
-    const twice = encrypted({ 'node-2': { mayVote: false } }).map((view) => ({ ...view, http: view.http.replace('node-3', 'node-1') }));
+    const twice = encrypted({ 'node-2': { mayVote: false } }).map((view) => ({ ...view, http: view.http.replace('node-3', 'node-1'), peer: view.name === 'node-3' ? 'node-1:7502' : view.peer }));
 
     const details = securityChecks(twice, ['node-2'])
       .slice(1)
@@ -144,7 +144,14 @@ describe('daemon: security of a cluster', () => {
     ['lost their stores', statusOf('other', { mayVote: false }), 'see docs/operations.md, "When too few voters are left for a vote"'],
   ] as const)
     it(`says that no vote can be decided if two of five voters ${how}`, () => {
-      const others = ['node-4', 'node-5'].map((name) => ({ nodeId: name, name, http: `http://${name}:7401`, voter: true, status }));
+      const others = ['node-4', 'node-5'].map((name) => ({
+        nodeId: name,
+        name,
+        http: `http://${name}:7401`,
+        peer: 'node-4:7501',
+        voter: true,
+        status,
+      }));
 
       const votes = securityChecks([...views(), ...others], []).at(-1);
 
@@ -156,7 +163,14 @@ describe('daemon: security of a cluster', () => {
   for (const lost of [['node-4'], ['node-4', 'node-5']])
     it(`says how to get back the votes of ${lost.join(' and ')} among five voters that are not guarded`, () => {
       const others = ['node-4', 'node-5'].map((name) => {
-        return { nodeId: name, name, http: '', voter: true, status: statusOf(name, { mayVote: !lost.includes(name) }) };
+        return {
+          nodeId: name,
+          name,
+          http: '',
+          peer: 'node-4:7501',
+          voter: true,
+          status: statusOf(name, { mayVote: !lost.includes(name) }),
+        };
       });
 
       expect(securityChecks([...views(), ...others], [], true).at(-1)?.next).to.contain('member demote node-4');
@@ -164,7 +178,14 @@ describe('daemon: security of a cluster', () => {
 
   it('counts voters that tell no status if the others hear them', () => {
     const partition = { ...statusOf('node-1').partition, reachable: ['node-4', 'node-5'] };
-    const others = partition.reachable.map((name) => ({ nodeId: `id-${name}`, name, http: '', voter: true, status: undefined }));
+    const others = partition.reachable.map((name) => ({
+      nodeId: `id-${name}`,
+      name,
+      http: '',
+      peer: 'node-4:7501',
+      voter: true,
+      status: undefined,
+    }));
 
     expect(securityChecks([...views({ 'node-1': { partition } }), ...others], []).at(-1)).to.include({ name: 'votes', ok: true });
   });
@@ -399,14 +420,26 @@ describe('daemon: health of a cluster', () => {
 
     expect(checks.flatMap(({ ok, detail }) => (ok ? [] : detail))).to.deep.equal([
       'members run 1.0.0 and 1.1.0',
-      '2 voters tolerate 0 failures',
+      '2 voters tolerate 0 failures; the loss of machine node-1 or node-2 stops the cluster',
     ]);
+  });
+
+  it('counts machines, and names the one that has a majority of the voters', () => {
+    const crowded = views().map((view, at) => ({ ...view, peer: at < 2 ? `laptop:${at}` : view.peer }));
+
+    expect(setupChecks(crowded).at(-1)).to.include({
+      ok: false,
+      detail: '3 voters on 2 machines tolerate 0 machine failures; the loss of machine laptop stops the cluster',
+    });
   });
 
   it('counts silent voters as failed, so that no one stops another node', () => {
     const [tolerance] = setupChecks(views({ 'node-3': undefined })).slice(-1);
 
-    expect(tolerance).to.include({ ok: false, detail: '3 voters, 1 without an answer, tolerate 0 failures' });
+    expect(tolerance).to.include({
+      ok: false,
+      detail: '3 voters, 1 without an answer, tolerate 0 failures; the loss of machine node-1 or node-2 stops the cluster',
+    });
     expect(tolerance?.next).to.equal('stop no other node before they are back');
   });
 
