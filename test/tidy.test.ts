@@ -77,6 +77,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   ws: ['src/api', 'src/client'],
   'prom-client': ['src/node', 'daemon/commands/probe'],
   commander: ['daemon', 'tools'],
+  '@peculiar/': ['daemon/node'],
   pino: ['daemon'],
   'smol-toml': ['daemon'],
   yaml: ['daemon'],

@@ -12,7 +12,7 @@ import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
 import { isOfThisMachine, readToken, tokenIn, urlIn } from './operator-token.ts';
 import { Printer } from './output.ts';
-import { clientSettings, type ClientSettings, type GlobalFlags, misspelledVariables } from './settings.ts';
+import { type ClientSettings, clientSettings, type GlobalFlags, misspelledVariables, withoutSettings } from './settings.ts';
 import { readSettingsSync } from './user-file.ts';
 
 /** Everything that a client command needs. */
@@ -49,7 +49,11 @@ export const printerOf = (command: Command, context: Context): Printer =>
 export const wantsJson = (command: Command, context: Context): boolean => printerOf(command, context).format !== 'table';
 
 /** Creates the session of a command from its global flags. Sends nothing yet. */
-export const openSession = (command: Command, context: Context): Session => sessionOf(command, context);
+export const openSession = (command: Command, context: Context): Session => sessionOf(command.optsWithGlobals(), context);
+
+/** Creates the session of a stored context, whatever flags and variables say. */
+export const openContextSession = (name: string, context: Context): Session =>
+  sessionOf({ context: name }, { ...context, env: withoutSettings(context.env) });
 
 /**
  * Creates a session that acts as the operator of one node. The token of `--data-dir` goes to the address in that
@@ -57,8 +61,8 @@ export const openSession = (command: Command, context: Context): Session => sess
  */
 export function openOperatorSession(command: Command, context: Context, isNamed = false): Session {
   const { dataDir, endpoints } = command.optsWithGlobals<GlobalFlags & { readonly dataDir?: string }>();
-  if (dataDir === undefined) return sessionOf(command, context);
-  return sessionOf(command, context, tokenIn(dataDir), isNamed || endpoints === undefined ? urlIn(dataDir) : undefined);
+  if (dataDir === undefined) return sessionOf(command.optsWithGlobals(), context);
+  return sessionOf(command.optsWithGlobals(), context, tokenIn(dataDir), isNamed || endpoints === undefined ? urlIn(dataDir) : undefined);
 }
 
 export const operatorFlag = [
@@ -68,9 +72,8 @@ export const operatorFlag = [
 
 const tokenFileAdvice = 'name a file that this user may read, in QUORATE_TOKEN_FILE or with `quorate context add --token-file`';
 
-function sessionOf(command: Command, context: Context, ownToken?: string, only?: string): Session {
+function sessionOf(flags: GlobalFlags, context: Context, ownToken?: string, only?: string): Session {
   const { env, interrupt } = context;
-  const flags = command.optsWithGlobals<GlobalFlags>();
   for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
   for (const remark of unitRemarks(env['QUORATE_TIMEOUT'] ?? '')) context.err(`QUORATE_TIMEOUT=${remark}\n`);
   const cluster = clusterInUse(flags, env);

@@ -127,3 +127,7 @@ function oneOf<T extends string>(known: readonly T[], given: { readonly text: st
     );
   return found;
 }
+
+/** Removes settings from the environment. With QUORATE_HTTP_PORT all nodes would use the same port. */
+export const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_')));

@@ -169,7 +169,7 @@ function addLooking(devCommand: DevCommand, open: (dir: string) => Promise<DevCl
     .addHelpText('after', example('quorate dev logs 2 --follow'))
     .action(async (number: number, { dir, follow = false, lines }: LogFlags) => {
       const path = await (await open(dir)).logOf(number);
-      const { tail } = await import('../dev/tail.ts');
+      const { tail } = await import('../cli/tail.ts');
       for await (const text of tail(path, { lines, follow }, context.interrupt)) context.out(visible(text, '\n\t'));
       if (context.interrupt.aborted) throw interrupted();
     });

@@ -3,8 +3,7 @@ import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } fro
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
-import { factsOf, holdsFiles, isOfThisBoot } from '../../src/executor/process/process-list.ts';
-import type { Environment } from '../../src/core/environment.ts';
+import { factsOf, holdsFiles, isOfThisBoot, signalIfThere } from '../../src/executor/process/process-list.ts';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
@@ -13,6 +12,7 @@ import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';
 import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
+import { withoutSettings } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
 
@@ -116,12 +116,12 @@ export class DevCluster {
   async down(): Promise<number> {
     const running = (await this.#record())?.nodes.filter((node) => this.#isAlive(node)) ?? [];
     for (const node of running) {
-      signalTo(node, 'SIGTERM');
+      signalIfThere(node.pid, 'SIGTERM');
       // A paused process doesn't handle SIGTERM.
-      signalTo(node, 'SIGCONT');
+      signalIfThere(node.pid, 'SIGCONT');
     }
     await this.#gone(running, stopMs);
-    for (const node of running) if (this.#isAlive(node)) signalTo(node, 'SIGKILL');
+    for (const node of running) if (this.#isAlive(node)) signalIfThere(node.pid, 'SIGKILL');
     await this.#gone(running, stopMs);
     await rm(this.#recordPath, { force: true });
     return running.length;
@@ -147,14 +147,14 @@ export class DevCluster {
 
   async kill(number: number): Promise<string> {
     const node = await this.#running(number);
-    signalTo(node, 'SIGKILL');
+    signalIfThere(node.pid, 'SIGKILL');
     await this.#gone([node], stopMs);
     return node.name;
   }
 
   async signal(number: number, signal: 'SIGSTOP' | 'SIGCONT'): Promise<string> {
     const node = await this.#running(number);
-    signalTo(node, signal);
+    signalIfThere(node.pid, signal);
     return node.name;
   }
 
@@ -173,10 +173,10 @@ export class DevCluster {
   async restart(number: number, executable = this.#executable): Promise<string> {
     const { record, node } = await this.#node(number);
     if (this.#isAlive(node)) {
-      signalTo(node, 'SIGTERM');
-      signalTo(node, 'SIGCONT');
+      signalIfThere(node.pid, 'SIGTERM');
+      signalIfThere(node.pid, 'SIGCONT');
       await this.#gone([node], stopMs);
-      if (this.#isAlive(node)) signalTo(node, 'SIGKILL');
+      if (this.#isAlive(node)) signalIfThere(node.pid, 'SIGKILL');
       await this.#gone([node], stopMs);
     }
     const started = { ...node, pid: await this.#spawn(node.name, record.startFlags, executable) };
@@ -407,18 +407,6 @@ export class DevCluster {
     const path = `${this.#recordPath}.${process.pid}`;
     writeFileSync(path, `${JSON.stringify(record, undefined, 2)}\n`);
     renameSync(path, this.#recordPath);
-  }
-}
-
-/** Removes settings from the environment. With QUORATE_HTTP_PORT all nodes would use the same port. */
-export const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_')));
-
-function signalTo({ pid }: DevNode, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process has already ended.
   }
 }
 

@@ -12,10 +12,10 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../cli/errors.ts';
 import { Http, pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
+import { withoutSettings } from '../cli/settings.ts';
 import { freeRange } from '../node/addresses.ts';
 import { readNode, restoreCluster } from '../node/new-cluster.ts';
 import { inspectFile, loadFile } from '../node/snapshot-file.ts';
-import { withoutSettings } from './dev-cluster.ts';
 
 interface Copy {
   readonly file: string;

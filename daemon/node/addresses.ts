@@ -16,6 +16,9 @@ export interface Addresses {
 
 export const hostPort = (host: string, port: number): string => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 
+/** The host of a URL, without the brackets around an IPv6 address. */
+export const bareHostOf = (url: string): string => new URL(url).hostname.replace(/^\[(.*)\]$/, '$1');
+
 type Hosts = Pick<NodeSettings, 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'> &
   Partial<Pick<NodeSettings, 'advertiseHttp' | 'advertisePeer' | 'httpTls'>>;
 

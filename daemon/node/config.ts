@@ -21,7 +21,10 @@ export interface NodeSettings {
   /** Origins whose pages may use this node. */
   readonly httpAllowedOrigins: readonly string[];
   /** Files for TLS at the client port, relative to the data directory. */
-  readonly httpTls: { readonly cert: string; readonly key: string; readonly clientCa: string | undefined } | undefined;
+  readonly httpTls:
+    | { readonly cert: string; readonly key: string; readonly clientCa: string | undefined }
+    | { readonly authority: string; readonly clientCa?: undefined }
+    | undefined;
   /** Whether clients need a token. */
   readonly asksTokens: boolean;
   /** Whether `/metrics` needs no token. */
@@ -133,6 +136,8 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
   const { 'http-tls-cert': cert, 'http-tls-key': key, 'http-tls-client-ca': clientCa } = parsed.data;
   if ((cert === undefined) !== (key === undefined) || (clientCa !== undefined && cert === undefined))
     throw usageError('TLS needs both http-tls-cert and http-tls-key', 'set both, or none of the http-tls keys');
+  if (cert !== undefined && parsed.data['http-tls-authority'] !== undefined)
+    throw usageError('http-tls-cert and http-tls-authority exclude each other', 'set one of them');
   return { keys: parsed.data, origins };
 }
 
@@ -140,7 +145,7 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
 export const nodeSettings = (sources: NodeConfigSources): NodeSettings => settingsOf(mergedKeys(sources));
 
 export function settingsOf(keys: NodeKeys): NodeSettings {
-  const { 'http-tls-cert': cert, 'http-tls-key': key, region, zone, machine, lead, role } = keys;
+  const { region, zone, machine, lead, role } = keys;
   return Object.freeze({
     name: keys.name,
     genesis: keys.genesis,
@@ -148,7 +153,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     httpPort: keys['http-port'],
     httpAllowedHosts: list(keys['http-allowed-hosts']),
     httpAllowedOrigins: list(keys['http-allowed-origins']),
-    httpTls: cert === undefined || key === undefined ? undefined : { cert, key, clientCa: keys['http-tls-client-ca'] },
+    httpTls: tlsFilesOf(keys),
     asksTokens: keys.auth === 'token',
     isOpen: keys['insecure-open'],
     hasOpenMetrics: keys['metrics-open'],
@@ -186,6 +191,12 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     logLevel: keys['log-level'],
     isToy: keys.toy,
   });
+}
+
+function tlsFilesOf(keys: NodeKeys): NodeSettings['httpTls'] {
+  const { 'http-tls-cert': cert, 'http-tls-key': key, 'http-tls-client-ca': clientCa, 'http-tls-authority': authority } = keys;
+  if (authority !== undefined) return { authority };
+  return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
 }
 
 function unknownKey(written: string, near: string | undefined, nameOf: Layer['nameOf']): Error {

@@ -24,7 +24,7 @@ import { checkFree, hostPort, joiningAddresses } from './addresses.ts';
 import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
 import { createKey, makePrivate, parseGenesis, privateMode } from './genesis.ts';
-import { type NodeKeys, nodeToml, withGenesis } from './keys.ts';
+import { type NodeKeys, nodeToml, withKeys } from './keys.ts';
 import { isInRepair } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { askRoster, parseRoster, readRoster, rosterFile, signedRosterSchema, writeRoster } from './roster.ts';
@@ -85,7 +85,8 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   const toml = join(dataDir, 'node.toml');
   if (!(await isThere(toml))) await writeDurably(toml, nodeToml(keys), 0o644);
   // The user's own file, or that of a founder, may name another cluster's genesis, or none.
-  else if (settings.genesis !== joinedGenesis) await writeDurably(toml, withGenesis(await readSettings(toml), joinedGenesis), 0o644);
+  else if (settings.genesis !== joinedGenesis)
+    await writeDurably(toml, withKeys(await readSettings(toml), { genesis: joinedGenesis }), 0o644);
   if (cells !== undefined) await writeCells(dataDir, cells);
   // Written last: it marks the directory as complete.
   await writeRoster(join(dataDir, rosterFile), signed.roster);

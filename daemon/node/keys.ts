@@ -64,6 +64,7 @@ export const nodeKeys = z.strictObject({
   'http-tls-cert': text.optional(),
   'http-tls-key': text.optional(),
   'http-tls-client-ca': text.optional(),
+  'http-tls-authority': text.optional(),
   auth: choice(['none', 'token']),
   'insecure-open': flag,
   'metrics-open': flag,
@@ -157,6 +158,10 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'http-tls-cert': ['file', 'certificate of the client port (PEM), relative to the data directory; clients then use https'],
   'http-tls-key': ['file', 'private key of that certificate (PEM)'],
   'http-tls-client-ca': ['file', 'certificates (PEM) that must have signed those of clients'],
+  'http-tls-authority': [
+    'file',
+    'certificate and key (PEM) with which the node issues and renews its own certificate; `quorate up` makes it',
+  ],
   auth: ['kind', 'what clients need: none, or token (see `quorate token create`)'],
   'insecure-open': ['boolean', 'true lets everybody who reaches http-host use the cluster without a token'],
   'metrics-open': ['boolean', 'true lets everybody who reaches http-host read /metrics without a token'],
@@ -243,8 +248,11 @@ export const nodeToml = (given: Partial<NodeKeys>): string =>
     '',
   ].join('\n');
 
-/** The text of a node.toml with another genesis. */
-export function withGenesis(toml: string, genesis: string): string {
-  const line = `genesis = "${genesis}"`;
-  return /^\s*genesis\s*=/m.test(toml) ? toml.replace(/^\s*genesis\s*=.*$/m, line) : `${line}\n${toml}`;
-}
+/** The text of a node.toml with other values for these keys. An undefined value unsets its key. */
+export const withKeys = (toml: string, keys: Partial<NodeKeys>): string =>
+  keyTexts(keys)
+    .filter(({ key }) => key in keys)
+    .reduce((edited, changed) => {
+      const place = ['[ \\t]*', '# '].map((start) => new RegExp(`^${start}${changed.key}\\s*=.*$`, 'm')).find((line) => line.test(edited));
+      return place === undefined ? `${lineOf(changed)}\n${edited}` : edited.replace(place, () => lineOf(changed));
+    }, toml);

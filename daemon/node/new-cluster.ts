@@ -21,7 +21,7 @@ import { readSettings } from '../cli/user-file.ts';
 import { type Addresses, advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
 import { createKey, makePrivate, privateMode, readGenesis } from './genesis.ts';
-import { nodeToml, withGenesis } from './keys.ts';
+import { nodeToml, withKeys } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { checkLinks, foreignIn, giveToOwner } from './owner.ts';
@@ -151,7 +151,7 @@ export async function replaceCluster(
   await syncPath(home);
   await foundStore({ dataDir: aside, genesis: next, nodeId }, saved, earlierRecoveries);
   await writeDurably(join(dataDir, genesisName(next)), jsonText(next), 0o644);
-  await writeDurably(tomlPath, withGenesis(text, genesisName(next)), 0o644);
+  await writeDurably(tomlPath, withKeys(text, { genesis: genesisName(next) }), 0o644);
   return exchange(dataDir, next);
 }
 

@@ -40,7 +40,7 @@ import { asOwner, deniedCodes, readKey } from './node-key.ts';
 import { startedChannel } from './started.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
-import { readTls, renewOnHangup } from './tls.ts';
+import { readTls, renewOnHangup, renewWhenReissued } from './tls.ts';
 import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 
@@ -229,7 +229,7 @@ async function serveClients(
   });
   channel(startedChannel).publish({});
   if (tls === undefined) return api;
-  const endRenewals = renewOnHangup(
+  const endRenewals = (tls.authority === undefined ? renewOnHangup : renewWhenReissued)(
     () => readTls(dataDir, settings),
     (renewed) => api.renewTls(renewed),
     parts.logger,

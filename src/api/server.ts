@@ -13,6 +13,8 @@ import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { batchRoutes } from './routes/batches.ts';
 import { changeRoutes } from './routes/changes.ts';
+import { invitationRoutes } from './routes/invitations.ts';
+import { machineRoutes } from './routes/machines.ts';
 import { sourceRoutes } from './routes/sources.ts';
 import { stepRoutes } from './routes/steps.ts';
 import { byVoter, upgradeKeysByVoter, voterFetch } from './votes/by-voter.ts';
@@ -157,6 +159,8 @@ async function routesOf(
     ...promotionRoutes(node, onPromotion),
     ...a2aRoutes(node, access.asksFor('token')),
     ...tokenRoutes(node).map(administered),
+    ...invitationRoutes(node, tls).map(administered),
+    ...machineRoutes(node).map(administered),
   ];
   const routes = node.cells === undefined ? own : (await import('./cells/cell-routes.ts')).acrossCells(node, node.cells, own, { tls });
   let document: Record<string, unknown> | undefined;

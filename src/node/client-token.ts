@@ -7,8 +7,11 @@ const form = /^qt_([\w.-]{1,128})_[\w-]{43}$/;
 export const hashOf = (token: string): Buffer => createHash('sha256').update(token).digest();
 
 /** Creates a token for clients, and the hash under which the cluster knows it. */
-export function createClientToken(id: string): { readonly token: string; readonly hash: string } {
-  const token = `qt_${id}_${randomBytes(32).toString('base64url')}`;
+export function createClientToken(
+  id: string,
+  secret = randomBytes(32).toString('base64url'),
+): { readonly token: string; readonly hash: string } {
+  const token = `qt_${id}_${secret}`;
   return { token, hash: hashOf(token).toString('hex') };
 }
 

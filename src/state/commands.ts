@@ -2,6 +2,7 @@ import { assert, defined } from '../core/assert.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
 import { moveMember } from './commands/move-member.ts';
+import { admitMachine } from './commands/admit-machine.ts';
 import { putBatchBudget } from './commands/put-batch-budget.ts';
 import { bindTask } from './commands/bind-task.ts';
 import { moveSource } from './commands/move-source.ts';
@@ -156,6 +157,7 @@ const types = [
   createToken,
   revokeToken,
   revokeAllTokens,
+  admitMachine,
   putSealKey,
   sealSecret,
   handShare,

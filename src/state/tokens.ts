@@ -30,6 +30,8 @@ export interface Token {
   readonly creator: string | undefined;
   /** Index of the entry that created it; 0 for the one in the genesis. */
   readonly index: LogIndex;
+  /** The machine that got it from `quorate up` or `quorate join`. */
+  readonly machine?: string;
 }
 
 /** Stands for a node's operator where a token's id is expected. No token has this id. */
@@ -67,6 +69,10 @@ export class Tokens {
   /** In order of creation. */
   all(): Iterable<Token> {
     return this.#byId.values();
+  }
+
+  ofMachine(name: string): readonly Token[] {
+    return [...this.#byId.values()].filter(({ machine }) => machine === name);
   }
 
   /**

@@ -35,7 +35,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
  *   `budget` and `race` of tasks.
  * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
- *   `ExtendAttempts`. `MoveMember`.
+ *   `ExtendAttempts`, `MoveMember` and `AdmitMachine`.
  *   `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
  */

@@ -307,3 +307,30 @@ describe('state: commands that tokens gave', () => {
     expect(take('mine')).to.include({ ok: true });
   });
 });
+
+describe('state: invitations', () => {
+  const [invitation, second, joinHash] = ['1'.repeat(64), '2'.repeat(64), '3'.repeat(64)];
+  const admission = {
+    op: 'AdmitMachine',
+    machine: 'desk',
+    token: 'desk',
+    hash: 'd'.repeat(64),
+    scopes: ['work'],
+    invitation,
+    joinHash,
+  } as const;
+
+  it('admit one machine, which may repeat its request and gets one join token', () => {
+    const log = new Log();
+    for (const hash of [invitation, second]) log.must({ op: 'PutJoinToken', hash, ttlMs: 3_600_000 });
+
+    log.must(admission);
+    expect(log.state.members.useToken(joinHash, startTs)).to.equal(true);
+    log.must(admission);
+
+    expect(log.refusal({ ...admission, machine: 'attic', token: 'attic' })).to.equal('token_refused');
+    expect(log.refusal({ ...admission, token: 'desk.2', invitation: second })).to.equal('id_conflict');
+    expect([...log.state.members.tokens()].map(([hash]) => hash)).to.deep.equal([second]);
+    expect(log.state.tokens.ofMachine('desk').map(({ id }) => id)).to.deep.equal(['desk']);
+  });
+});

@@ -76,6 +76,7 @@ const ops: readonly Step['op'][] = [
   'PutSealKey',
   'DeleteSecret',
   'CreateToken',
+  'AdmitMachine',
   'RevokeToken',
   'RegisterAgent',
   'RegisterAgent',
@@ -242,6 +243,16 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, name: `s${step.task}` };
     case 'CreateToken':
       return tokenCreation({ token: `k${step.small}`, ttlMs: step.bit ? 1_000 : undefined });
+    case 'AdmitMachine':
+      return {
+        op: step.op,
+        machine: 'desk',
+        token: `k${step.small}`,
+        hash: 'd'.repeat(64),
+        scopes: ['work'],
+        invitation: undefined,
+        joinHash: undefined,
+      };
     case 'RevokeAllTokens':
     case 'RevokeToken':
       return step.bit && step.small === 0 ? { op: 'RevokeAllTokens' } : { op: 'RevokeToken', token: `k${step.small}` };

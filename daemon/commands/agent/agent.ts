@@ -7,6 +7,7 @@ import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { addWatch } from '../events.ts';
 import { restText, statusOf } from '../explain/explanations.ts';
+import { addDetachedCommands } from './detached.ts';
 import { drain, withinFlag } from './drain.ts';
 import { addMailboxCommand, addMessageCommand } from './messages.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
@@ -39,6 +40,7 @@ export function addAgentCommands(program: Command, context: Context): void {
   addMessageCommand(agent, context, 'agent', "quorate agent message reviewer-1 'main is green again' --task fix-7");
   addMailboxCommand(agent, context);
   addRun(agent, context);
+  addDetachedCommands(agent, context);
 }
 
 const onlyRegistration = 'only if this is still its latest registration (default: in any case)';

@@ -20,13 +20,16 @@ import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
+import { detachedVariable, DetachedWorker } from '../../machine/workers.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
+import { detachWorker } from './detached.ts';
 import { Judge } from './judge.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
 import { runCommands } from './worker.ts';
 
 interface RunFlags extends RegisterFlags, ChangeFlags {
   readonly id?: string;
+  readonly detach?: boolean;
   readonly exec?: string;
   readonly preset?: PresetName;
   readonly budget?: PresetChoice['budget'];
@@ -98,7 +101,8 @@ export function addRun(agent: Command, context: Context): void {
     .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
     .argument('[args...]', 'after --: more arguments for the tool of --preset')
     .optionsGroup('The agent:')
-    .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree)');
+    .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree or --detach)')
+    .option('--detach', 'run in the background, and again after `quorate up`; see `agent logs` and `agent stop`');
   withRegistration(run)
     .optionsGroup('Which tasks it takes:')
     .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
@@ -160,14 +164,15 @@ export function addRun(agent: Command, context: Context): void {
     .action((args: readonly string[], flags: RunFlags, command: Command) => runAgent(args, flags, command, context));
 }
 
-/** With `--worktree` it outlasts a restart, so that a task comes back to its files. */
+/** With `--worktree` or `--detach` it outlasts a restart, so that a task comes back to its files. */
 function defaultIdOf(
-  { preset, worktree, account, capabilities, types, queues, swarms, dir }: RunFlags,
+  { preset, worktree, detach, account, capabilities, types, queues, swarms, dir }: RunFlags,
   env: Environment,
 ): string | undefined {
-  const host = worktree === true ? thisMachine(env).name : hostname();
+  const isLasting = worktree === true || detach === true;
+  const host = isLasting ? thisMachine(env).name : hostname();
   const stem = `${preset ?? 'exec'}-${host.replaceAll(/\..*|[^\w-]/g, '')}`;
-  if (worktree !== true) return preset && `${stem}-${process.pid}`;
+  if (!isLasting) return preset && `${stem}-${process.pid}`;
   const folder = process.cwd();
   // Two clones often have the same name, and one clone may serve two accounts or kinds of tasks.
   const digest = createHash('sha256')
@@ -182,10 +187,12 @@ function defaultIdOf(
 async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
   const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs, allowSpawn: maySpawn = false } = flags;
   const worktree = changeOptionsOf(flags);
-  const { id = defaultIdOf(flags, context.env) } = flags;
+  const detachedAs = context.env[detachedVariable];
+  const { id = detachedAs ?? defaultIdOf(flags, context.env) } = flags;
   if (id === undefined) throw usageError('the agent has no id', 'set --id');
   // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
-  const { settings, printer } = openSession(command, context);
+  const session = openSession(command, context);
+  const { settings, printer } = session;
   const { http } = openOperatorSession(command, context);
   const driver = driverOf(flags, args, context.env);
   if (opinion !== undefined && settings.endpoints.length > 1)
@@ -193,6 +200,8 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   if (opinion !== undefined && capabilities.length === 0)
     throw usageError('--judge has no kind of votes', 'set --capabilities opinion:KIND');
   if (worktree !== undefined && driver === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
+  if (flags.detach === true && detachedAs === undefined) return await detachWorker(id, session);
+  const detached = detachedAs === undefined ? undefined : new DetachedWorker(id, context.env);
   const log = (text: string): void => {
     // Further lines are indented, so that no output of a command passes for a line of the worker.
     for (const [at, line] of text.split(/\r?\n/).entries()) printer.note(at === 0 ? line : `    ${line}`);
@@ -203,6 +212,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
     QUORATE_TOKEN_FILE: _file,
     QUORATE_JOIN_TOKEN: _join,
     QUORATE_JOIN_TOKEN_FILE: _joinFile,
+    [detachedVariable]: _detachedAs,
     ...inherited
   } = context.env;
   const { context: named } = command.optsWithGlobals<GlobalFlags>();
@@ -213,6 +223,6 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   const all = worktree === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
   const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };
   const rules = { format: flags.stdout, kind: flags.result };
-  await forPeople(runCommands({ settings, agent, driver, worktree, rules, maySpawn, types, graceMs, judge, env, log }, context));
+  await forPeople(runCommands({ settings, agent, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, env, log }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -19,6 +19,7 @@ import { maxLabelLength } from '../../../src/state/bounds.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
 import type { ClientSettings } from '../../cli/settings.ts';
+import type { DetachedWorker } from '../../machine/workers.ts';
 import type { Judge } from './judge.ts';
 
 export interface CommandWorkerOptions {
@@ -36,6 +37,8 @@ export interface CommandWorkerOptions {
   readonly graceMs: number;
   /** Casts the node's ballots. */
   readonly judge: Judge | undefined;
+  /** Set in the background, where it tells the starting command how far the start has come. */
+  readonly detached?: DetachedWorker | undefined;
   readonly env: Environment;
   /** Prints one line for people. */
   readonly log: (text: string) => void;
@@ -113,8 +116,9 @@ async function serve(
     const handler = watched(keepingAwake(executor, options.env), refused, { stop, hurry, log });
     for (const type of types) worker.onTask(type, handler);
   }
-  if (!(await hasStarted(start, stop, log))) return;
+  if (!(await hasStarted(start, stop, options))) return;
   log(`agent ${agent.id} registered, generation ${worker.generation}`);
+  await options.detached?.reach('registered');
   const end = anySignal(stop, refused.signal);
   if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
   afterAwake(backgroundTime, graceMs + leaveMs, () => client.close());
@@ -152,7 +156,7 @@ function watched(
  *
  * @throws QuorateError if the cluster rejects the agent.
  */
-async function hasStarted(start: () => Promise<void>, stop: AbortSignal, log: (text: string) => void): Promise<boolean> {
+async function hasStarted(start: () => Promise<void>, stop: AbortSignal, { log, detached }: CommandWorkerOptions): Promise<boolean> {
   while (!stop.aborted) {
     try {
       await start();
@@ -161,6 +165,7 @@ async function hasStarted(start: () => Promise<void>, stop: AbortSignal, log: (t
       if (stop.aborted) return false;
       if (!(error instanceof QuorateError) || final.has(error.code)) throw error;
       log(`cannot register yet: ${messageOf(error)}`);
+      await detached?.reach('waiting');
       await pause(retryMs, undefined, { signal: stop }).catch(() => {});
     }
   }

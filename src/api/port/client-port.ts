@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { addToCount } from '../../core/counts.ts';
 import { maxHostLength } from './access.ts';
+import type { Authority } from './authority.ts';
 import { openFilesLimit } from './open-files.ts';
 import { cutOff, type PieceLimits, Pieces } from './pieces.ts';
 import { problem, rawProblem, type Problem } from '../problem.ts';
@@ -31,6 +32,8 @@ export interface Tls {
   readonly key: Buffer;
   /** If set, clients need a certificate that one of these signed. */
   readonly clientCa: Buffer | undefined;
+  /** Set if the node issues its own certificate. It then trusts the other nodes by this authority. */
+  readonly authority?: Authority | undefined;
 }
 
 const contextOf = ({ cert, key, clientCa }: Tls) => ({ cert, key, ...(clientCa === undefined ? {} : { ca: clientCa }) });

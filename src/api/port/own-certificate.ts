@@ -9,7 +9,7 @@ export function fetchAs(tlsNow: () => Tls | undefined, options: HttpsOptions = {
   return (url, init) => {
     const tls = tlsNow();
     if (last === undefined || last.tls !== tls)
-      last = { tls, fetch: secureFetch({ ...options, cert: tls?.cert.toString(), key: tls?.key.toString() }) };
+      last = { tls, fetch: secureFetch({ ca: tls?.authority?.cert, ...options, cert: tls?.cert.toString(), key: tls?.key.toString() }) };
     return last.fetch(url, init);
   };
 }

@@ -17,6 +17,7 @@ export const clientTokensAnswer = listOf(
   z.object({
     ...rights,
     creator: text.optional().describe('id of the token that created it, or operator'),
+    machine: text.optional().describe('the machine that got it from `quorate up` or `quorate join`'),
     expires: z.iso.datetime().optional(),
   }),
 );

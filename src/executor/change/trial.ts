@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Workspace } from '../drivers/driver.ts';
-import { type LockMode, withCloneLock } from '../git/clone-lock.ts';
+import { type LockMode, withFolderLock } from '../process/folder-lock.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { bareBaseline, type Baseline, type WorktreeFiles } from '../git/worktree-files.ts';
 import { withScratchWorktree, type Worktree } from '../git/worktree.ts';
@@ -74,7 +74,7 @@ export async function undisturbed(
 ): Promise<TrialOutcome> {
   const folder = join(repository.recordsFolder, '.checks');
   for (let mode = firstMode; ; mode = 'alone') {
-    const { value, hadCompany } = await withCloneLock(folder, mode, owner.ended, () => despitePauses(owner, attempt));
+    const { value, hadCompany } = await withFolderLock(folder, mode, owner.ended, () => despitePauses(owner, attempt));
     if (mode === 'alone' || !hadCompany || (value.failure === undefined && !portClash.test(value.output))) return value;
     owner.note('other checks ran at the same time, and may have disturbed this one, so it is repeated alone');
   }

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
 import type { TaskSource } from '../../core/source.ts';
-import { withCloneLock } from './clone-lock.ts';
+import { withFolderLock } from '../process/folder-lock.ts';
 import type { Git } from './git.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
@@ -58,7 +58,7 @@ export class Repository {
 
   /** For calls that read the list of worktrees. Git fails on a worktree that any worker has half made. */
   readonly exclusively = <Value>(call: () => Promise<Value>): Promise<Value> =>
-    this.#inOrder(async () => (await withCloneLock(join(this.recordsFolder, '.worktrees'), 'alone', undefined, call)).value);
+    this.#inOrder(async () => (await withFolderLock(join(this.recordsFolder, '.worktrees'), 'alone', undefined, call)).value);
 
   /** This repository, with the commit that the user has checked out now. */
   async head(): Promise<TaskSource> {

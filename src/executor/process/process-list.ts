@@ -142,3 +142,11 @@ export function stillRuns({ pid, start }: { readonly pid: number; readonly start
  */
 export const holdsFiles = (pid: number): boolean =>
   factsOf(pid) !== undefined || (source() === 'proc' && Number(/^Threads:\s*(\d+)/m.exec(procFile(pid, 'status'))?.[1]) > 1);
+
+export function signalIfThere(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch {
+    // The process has already ended.
+  }
+}

@@ -2,7 +2,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { digestLength, maxDelayMs, maxKeyLength, maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, setOf, text, whole } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { operatorId, scopes } from '../tokens.ts';
 
 /** Lets the bearer of a token use client ports. The log holds only the token's hash. */
@@ -26,17 +26,25 @@ export const createToken = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply({ tokens, limits, index, ts, by, version }, { token: id, ttlMs, ...rest }) {
-    if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
-    if (id === 'leader' && version >= versionWith.leaderIdReserved)
-      return refused('invalid_argument', 'the id leader stands for the leader in an audit; choose another');
-    tokens.expire(ts);
-    if (tokens.get(id) !== undefined) return refused('id_conflict', `there is a token ${id} already`);
-    if (tokens.retired.has(id)) return refused('id_conflict', `a token ${id} was revoked or has expired; choose another id`);
-    if (tokens.size >= limits.maxTokens) return refused('overloaded', `there are ${limits.maxTokens} tokens; revoke some`);
+  apply(machine, { token: id, ttlMs, ...rest }) {
+    const refusal = cannotCreateToken(machine, id);
+    if (refusal !== undefined) return refusal;
+    const { tokens, index, ts, by } = machine;
     const { hash, agents, swarm, keys } = rest;
     const endTs = ttlMs === undefined ? undefined : ts + ttlMs;
     tokens.put({ id, hash, scopes: rest.scopes, agents, swarm, keys, endTs, creator: by, index });
     return done;
   },
 });
+
+/** Why no new token can have this id. Drops the expired tokens first. */
+export function cannotCreateToken({ tokens, limits, ts, version }: Machine, id: string): CommandOutcome | undefined {
+  if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
+  if (id === 'leader' && version >= versionWith.leaderIdReserved)
+    return refused('invalid_argument', 'the id leader stands for the leader in an audit; choose another');
+  tokens.expire(ts);
+  if (tokens.get(id) !== undefined) return refused('id_conflict', `there is a token ${id} already`);
+  if (tokens.retired.has(id)) return refused('id_conflict', `a token ${id} was revoked or has expired; choose another id`);
+  if (tokens.size >= limits.maxTokens) return refused('overloaded', `there are ${limits.maxTokens} tokens; revoke some`);
+  return undefined;
+}

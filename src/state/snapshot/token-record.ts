@@ -1,8 +1,20 @@
 import { scopes, type Token } from '../tokens.ts';
-import { asNumber, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import { asNumber, asText, type RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
-export const writeToken = ({ id, hash, scopes: may, agents, swarm, keys, endTs, creator, index }: Token): SnapshotRecord => {
-  return ['access', id, hash, may, agents ?? null, swarm ?? null, keys ?? null, endTs ?? null, creator ?? null, index];
+export const writeToken = ({ id, hash, scopes: may, agents, swarm, keys, endTs, creator, index, machine }: Token): SnapshotRecord => {
+  return [
+    'access',
+    id,
+    hash,
+    may,
+    agents ?? null,
+    swarm ?? null,
+    keys ?? null,
+    endTs ?? null,
+    creator ?? null,
+    index,
+    ...trimmed([machine ?? null]),
+  ];
 };
 
 export const readToken = (fields: RecordFields): Token => ({
@@ -15,4 +27,5 @@ export const readToken = (fields: RecordFields): Token => ({
   endTs: fields.maybe(asNumber),
   creator: fields.maybe(asText),
   index: fields.number(),
+  ...fields.maybe(() => ({ machine: fields.text() })),
 });

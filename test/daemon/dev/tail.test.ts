@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { tail } from '../../../daemon/dev/tail.ts';
+import { tail } from '../../../daemon/cli/tail.ts';
 
 describe('daemon: the end of a log', () => {
   let folder = '';

@@ -207,6 +207,15 @@ function addTasks(log: Writer): void {
     { op: 'EraseTasks', ids: [{ task: taskId('purged-dead') }] },
     { op: 'ReleaseTask', ...of('released') },
     { op: 'RequeueTasks', tasks: [{ ...of('requeued'), wasSent: true }] },
+    {
+      op: 'AdmitMachine',
+      machine: 'desk',
+      token: 'desk',
+      hash: 'd'.repeat(64),
+      scopes: ['work'],
+      invitation: undefined,
+      joinHash: undefined,
+    },
     { op: 'ExtendAttempts', attempts: [of('taken-away')], pausedMs: 45_000 },
     { op: 'ExpireLeases', leases: [of('taken-away')] },
     // Rejected, and kept as an orphan.

@@ -1,14 +1,15 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { dashboardPageOf } from '../../src/contract/dashboard-page.ts';
-import type { Environment } from '../../src/core/environment.ts';
-import type { Context } from '../cli/context.ts';
-import { example } from '../cli/example.ts';
-import { ApiError, Http } from '../cli/http.ts';
-import { openSession, type Session } from '../cli/session.ts';
-import type { GlobalFlags } from '../cli/settings.ts';
-import { wholeTaskId } from '../cli/short-ids.ts';
+import { dashboardPageOf } from '../../../src/contract/dashboard-page.ts';
+import type { Environment } from '../../../src/core/environment.ts';
+import type { Context } from '../../cli/context.ts';
+import { example } from '../../cli/example.ts';
+import { ApiError, Http } from '../../cli/http.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
+import { wholeTaskId } from '../../cli/short-ids.ts';
 
 /** Time in which a program that can't open a browser says so. One that is the browser goes on running. */
 const openMs = 1500;
@@ -19,13 +20,14 @@ export function addUiCommand(program: Command, context: Context): void {
     .command('ui')
     .description('open the dashboard in a browser (env BROWSER)')
     .argument('[id]', 'a task, agent, vote, split, node or key, or the name of a page')
-    .option('--no-open', 'only print the address, with your token in it')
+    .option('--no-open', 'start no browser; the printed address has your rights, so keep it secret')
     .addHelpText('after', example('quorate ui review-17'))
     .action(async (id: string | undefined, { open }: { readonly open: boolean }, command: Command) => {
       const session = openSession(command, context);
       const { printer, settings } = session;
       const base = await serving(session);
       const page = id === undefined ? '/now' : await pageOf(await wholeTaskId(id, session), base, session);
+      if (session.cluster.ca !== undefined && base.startsWith('https:')) return await serveOnLoopback(page, open, session);
       const plain = `${base}/ui/#${page}`;
       const isGiven = Boolean(
         command.optsWithGlobals<GlobalFlags>().token ?? (context.env['QUORATE_TOKEN'] || context.env['QUORATE_TOKEN_FILE']),
@@ -38,6 +40,20 @@ export function addUiCommand(program: Command, context: Context): void {
       printer.value({ url, opened }, () => url);
       if (open && !opened && printer.format === 'table') printer.note('No browser could be started here. Open this address in one.');
     });
+}
+
+/** For a cluster with an authority of its own. Runs until Ctrl-C. */
+async function serveOnLoopback(page: string, open: boolean, session: Session): Promise<void> {
+  const { printer, settings, context } = session;
+  const { LoopbackDashboard } = await import('./loopback-dashboard.ts');
+  const dashboard = new LoopbackDashboard({ token: settings.token, tls: settings.tls, findNode: () => serving(session) });
+  await dashboard.listen();
+  const opened = open && (await openBrowser(dashboard.ticketTo(page), context.env));
+  const url = dashboard.urlOf(page);
+  printer.value({ url, opened }, () => url);
+  if (printer.format === 'table') printer.note('The dashboard is served at this address until Ctrl-C.');
+  if (!context.interrupt.aborted) await once(context.interrupt, 'abort');
+  dashboard.close();
 }
 
 /** The first endpoint that serves the dashboard. @throws ApiError of a node that refuses, or else of the last one. */

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { pause } from '../cli/http.ts';
+import { pause } from './http.ts';
 
 const pieceBytes = 65_536;
 const lookMs = 250;

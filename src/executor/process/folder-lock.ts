@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { codeOf } from '../../core/errors.ts';
 
-// A reader-writer lock among all workers of one clone. Each holder writes a file `PID.UUID.MODE` before it
+// A reader-writer lock among the processes of a machine. Each holder writes a file `PID.UUID.MODE` before it
 // looks for others, so of two that come together at least one sees the other. A file that isn't empty has had company.
 
 export type LockMode = 'shared' | 'alone';
 
-/** A holder touches its file, so that a frozen worker, or a pid from before a reboot, holds up no other worker. */
+/** A holder touches its file, so that a frozen process, or a pid from before a reboot, holds up no other process. */
 const [touchMs, staleMs] = [2000, 20_000];
 
 /** Runs `use` under the lock in `folder`, and tells whether it had another holder at the same time. */
-export async function withCloneLock<Value>(
+export async function withFolderLock<Value>(
   folder: string,
   mode: LockMode,
   signal: AbortSignal | undefined,

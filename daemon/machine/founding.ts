@@ -1,0 +1,44 @@
+import { randomUUID } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type Genesis, newestStateVersion, writeDurably } from '../../src/index.ts';
+import type { Context } from '../cli/context.ts';
+import { fillDirectory, makeDirectory } from '../cli/files.ts';
+import { advertisedAddresses } from '../node/addresses.ts';
+import { createAuthority } from '../node/certificates.ts';
+import { settingsOf } from '../node/config.ts';
+import { createKey, privateMode, withChecksum } from '../node/genesis.ts';
+import { nodeToml } from '../node/keys.ts';
+import { clusterOf } from '../node/new-cluster.ts';
+import { takeOverDev } from './from-dev.ts';
+import { clusterFiles, commitDraft, type Membership, writeRecord } from './home.ts';
+import { authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeChoices } from './node-plan.ts';
+
+/**
+ * Makes this machine the only member of a new cluster, which is empty or has the data of the cluster in `devFolder`.
+ * The cluster has no token yet, so the node's operator may create the first.
+ */
+export async function foundOwnCluster(choices: NodeChoices, devFolder: string | undefined, context: Context): Promise<Membership> {
+  const { name = defaultMachineName() } = choices;
+  const keys = machineKeys(name, await choosePorts(choices));
+  const draft = clusterFiles(context.env, 'draft-up');
+  await rm(draft.folder, { recursive: true, force: true });
+  await fillDirectory(draft.folder, privateMode, async () => {
+    await makeDirectory(draft.node, privateMode);
+    const nodeId = await createKey(join(draft.node, 'key'));
+    const founder = { nodeId, name, ...advertisedAddresses(settingsOf(keys)) };
+    const genesis: Genesis =
+      devFolder === undefined
+        ? withChecksum({ version: 1, clusterId: randomUUID(), members: [founder], stateVersion: newestStateVersion })
+        : clusterOf(founder, false);
+    if (devFolder !== undefined) await takeOverDev(devFolder, { dataDir: draft.node, genesis, nodeId }, context);
+    const { cert, key } = await createAuthority(Date.now());
+    await writeDurably(join(draft.node, authorityFile), cert + key);
+    await writeDurably(draft.ca, cert, 0o644);
+    for (const path of [draft.genesis, join(draft.node, keys.genesis)]) await writeRecord(path, genesis);
+    await writeDurably(join(draft.node, 'node.toml'), nodeToml(keys), 0o644);
+  });
+  const membership = { name, kind: 'node' } as const;
+  await commitDraft(draft, membership, context.env);
+  return membership;
+}

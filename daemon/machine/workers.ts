@@ -1,0 +1,84 @@
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import type { Environment } from '../../src/core/environment.ts';
+import { isThere, readIfThere, writeDurably } from '../../src/storage/files.ts';
+import type { Context } from '../cli/context.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
+import { makeDirectory } from '../cli/files.ts';
+import { Background } from './background.ts';
+import { homeIn, readRecord, writeRecord } from './home.ts';
+
+/** Tells the process of a detached worker that it is that process, and under which id. */
+export const detachedVariable = 'QUORATE_DETACHED_AS';
+
+const planSchema = z.object({
+  /** The arguments of `quorate`, as the user gave them. */
+  args: z.array(z.string()),
+  folder: z.string(),
+  env: z.record(z.string(), z.string().optional()),
+});
+/** All that is needed to start a worker again. */
+export type WorkerPlan = z.infer<typeof planSchema>;
+
+/** How far the start of a worker has come. A worker that is `waiting` has failed to reach its cluster, and retries. */
+export type WorkerStage = 'starting' | 'waiting' | 'registered' | 'ended';
+
+/** Variables whose values end with a login. */
+const ofLogin = /^(SSH_AUTH_SOCK|SSH_AGENT_PID|DBUS_SESSION_BUS_ADDRESS|XDG_RUNTIME_DIR|DISPLAY|WAYLAND_DISPLAY|XAUTHORITY)$/;
+
+const workersIn = (env: Environment): string => join(homeIn(env), 'workers');
+
+/** A worker of `agent run --detach`. While it has a plan, `up` starts it. Its log stays after that. */
+export class DetachedWorker {
+  readonly id: string;
+  readonly process: Background;
+  readonly #folder: string;
+
+  constructor(id: string, env: Environment) {
+    this.id = id;
+    this.#folder = join(workersIn(env), encodeURIComponent(id).replace(/^\./, '%2E'));
+    this.process = new Background(this.#folder);
+  }
+
+  /** All that have ever run on this machine, in order of their ids. */
+  static async all(env: Environment): Promise<readonly DetachedWorker[]> {
+    const entries = (await isThere(workersIn(env))) ? await readdir(workersIn(env), { withFileTypes: true }) : [];
+    const ids = entries.flatMap((entry) => (entry.isDirectory() ? decodeURIComponent(entry.name) : []));
+    return ids.toSorted().map((id) => new DetachedWorker(id, env));
+  }
+
+  plan(): Promise<WorkerPlan | undefined> {
+    return readRecord(join(this.#folder, 'plan.json'), planSchema);
+  }
+
+  keepPlan(plan: WorkerPlan): Promise<void> {
+    return writeRecord(join(this.#folder, 'plan.json'), plan);
+  }
+
+  /** Stops it for good. */
+  async retire(signal: AbortSignal): Promise<void> {
+    await rm(join(this.#folder, 'plan.json'), { force: true });
+    await this.process.stop(signal);
+  }
+
+  /** Starts its process, with today's executable. @throws CliError if its folder is gone. */
+  async start({ args, folder, env: kept }: WorkerPlan, { executable, env }: Context): Promise<void> {
+    if (!(await isThere(folder))) throw new CliError(exitCodes.error, `its folder ${folder} is gone`);
+    await makeDirectory(this.#folder, 0o700);
+    await rm(join(this.#folder, 'stage'), { force: true });
+    const login = Object.fromEntries(Object.entries(env).filter(([name]) => ofLogin.test(name)));
+    await this.process.start([executable, ...args], folder, { ...kept, ...login, [detachedVariable]: this.id });
+  }
+
+  async stage(): Promise<WorkerStage> {
+    if ((await this.process.pid()) === undefined) return 'ended';
+    const told = await readIfThere(join(this.#folder, 'stage'));
+    return told === 'waiting' || told === 'registered' ? told : 'starting';
+  }
+
+  /** Called in the worker's own process. */
+  async reach(stage: WorkerStage): Promise<void> {
+    if ((await this.stage()) !== stage) await writeDurably(join(this.#folder, 'stage'), stage);
+  }
+}

@@ -1,0 +1,13 @@
+import { createHash, type X509Certificate } from 'node:crypto';
+
+/** The certificate authority of a cluster that makes its own certificates. Every node has it. Both parts are PEM. */
+export interface Authority {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** SHA-256 of a certificate's public key, in base64url. */
+export const keyFingerprintOf = ({ publicKey }: X509Certificate): string =>
+  createHash('sha256')
+    .update(publicKey.export({ type: 'spki', format: 'der' }))
+    .digest('base64url');
