@@ -111,6 +111,10 @@ _TRANSFER = 60.0
 _LONGEST_ANSWER = 86400.0
 # Time for which a result is offered to a cluster that doesn't answer, unless the lease is longer.
 _REPORT = 60.0
+# The times of a patient worker: its longest patience, and the time to reach a node after an outage.
+_MAX_PATIENCE, _RECONNECT = 12 * 3600, 4.0
+# It stops a handler this long before the cluster may move the task, by a clock that may be faster by this factor.
+_STOP, _DRIFT = 2.5, 1.02
 # Time for which a step waits for room in the cluster.
 _ROOM = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
@@ -822,7 +826,9 @@ class Context:
     an outcome raises `Paused`. An `async def` handler awaits these calls. `saved` is the checkpoint, or None.
     """
 
-    def __init__(self, claimed: dict[str, Any], ttl: float, nodes: _Nodes | None = None) -> None:
+    def __init__(
+        self, claimed: dict[str, Any], ttl: float, nodes: _Nodes | None = None, hold_ms: int | None = None
+    ) -> None:
         self.fence: int = claimed["fence"]
         self.attempt: int = claimed["attempt"]
         self.traceparent: str | None = claimed.get("traceparent")
@@ -833,6 +839,8 @@ class Context:
         self._lease: float = claimed["leaseMs"] / 1000
         # The cluster takes all tasks of an agent that is silent for its ttl.
         self._ttl, self._safe = ttl, min(self._lease, ttl)
+        # Set if the agent is patient.
+        self._hold_ms = hold_ms
         self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
         # When the lease of the running handler was last checked, and when its process woke from a long pause.
         self._looked: float | None = None
@@ -851,7 +859,8 @@ class Context:
     def cancelled(self) -> bool:
         """True after a cancel, a timeout, a lost lease, a wait, or a stop of the worker. The result is then ignored."""
         # Looks at the clock itself, because a process that was frozen runs its handlers before it renews anything.
-        if self._has_lapsed():
+        # The result of a patient worker is offered after any outage, and the cluster decides by its fence.
+        if self._has_lapsed() and not (self._hold_ms and self._has_returned):
             self._stop("lost")
         if _now() >= self._times_out and not self._has_returned:
             self._stop("timed out")
@@ -946,7 +955,7 @@ class Context:
         if self._nodes is None:
             raise RuntimeError("only the context that a worker has made can attach files")
         path = _path("tasks", self._task.id, f"/files/{quote(name, safe='')}?fence={self.fence}")
-        end, failures = _now() + _REPORT, 0
+        end, failures = math.inf if self._hold_ms else _now() + _REPORT, 0
         while True:
             try:
                 return self._nodes.ask("PUT", path, data, _TRANSFER)
@@ -1007,13 +1016,27 @@ class Context:
         with self._lock:
             self._output.drop_before(offset + len(output))
         # Counted from when it was sent, and shortened, so the handler stops first even if the leader's clock is fast.
-        self._renewed, self._lease_ends = sent, sent + min(0.9 * answer.lease_ms / 1000, 0.8 * self._ttl)
+        self._renewed, self._lease_ends = sent, sent + self._certain_for(answer.lease_ms)
         with self._lock:
             if _now() < sent + self._safe / 2:
                 self._woke = None
         if answer.cancel_requested:
             self._stop("cancelled")
         return True
+
+    def _certain_for(self, lease_ms: int) -> float:
+        if self._hold_ms is None:
+            return min(0.9 * lease_ms / 1000, 0.8 * self._ttl)
+        return min(
+            (self._hold_ms / 1000 - _STOP) / _DRIFT, 0.9 * lease_ms / 1000 if lease_ms < self._hold_ms else math.inf
+        )
+
+    def _outlast_outage(self, nodes: _Nodes, has_ended: Callable[[], bool]) -> None:
+        """Waits until finished steps are saved and a node takes output, because the report would shut both out."""
+        failures = 0
+        while not has_ended() and (self._steps.is_writing or (self._output and not self._renew(nodes))):
+            failures += 1
+            time.sleep(_pause(failures))
 
     def _send_last_output(self, nodes: _Nodes) -> None:
         """The report ends the fence under which output has to be sent. If time runs out, only the end is sent."""
@@ -1028,6 +1051,8 @@ class Context:
 
     def _is_due(self) -> bool:
         pause = min(self._lease / 3, self._ttl / 4, 0.25 if self._output else 1.0 if self._has_news else math.inf)
+        if self._hold_ms:
+            pause = min(pause, _patient_interval(self._certain_for(self._hold_ms)))
         return self._must_renew or _now() - self._renewed >= pause
 
 
@@ -1134,6 +1159,10 @@ class _Steps:
     @property
     def has_paused(self) -> bool:
         return self.report is not None and self._open == 0
+
+    @property
+    def is_writing(self) -> bool:
+        return self._writing.locked()
 
     @property
     def _has_failed(self) -> bool:
@@ -1593,12 +1622,33 @@ def _wait_ms(span: object) -> int:
 Handler = Callable[[Record, Context], Any]
 
 
+def _patient_interval(certain: float) -> float:
+    return min(max(certain / 26, 1.0), 5.0)
+
+
+def _hold_ms_of(patience: float | str | timedelta, registration: dict[str, Any]) -> int | None:
+    """The time for which the cluster keeps the tasks of a patient agent after a renewal. A given ttl_ms wins."""
+    seconds = _seconds_of(patience)
+    if not 0 <= seconds <= _MAX_PATIENCE:
+        raise ValueError(f"patience is {patience!r}; it must be from 0 to {_MAX_PATIENCE} seconds")
+    if seconds == 0:
+        return None
+    if "group" in registration or registration.get("soft"):
+        raise ValueError("a soft agent or the member of a group can't have patience; raise its ttl_ms")
+    if "ttlMs" in registration:
+        return registration["ttlMs"] if registration["ttlMs"] > 10_000 else None
+    return math.ceil(1000 * ((seconds + _RECONNECT + 2 * _patient_interval(seconds)) * _DRIFT + _STOP))
+
+
 class Worker:
     """Registers an agent, claims tasks for its handlers and reports their results.
 
     Each handler runs in a thread of its own, and another one renews its lease. A task may run again, for example after
     a crash, but only one attempt can complete it. `registration` takes the other fields of PUT /v1/agents/{id}, such as
     account, queues, swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
+
+    `patience` is the longest outage that running handlers outlast, in seconds. The tasks of a lost worker move only a
+    little after that time. Without it, handlers outlast about 5 s. A ttl_ms, or a task's own shorter lease, wins.
     """
 
     def __init__(
@@ -1610,6 +1660,7 @@ class Worker:
         concurrency: int = 1,
         token: str | None = None,
         tls: ssl.SSLContext | None = None,
+        patience: float | str | timedelta = 0,
         **registration: Any,
     ) -> None:
         self.name = name or f"python-{re.sub(r'[^A-Za-z0-9-]', '', socket.gethostname())[:64]}-{os.getpid()}"
@@ -1619,6 +1670,7 @@ class Worker:
         if isinstance(capabilities, (list, tuple)) and len(capabilities) < _MAX_CAPABILITIES:
             capabilities = list(dict.fromkeys([*capabilities, _STEPS_CAPABILITY]))
         self._registration = _fields(capabilities=capabilities, concurrency=concurrency, **registration)
+        self._registration.update(_fields(hold_ms=_hold_ms_of(patience, self._registration)))
         self._handlers: dict[str, Handler] = {}
         self._generation, self._interval = 0, 1.0
         # By fence, because a task may come again while its earlier attempt is still ending.
@@ -1770,6 +1822,11 @@ class Worker:
         try:
             answer = self._insist("PUT", "", body, _ANSWER)
         except QuorateError as error:
+            is_unknown = error.code == "invalid_argument" and "holdMs" in error.detail
+            if (is_unknown or error.code == "upgrade_unfinished") and self._registration.pop("holdMs", None):
+                _log.warning("agent %s runs without patience, which needs state version 7", self.name)
+                self._register()
+                return
             if error.code != "upgrade_unfinished":
                 raise
             answer = self._insist("PUT", "", self._registration, _ANSWER)
@@ -1842,7 +1899,8 @@ class Worker:
             for claimed in answer["items"] if answer else ():
                 if claimed["fence"] not in self._held:
                     ttl = self._registration.get("ttlMs", 10_000) / 1000
-                    ctx = self._held[claimed["fence"]] = Context(claimed, ttl, self._nodes)
+                    hold_ms = self._registration.get("holdMs")
+                    ctx = self._held[claimed["fence"]] = Context(claimed, ttl, self._nodes, hold_ms)
                     _start(self._hold, ctx)
 
     def _release_strays(self) -> None:
@@ -1898,6 +1956,8 @@ class Worker:
                 verb, body = "fail", {"error": "the attempt timed out"}
             else:
                 verb, body = "release", {"begun": handler is not None}
+            if ctx._hold_ms:
+                ctx._outlast_outage(self._nodes, lambda: self._has_ended)
             ctx._send_last_output(self._nodes)
             self._report(ctx, verb, body)
         finally:
@@ -1948,7 +2008,7 @@ class Worker:
     def _report(self, ctx: Context, verb: str, body: dict[str, Any]) -> None:
         path, key = _path("tasks", ctx._task.id, f"/{verb}"), uuid.uuid4().hex
         body = {"fence": ctx.fence, **body, **_fields(usage=ctx._news.get("usage"))}
-        end, failures = _now() + max(_REPORT, ctx._lease), 0
+        end, failures = math.inf if ctx._hold_ms else _now() + max(_REPORT, ctx._lease), 0
         while not self._has_ended:
             try:
                 self._nodes.ask("POST", path, body, _ANSWER, key)

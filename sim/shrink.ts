@@ -66,9 +66,12 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
 /** The last of the people or rivals takes their manner with it. */
 function oneFewer(
   clients: Clients,
-  kind: Exclude<keyof Clients, 'areLagging' | 'areSleepy' | 'areQuick' | 'areChatty' | 'areStepping' | 'areImpatient' | 'areJoined'>,
+  kind: Exclude<
+    keyof Clients,
+    'areLagging' | 'areSleepy' | 'arePatient' | 'areQuick' | 'areChatty' | 'areStepping' | 'areImpatient' | 'areJoined'
+  >,
 ): Clients {
-  const { areLagging, areSleepy, areQuick, areChatty, areStepping, areImpatient, ...left } = {
+  const { areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areImpatient, ...left } = {
     ...clients,
     [kind]: (clients[kind] ?? 0) - 1,
   };
@@ -76,6 +79,7 @@ function oneFewer(
     ...left,
     ...(areLagging && left.people > 0 && { areLagging }),
     ...(areSleepy && left.people > 0 && { areSleepy }),
+    ...(arePatient && left.people > 0 && { arePatient }),
     ...(areQuick && left.people > 0 && { areQuick }),
     ...(areChatty && left.people > 0 && { areChatty }),
     ...(areStepping && left.people > 0 && { areStepping }),

@@ -19,6 +19,7 @@ import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
 import { Orders } from './orders.ts';
+import { PatientWorkers } from './patient-workers.ts';
 import { runPlainAgent } from './plain-agent.ts';
 import { Scribes } from './scribes.ts';
 import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
@@ -146,7 +147,28 @@ export class People {
     this.#customers.start(this.#parts.isCalm);
     this.#deputies.start(this.#parts.isCalm);
     if (plan.clients.areStepping) (this.#orders = this.#makeOrders()).start(this.#client());
+    if (plan.clients.arePatient) this.#startPatientWorkers();
     if (this.#parts.isCalm) this.#look();
+  }
+
+  #startPatientWorkers(): void {
+    const { queue, observer, trouble } = this.#parts;
+    // A world without faults has no outages.
+    if (trouble === undefined) return;
+    new PatientWorkers({
+      queue,
+      clientOf: (uplink) => this.#client(this.#allNodes(), { onConnect: (socket) => uplink?.add(socket) }),
+      onOutage: (agent, forMs) => {
+        trouble(forMs);
+        observer.cutOff(agent, true);
+      },
+      elections: () => observer.elections,
+      call: (what, call) => this.#call(what, call),
+      pause: (ms, signal) => this.#pause(ms, signal),
+      fail: (violation) => this.#fail(violation),
+      onError: (what, error) => this.#onError(what, error),
+      below: (bound) => this.#below(bound),
+    }).start();
   }
 
   #makeOrders(): Orders {

@@ -42,8 +42,12 @@ export function checkPlan(plan: Plan): void {
     throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
 }
 
-function checkPeople({ clients: { people, areLagging, areSleepy, areQuick, areChatty, areStepping }, limits = {} }: Plan): void {
+function checkPeople({
+  clients: { people, areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping },
+  limits = {},
+}: Plan): void {
   if (areLagging && people === 0) throw new ScenarioError('lagging needs people, as in: clients people 2 lagging');
+  if (arePatient && people === 0) throw new ScenarioError('patient needs people, as in: clients people 1 patient');
   if (areSleepy && people === 0) throw new ScenarioError('sleepy needs people, as in: clients people 2 sleepy');
   if (areChatty && people === 0) throw new ScenarioError('chatty needs people, as in: clients people 2 chatty');
   if (areStepping && people === 0) throw new ScenarioError('stepping needs people, as in: clients people 2 stepping');

@@ -265,6 +265,8 @@ export interface Clients {
   readonly areLagging?: true;
   /** Their clocks jump while handlers run, as when a machine with workers and nodes has slept. */
   readonly areSleepy?: true;
+  /** Patient workers lose their links for a long time. */
+  readonly arePatient?: true;
   /** People submit runs of alike tasks, and most handlers end at once. So their workers claim ahead. */
   readonly areQuick?: true;
   /** The people's handlers write output and attach files. */

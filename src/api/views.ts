@@ -139,6 +139,7 @@ export function agentView(
     reportedMs: reportedMs ?? null,
     breaker: breakerView(node.state(), agent, node.logTs()),
     soft: agent.soft,
+    holdMs: agent.holdMs,
     queues: agent.queues,
     account: agent.account,
     rest: rest && { reason: rest.reason, until: dateOf(rest.untilTs), account: rest.account },

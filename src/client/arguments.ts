@@ -34,6 +34,7 @@ const agentFields = [
   'role',
   'group',
   'soft',
+  'holdMs',
   'resumes',
   'queues',
   'account',

@@ -298,6 +298,11 @@ export interface AgentRegistration {
   /** The agent keeps a task beyond its lease for as long as nothing else could use it. Not for members of groups. */
   readonly soft?: boolean | undefined;
   /**
+   * A task that the agent has begun stays with it for this long after a renewal, and then until another agent asks for
+   * the task. A `Worker` computes this time from its `patienceMs`.
+   */
+  readonly holdMs?: number | undefined;
+  /**
    * The last generation of a process that registers again. It then gets `stale_generation` while a later process has
    * the name, and stays drained if it was. A `Worker` sets it itself.
    */
@@ -323,6 +328,8 @@ export interface AgentRecord {
   readonly weight: number;
   readonly labels: Readonly<Record<string, string>>;
   readonly ttlMs: number;
+  /** Set for a patient agent: the least time for which it keeps its running tasks during an outage. */
+  readonly holdMs?: number;
   readonly queues?: readonly string[];
   readonly account?: string;
   /** Set while it gets no tasks, because it has said that it can't work. */

@@ -30,6 +30,8 @@ export interface AgentProfile {
   readonly queues?: readonly string[] | undefined;
   /** Agents of one account share a usage limit, so they rest together. */
   readonly account?: string | undefined;
+  /** Set for a patient agent: the lease of the tasks that it has begun (`src/core/patient-lease.ts`). */
+  readonly holdMs?: number | undefined;
 }
 
 /** A time in which an agent or an account gets no tasks, because an agent has said that it can't work. */

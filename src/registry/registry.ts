@@ -213,6 +213,7 @@ export class Registry {
       soft: rest.soft,
       queues: rest.queues,
       account: rest.account,
+      holdMs: rest.holdMs,
       state: 'up',
       load: 0,
       registeredIndex: index,

@@ -1,7 +1,9 @@
 import type { AgentId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { ReservationChange } from '../tasks/events.ts';
+import { fillSeat } from '../tasks/seating.ts';
 import { loseAllOf } from '../tasks/transitions.ts';
-import type { Machine } from './machine.ts';
+import { emitAgent, type Machine } from './machine.ts';
 import type { Reservation } from './reservations.ts';
 
 // How reservations and messages end when their time is over, or their agent is lost.
@@ -28,6 +30,28 @@ export function expireReservations(machine: Machine): void {
 export function loseAgent(machine: Machine, agent: AgentId, reason: Parameters<typeof loseAllOf>[2]): void {
   loseAllOf(machine, agent, reason);
   for (const reservation of machine.reservations.of(agent).values()) endReservation(machine, reservation, 'lost');
+}
+
+/** Marks these registrations down. Their seats go to the `heirs`, if possible. */
+export function markDown(
+  machine: Machine,
+  agents: readonly { readonly agent: AgentId; readonly generation: number }[],
+  heirs: readonly { readonly agent: AgentId }[] = [],
+): void {
+  const { registry } = machine;
+  // All are marked first. Otherwise the heir of a seat could be the next one to go.
+  const lost = agents.flatMap(({ agent: id, generation }) => {
+    const agent = registry.get(id);
+    if (agent?.generation !== generation || agent.state === 'down') return [];
+    const drainEndsTs = machine.version >= versionWith.lastingDrains && agent.state === 'draining' ? machine.ts : undefined;
+    return [registry.setState(id, 'down', drainEndsTs)];
+  });
+  const named = new Set(heirs.map(({ agent }) => agent));
+  for (const agent of lost) {
+    emitAgent(machine, agent, 'down', 'lost');
+    fillSeat(machine, agent.group, named);
+    loseAgent(machine, agent.id, 'agent_down');
+  }
 }
 
 /** Drops messages that have waited for too long, about as many copies as a Tick may move. */

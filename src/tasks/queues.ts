@@ -1,3 +1,4 @@
+import { defaultLeaseMs } from '../core/patient-lease.ts';
 import { defined } from '../core/assert.ts';
 import type { TaskId } from '../core/ids.ts';
 import type { Rate } from './bucket.ts';
@@ -51,7 +52,7 @@ export const defaultSettings: QueueSettings = {
   weights: { load: 0.5, latency: 0.3, failures: 0.2 },
   requires: [],
   swarm: undefined,
-  task: { priority: 0, maxAttempts: 3, leaseMs: 10_000, backoff: { baseMs: 1000, factor: 2, maxMs: 60_000 } },
+  task: { priority: 0, maxAttempts: 3, leaseMs: defaultLeaseMs, backoff: { baseMs: 1000, factor: 2, maxMs: 60_000 } },
   maxWaiting: 100_000,
   warnAt: 0.8,
   maxRunning: undefined,

@@ -98,6 +98,18 @@ export function wantedOf(
     return true;
   };
 
+  // A patient holder may have a result. So it loses the task only if another agent asks for work.
+  const isInTheWay = (task: Task, at: number): boolean => {
+    const holder = task.agent === undefined ? undefined : tables.registry.get(task.agent);
+    if (holder?.holdMs === undefined) return holdsUpOthers(task);
+    return mayLookAt(at) && isAnotherAsking(holder.id) && (tables.tasks.pending.waitsFor(holder.id) || holdsUpOthers(task));
+  };
+
+  const isAnotherAsking = (holder: AgentId): boolean => {
+    for (const id of demand.keys()) if (id !== holder && (demand.get(id)?.slots ?? 0) > 0) return true;
+    return false;
+  };
+
   // No one else will ever want a task that is being cancelled.
-  return overdue.filter((task, at) => task.state === 'cancelling' || isMissed(task) || holdsUpOthers(task) || isAskedFor(task, at));
+  return overdue.filter((task, at) => task.state === 'cancelling' || isMissed(task) || isInTheWay(task, at) || isAskedFor(task, at));
 }

@@ -1,6 +1,7 @@
 import { defined } from '../core/assert.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
+import { patientLeaseMs } from '../core/patient-lease.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
@@ -9,7 +10,7 @@ import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { bringsError } from './history-records.ts';
 import { keepEnds, keepRecord, keepsOutcome } from './keeping.ts';
-import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns } from './limits.ts';
+import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns, releaseCharge } from './limits.ts';
 import { afterWait, amended, joinedChildren } from './logbook.ts';
 import { staying, unnamed } from './passing.ts';
 import type { Queue } from './queues.ts';
@@ -283,8 +284,14 @@ export function lose(
   const excluded = task.agent === undefined ? task.excluded : remembered(task.excluded, task.agent);
   const isSpared = machine.version >= versionWith.attemptsOnceBegun && task.state === 'assigned' && task.releases < maxReturns;
   const exclusionMs = machine.version < versionWith.leaderAvoidsAgents ? earlierExclusionMs : machine.limits.exclusionMs;
+  // The agent may only be cut off. But a task that takes down its machines must come to an end.
+  if (reason === 'lease_expired' && isHeldPatiently(machine, task) && task.releases + releaseCharge <= maxReturns)
+    return giveBack(machine, task, { isSpared: true, charge: releaseCharge, excluded, exclusionEndsTs: machine.ts + exclusionMs }, reason);
   return giveBack(machine, task, { isSpared, excluded, exclusionEndsTs: machine.ts + exclusionMs }, reason);
 }
+
+const isHeldPatiently = ({ registry }: TaskMachine, { state, agent, leaseMs }: StoredTask): boolean =>
+  state === 'running' && agent !== undefined && patientLeaseMs(registry.get(agent), leaseMs) !== undefined;
 
 /** Whether the task's agent is draining, and the time that it had for that is over. */
 export const isDrainOver = ({ registry, ts }: Pick<TaskMachine, 'registry' | 'ts'>, { agent }: Pick<StoredTask, 'agent'>): boolean =>

@@ -18,6 +18,7 @@ export const agentSchema = pickFields(
   'heardBy',
   'ttlMs',
   'soft',
+  'holdMs',
   'role',
   'group',
   'breaker',

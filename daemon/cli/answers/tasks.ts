@@ -29,6 +29,7 @@ export const taskSchema = pickFields(
   'stack',
   'attemptTimeoutMs',
   'maxAttempts',
+  'leaseMs',
   'notBeforeAt',
   'queue',
   'title',
@@ -62,7 +63,7 @@ export const taskSchema = pickFields(
   'behind',
   'history',
 )
-  .partial({ maxAttempts: true, queue: true, history: true })
+  .partial({ maxAttempts: true, leaseMs: true, queue: true, history: true })
   .extend({ error: z.unknown().optional(), approvalPayload: argumentSchema.optional(), waitsFor: z.array(closedGateSchema).optional() });
 export type TaskAnswer = z.infer<typeof taskSchema>;
 

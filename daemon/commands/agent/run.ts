@@ -43,10 +43,12 @@ interface RunFlags extends RegisterFlags, ChangeFlags {
   readonly queues?: readonly string[];
   readonly allowSpawn?: boolean;
   readonly grace?: number;
+  readonly patience?: number;
 }
 
 /** With the time to leave, it is less than the 10 s after which a container's worker may be killed. */
 const defaultGraceMs = 6_500;
+const defaultPatienceMs = 120_000;
 
 /** For commander: one or more comma-separated names, and those of the same flag before it. */
 const namesThat =
@@ -104,6 +106,14 @@ export function addRun(agent: Command, context: Context): void {
     .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree or --detach)')
     .option('--detach', 'run in the background, and again after `quorate up`; see `agent logs` and `agent stop`');
   withRegistration(run)
+    .addOption(
+      new Option(
+        '--patience <duration>',
+        'longest outage that a running command outlasts; the tasks of a lost machine move a little later; --ttl wins (default 2m; 0s turns it off)',
+      )
+        .argParser(durationFrom('0s', '12h'))
+        .conflicts('group'),
+    )
     .optionsGroup('Which tasks it takes:')
     .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
     .option(
@@ -222,7 +232,11 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   // `--race` names tools as capabilities.
   const all = worktree === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
   const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };
+  // The backup of a group has to take over at once.
+  const { patience: patienceMs = group === undefined && driver !== undefined ? defaultPatienceMs : 0 } = flags;
   const rules = { format: flags.stdout, kind: flags.result };
-  await forPeople(runCommands({ settings, agent, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, env, log }, context));
+  await forPeople(
+    runCommands({ settings, agent, patienceMs, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, env, log }, context),
+  );
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -1,5 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { type AgentRegistration, createClient, createWorker, QuorateError, type TaskHandler } from '../../../src/client/index.ts';
+import {
+  type AgentRegistration,
+  createClient,
+  createWorker,
+  QuorateError,
+  type TaskHandler,
+  type WorkerOptions,
+} from '../../../src/client/index.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
 import type { Environment } from '../../../src/core/environment.ts';
@@ -14,6 +21,7 @@ import type { ResultRules } from '../../../src/executor/execution/result.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
 import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
+import { watchdog } from '../../../src/executor/process/watchdog.ts';
 import { SetupError } from '../../../src/executor/setup-error.ts';
 import { maxLabelLength } from '../../../src/state/bounds.ts';
 import type { Context } from '../../cli/context.ts';
@@ -25,6 +33,8 @@ import type { Judge } from './judge.ts';
 export interface CommandWorkerOptions {
   readonly settings: ClientSettings;
   readonly agent: AgentRegistration;
+  /** The longest outage that a command outlasts; 0 for a worker without patience. */
+  readonly patienceMs: number;
   /** Shell command or coding agent for each task. Without it, the worker claims no tasks. */
   readonly driver: Driver | undefined;
   /** Set with `--worktree`. */
@@ -97,6 +107,8 @@ async function serve(
   const worker = createWorker({
     client,
     agent,
+    patienceMs: options.patienceMs,
+    onRegistered: armingWatchdog(options),
     onCommands: (commands) => judge?.hear(commands),
     onError: (error) => {
       if (error instanceof QuorateError && error.code === 'unauthorized') refused.abort(error);
@@ -123,8 +135,20 @@ async function serve(
   if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
   afterAwake(backgroundTime, graceMs + leaveMs, () => client.close());
   await worker.drain({ deadlineMs: graceMs, signal: hurry });
+  watchdog.setNotice(undefined);
   if (hurry.aborted) throw interrupted();
   if (!stop.aborted) refused.signal.throwIfAborted();
+}
+
+/** Gives the watchdog each registration of a patient agent, so that its tasks don't wait after a crash. */
+function armingWatchdog({ settings: { endpoints, token, tls }, agent }: CommandWorkerOptions): WorkerOptions['onRegistered'] {
+  const generations = new Map<number | undefined, number>();
+  return (registered) => {
+    if (registered.holdMs === undefined) return;
+    generations.set(registered.cell, registered.generation);
+    const registrations = [...generations].map(([cell, generation]) => ({ cell, generation }));
+    watchdog.setNotice({ client: { endpoints, token, tls }, agent: agent.id, registrations });
+  };
 }
 
 /** Aborts `refused` if the worker is broken, and tells the user if a stop waits for running tasks. */

@@ -1,4 +1,5 @@
 import { taskArgument } from '../../../src/core/ids.ts';
+import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
 import type { AgentAnswer, GroupAnswer } from '../../cli/answers/agents.ts';
 import type { Status } from '../../cli/answers/status.ts';
 import type { TaskAnswer } from '../../cli/answers/tasks.ts';
@@ -42,6 +43,7 @@ export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], gr
       ...(status === 'suspect' || status === 'down' ? [accusation(agent)] : []),
       lastHeard(agent),
       ...(status === 'available' && isHindered ? [] : [meaning(agent)]),
+      ...(held.length === 0 ? [] : patienceOf(agent, 'each running task without a shorter lease of its own')),
       ...restOf(agent),
       ...(queues === undefined ? [] : [`it gets only tasks of the queues ${queues.join(', ')}`]),
       ...breakerOf(agent),
@@ -87,11 +89,13 @@ const learnedOf = ({ learned = [] }: AgentAnswer): string[] => [
   ...learned.map(({ type, factor, attempts }) => `  ${type}: ${factor.toFixed(2)}, from ${count(Math.round(attempts), 'recent attempt')}`),
 ];
 
-function accusation({ status, evidence }: AgentAnswer): string {
+function accusation({ status, evidence, holdMs }: AgentAnswer): string {
   if (evidence === undefined) return 'the log marks it down; this node does not know why: it started later, or installed a snapshot';
   const { noticedBy, measure, silenceMs, boundMs, patience, ageMs } = evidence;
   const who = noticedBy ?? 'a leader';
   if (measure === 'log') {
+    if (holdMs !== undefined)
+      return `it was marked down ${ms(ageMs)} ago: its watchdog has reported a crash, or ${who} has found it silent`;
     const own = silenceMs === null ? 'this node never heard from it' : `this node had not heard from it for ${ms(silenceMs)} then`;
     return `${who} marked it down as the leader, ${ms(ageMs)} ago; ${own}; it must send a heartbeat every ${ms(boundMs)}`;
   }
@@ -108,9 +112,10 @@ function lastHeard({ lastSeenMs, heardBy }: AgentAnswer): string {
   return `last heartbeat ${ms(lastSeenMs)} ago, ${typeof heardBy === 'string' ? `received by ${heardBy}` : 'according to the log'}`;
 }
 
-function meaning({ status, drainEndsAt }: AgentAnswer): string {
+function meaning({ status, drainEndsAt, holdMs }: AgentAnswer): string {
   switch (status) {
     case 'suspect':
+      if (holdMs !== undefined) return 'it gets no new tasks while it is silent';
       return 'it keeps its tasks until the leader marks it down, after two heartbeats';
     case 'down':
       return 'its tasks were requeued; it must register again';
@@ -141,12 +146,32 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
       ...(task.waitsFor?.some(({ gate }) => gate !== 'agent') === true ? [] : because(task, agents, nowMs)),
       ...(task.winner === undefined ? [] : [`its runner ${task.winner} has won the race`]),
       ...silenceOf(agents.holder),
+      ...leaseOf(task, agents.holder),
       ...placeInLine(task),
       ...successorsOf(task),
       `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts + (task.attemptsBefore ?? 0)}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
       ...historyOf(task),
     ],
   };
+}
+
+function leaseOf({ state, leaseMs }: TaskAnswer, holder: AgentAnswer | undefined): string[] {
+  if (holder?.holdMs === undefined || state === 'assigned' || leaseMs === undefined) return [];
+  if (patientLeaseMs(holder, leaseMs) === undefined)
+    return [`the task has a lease of its own, so it moves after ${ms(leaseMs)} without a renewal`];
+  return patienceOf(holder, 'the task', state === 'cancelling' ? 'ends' : undefined);
+}
+
+/** Says when the tasks of a patient agent move. */
+function patienceOf(
+  { id, status, holdMs, ttlMs = 0, lastSeenMs }: AgentAnswer,
+  tasks: string,
+  fate = outlastsTtl({ holdMs, ttlMs }) ? 'moves to the next agent that asks' : 'moves',
+): string[] {
+  if (holdMs === undefined) return [];
+  if (status !== 'suspect' || typeof lastSeenMs !== 'number') return [`${id} is patient: after ${ms(holdMs)} of silence, ${tasks} ${fate}`];
+  const when = lastSeenMs < holdMs ? `in about ${ms(holdMs - lastSeenMs)}` : 'from now on';
+  return [`${id} is patient and has been silent for ${ms(lastSeenMs)}: ${when}, ${tasks} ${fate}`];
 }
 
 function silenceOf(holder: AgentAnswer | undefined): string[] {

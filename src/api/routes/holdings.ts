@@ -87,8 +87,9 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
   // A soft lease ends only when someone claims. Only the leader knows it, so the holder's silence stands for it.
   const isAbandoned = (task: Task): boolean => {
     const holder = task.agent === undefined ? undefined : registry.get(task.agent);
-    if (holder?.soft !== true || task.state === 'cancelling' || queues.of(task).pause !== undefined) return false;
-    return (node.agent(holder.id)?.lastSeenMs ?? upMs) > Math.max(holder.ttlMs, leaseMsAt(holder, task.leaseMs));
+    if (holder === undefined || (holder.soft !== true && holder.holdMs === undefined)) return false;
+    if (task.state === 'cancelling' || queues.of(task).pause !== undefined) return false;
+    return (node.agent(holder.id)?.lastSeenMs ?? upMs) > Math.max(holder.ttlMs, holder.holdMs ?? leaseMsAt(holder, task.leaseMs));
   };
   let looked = 0;
   for (const task of tasks.held()) {

@@ -55,6 +55,12 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
     drain: (id: string, options: DrainOptions = {}): Promise<Left> => leave(via, 'DrainAgent', id, options),
     /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
     deregister: (id: string, options: RegisteredOptions = {}): Promise<Left> => leave(via, 'DeregisterAgent', id, options),
+    /** Marks the agent down at once, so that its tasks move. Call it only if none of the agent's work still runs. */
+    reportCrash: async (id: string, generation: number, options: WriteOptions = {}): Promise<{ index: number }> => {
+      checkGeneration(generation);
+      const { index } = await via.write({ op: 'DeregisterAgent', agent: agentNamed(id), generation, crashed: true }, options);
+      return { index };
+    },
     /** Ends the rest of the agent, and that of its whole account. */
     wake: (id: string, options: WriteOptions = {}): Promise<{ index: number }> =>
       via.send('POST', `/v1/agents/${inPath(id)}/wake`, undefined, options),
@@ -89,6 +95,7 @@ async function register(via: Requester, agent: AgentRegistration, options: Write
       resumes: agent.resumes,
       queues: agent.queues,
       account: agent.account,
+      holdMs: agent.holdMs,
     },
     options,
   );

@@ -9,6 +9,8 @@ import { TaskNews } from './task-news.ts';
 export interface HeldRun {
   readonly arrivedMs: number;
   readonly leaseMs: number;
+  /** Set if the agent is patient. */
+  readonly holdMs?: number | undefined;
   /** Those that are not done, by fence. Only `Runs` changes it. */
   readonly attempts: Map<number, Attempt>;
 }
@@ -129,6 +131,8 @@ export class Attempt {
   readonly news = new TaskNews();
   /** The place of its report in the `SendWindow`. */
   readonly upload = newUpload();
+  /** `bookkeeping`: the handler does nothing that could clash with another holder of the task (`asWork`). */
+  activity: 'work' | 'bookkeeping' = 'work';
   #phase: AttemptPhase = { is: 'received' };
   /** The pauses of the process. The timeout doesn't count them; a cluster that was awake ends the attempt itself. */
   #sleptMs = 0;
@@ -140,6 +144,11 @@ export class Attempt {
 
   get phase(): AttemptPhase {
     return this.#phase;
+  }
+
+  /** True if the cluster keeps the task beyond its lease, unless another agent asks for it. */
+  get isPatient(): boolean {
+    return this.run.holdMs !== undefined;
   }
 
   get isBeforeHandler(): boolean {
@@ -185,6 +194,7 @@ export class Attempt {
 
   #stepRunning(event: AttemptEvent, nowMs: number): Actions {
     if (event.is === 'handler-ended') return [{ is: 'vacate' }, ...this.#report(event.outcome)];
+    if (event.is === 'lapse' && this.isPatient && this.activity === 'bookkeeping') return [];
     if (event.is === 'stop' || event.is === 'lapse') return this.#stop(event.reason, nowMs);
     if (event.is === 'tick' && this.#isTimedOut(nowMs)) return this.#stop('timed-out', nowMs);
     return event.is === 'worker-ended' ? [...this.#stop('lost', nowMs), ...this.#finish()] : [];

@@ -91,7 +91,7 @@ export class Claimer {
     changes.notify();
   }
 
-  async #claim({ generation, cell = 0 }: Registration, window: ClaimWindow, max: number, waitMs: number): Promise<void> {
+  async #claim({ generation, holdMs, cell = 0 }: Registration, window: ClaimWindow, max: number, waitMs: number): Promise<void> {
     const { agentId, runner, types, stopping } = this.#parts;
     const claim = new AbortController();
     this.#openClaims.add(claim);
@@ -99,7 +99,7 @@ export class Claimer {
       const tasks = await window
         .claim(agentId, generation, { max, waitMs, types: types() }, claim.signal)
         .finally(() => this.#openClaims.delete(claim));
-      runner.take(tasks);
+      runner.take(tasks, holdMs);
       // The first answer wins. The runner returns what the other cells have assigned anyway.
       if (tasks.length > 0) this.withdraw();
       this.#turns?.onAnswer(cell, tasks.length);

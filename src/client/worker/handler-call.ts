@@ -1,11 +1,14 @@
+import { isTemporary } from '../../core/retry.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
+import { pause } from '../timers.ts';
 import type { AttachedFile } from '../types.ts';
 import type { Attempt, AttemptEvent } from './attempt.ts';
 import type { TaskContext, TaskHandler, WorkerTask } from './handler.ts';
+import type { Leases } from './leases.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
 import { excused } from './step-rejections.ts';
 import { StepRunner } from './step-runner.ts';
@@ -16,6 +19,8 @@ type Input =
   | { readonly is: 'fetched'; readonly task: WorkerTask; readonly loaded: LoadedSteps }
   | { readonly is: 'failed'; readonly error: unknown };
 
+/** The pause between two looks at something that waits for the end of an outage. */
+const lookMs = 250;
 const noSteps: LoadedSteps = { items: [] };
 
 export interface HandlerEnd {
@@ -28,12 +33,19 @@ export class HandlerCall {
   readonly #attempt: Attempt;
   readonly #client: QuorateClient;
   readonly #tell: (attempt: Attempt, event: AttemptEvent) => void;
+  readonly #leases: Pick<Leases, 'isCertain'>;
   #input: Input = { is: 'claimed' };
   /** Both are made on first use, because they cost more than a quick handler. */
   #abort: AbortController | undefined;
   #steps: StepRunner | undefined;
 
-  constructor(attempt: Attempt, client: QuorateClient, tell: (attempt: Attempt, event: AttemptEvent) => void) {
+  constructor(
+    attempt: Attempt,
+    client: QuorateClient,
+    tell: (attempt: Attempt, event: AttemptEvent) => void,
+    leases: Pick<Leases, 'isCertain'>,
+  ) {
+    this.#leases = leases;
     this.#attempt = attempt;
     this.#client = client;
     this.#tell = tell;
@@ -64,9 +76,36 @@ export class HandlerCall {
     return isPartial && this.#input.is === 'claimed' ? this.#fetch() : undefined;
   }
 
-  attach(name: string, content: Uint8Array | string): Promise<AttachedFile> {
+  /** A patient worker repeats the upload until the handler is stopped. */
+  async attach(name: string, content: Uint8Array | string): Promise<AttachedFile> {
     const { taskId, fence } = this.#attempt.task;
-    return this.#client.tasks.attach(taskId, fence, name, content, { signal: this.abort.signal });
+    const { signal } = this.abort;
+    for (;;) {
+      try {
+        return await this.#client.tasks.attach(taskId, fence, name, content, { signal });
+      } catch (error) {
+        if (!this.#attempt.isPatient || !this.#attempt.isAtWork || !isTemporary(error, 'outage')) throw error;
+      }
+      await pause(this.#client.surroundings, lookMs, signal);
+    }
+  }
+
+  /** Resolves when no write of a step waits for the cluster. One write may lead to the next, so it looks twice. */
+  async untilSaved(): Promise<void> {
+    const { surroundings, closed } = this.#client;
+    for (let quiet = 0; quiet < 2 && !closed.aborted; quiet = this.isSaving ? 0 : quiet + 1) await pause(surroundings, lookMs, closed);
+  }
+
+  async asWork<Value>(work: () => Promise<Value>): Promise<Value> {
+    const attempt = this.#attempt;
+    if (!attempt.isPatient) return await work();
+    while (attempt.isAtWork && !this.#leases.isCertain(attempt)) await pause(this.#client.surroundings, lookMs, this.abort.signal);
+    attempt.activity = 'work';
+    try {
+      return await work();
+    } finally {
+      attempt.activity = 'bookkeeping';
+    }
   }
 
   /** Ends a `prepare` that is under way. */
@@ -111,6 +150,15 @@ const callKey = Symbol('call');
 export function stepNotesOf(context: TaskContext): Map<string, string> {
   const call: HandlerCall = Reflect.get(context, callKey);
   return call.steps.notes;
+}
+
+/**
+ * Runs a part of a handler that two agents must never do at once, such as a command. Such parts must not overlap. After
+ * a part, no outage stops the handler of a patient worker, so it can hand in its work. The next part waits for a lease.
+ */
+export function asWork<Value>(context: object, work: () => Promise<Value>): Promise<Value> {
+  const call: HandlerCall | undefined = Reflect.get(context, callKey);
+  return call === undefined ? work() : call.asWork(work);
 }
 
 /** One getter for all contexts. V8 would keep a getter of its own, and so the task, until a full garbage collection. */

@@ -1,4 +1,5 @@
 import type { AttemptPhase } from './attempt.ts';
+import { certainMsOfHold, patientIntervalMs } from './patience.ts';
 
 /** How long a handler runs before a renewal starts its task in the log. Quicker tasks never need that entry. */
 const quickMs = 50;
@@ -25,9 +26,12 @@ type Renewal = { readonly is: 'regular' } | { readonly is: 'extra'; readonly atM
  * A lease counts from when its proof was *sent*, less a tenth, so a handler stops before the cluster gives its task
  * away. The cluster also takes all tasks of an agent that is silent for its time to live. That counts less a fifth,
  * because the cluster adds a tenth to a lease, and nothing to the time to live.
+ *
+ * For a patient agent, its `holdMs` takes the place of the time to live, and the first renewal may lengthen the lease.
  */
 export class WorkerLease {
   readonly #ttlMs: number;
+  readonly #holdMs: number | undefined;
   #proof: Proof;
   /** When the next regular renewal is due. */
   #renewAtMs: number;
@@ -35,7 +39,8 @@ export class WorkerLease {
   /** When the process woke from a long pause, unless a renewal has confirmed the lease since. */
   #wokeMs: number | undefined;
 
-  constructor(leaseMs: number, ttlMs: number, nowMs: number) {
+  constructor(leaseMs: number, ttlMs: number, nowMs: number, holdMs?: number) {
+    this.#holdMs = holdMs;
     this.#ttlMs = ttlMs;
     this.#proof = { by: 'claim', sentMs: nowMs, answeredMs: nowMs, leaseMs };
     this.#renewAtMs = nowMs + this.intervalMs;
@@ -43,19 +48,21 @@ export class WorkerLease {
 
   /** A lease with the same proof, for a task of the run that goes its own way from now on. */
   split(): WorkerLease {
-    const lease = new WorkerLease(this.#proof.leaseMs, this.#ttlMs, this.#proof.sentMs);
+    const lease = new WorkerLease(this.#proof.leaseMs, this.#ttlMs, this.#proof.sentMs, this.#holdMs);
     lease.#prove(this.#proof);
     return lease;
   }
 
   /** How long a proof makes it certain that no other agent has the task. */
   get certainMs(): number {
+    if (this.#holdMs !== undefined) return Math.min(certainMsOfHold(this.#holdMs), this.#isLong ? Infinity : 0.9 * this.#proof.leaseMs);
     return Math.min(0.9 * this.#proof.leaseMs, 0.8 * this.#ttlMs);
   }
 
   /** Time from one renewal to the next. */
   get intervalMs(): number {
     const { leaseMs } = this.#proof;
+    if (this.#holdMs !== undefined) return Math.min(leaseMs / 3, patientIntervalMs(this.certainMs));
     return this.#ttlMs < leaseMs ? this.#ttlMs / 10 : Math.min(leaseMs / 3, this.#ttlMs / 4);
   }
 
@@ -63,6 +70,7 @@ export class WorkerLease {
   lapseAt(nowMs: number): 'lost' | 'cut-off' | undefined {
     if (this.#renewal.is === 'refused') return 'lost';
     if (this.#wokeMs !== undefined && nowMs < this.#wokeMs + askMs) return undefined;
+    if (this.#holdMs !== undefined) return nowMs < this.#proof.sentMs + this.certainMs ? undefined : 'cut-off';
     if (nowMs >= this.#endsMs) return 'lost';
     return this.#proof.by !== 'claim' && nowMs >= this.#proof.sentMs + this.certainMs ? 'cut-off' : undefined;
   }
@@ -121,6 +129,10 @@ export class WorkerLease {
 
   onRenewalRefused(): void {
     this.#renewal = { is: 'refused' };
+  }
+
+  get #isLong(): boolean {
+    return this.#proof.leaseMs === this.#holdMs;
   }
 
   /** When the lease itself is over. With a shorter time to live, the worker's certainty ends before that. */

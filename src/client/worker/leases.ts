@@ -37,7 +37,7 @@ export class Leases {
     const { client, ttlMs } = this.#parts;
     const sentMs = this.#nowMs;
     const runs = new Set(attempts.map(({ run }) => run));
-    for (const run of runs) this.#leases.set(run, new WorkerLease(run.leaseMs, ttlMs, sentMs));
+    for (const run of runs) this.#leases.set(run, new WorkerLease(run.leaseMs, ttlMs, sentMs, run.holdMs));
     const tasks = attempts.map(({ task }) => task);
     const timeoutMs = renewalTimeoutMs(Math.min(...[...runs].map(({ leaseMs }) => leaseMs)), ttlMs);
     const [receipt] = await Promise.allSettled([client.tasks.receive(tasks, { timeoutMs })]);
@@ -46,7 +46,8 @@ export class Leases {
 
   /** Undefined if the lease lets a handler begin. Otherwise resolves if a renewal is answered. */
   admit(attempt: Attempt, nowMs: number): Promise<void> | undefined {
-    if (this.#leaseOf(attempt).allowsStart(attempt.task.mustBegin !== false, nowMs)) return undefined;
+    // Only a renewal brings the long lease of a patient agent.
+    if (this.#leaseOf(attempt).allowsStart(attempt.isPatient || attempt.task.mustBegin !== false, nowMs)) return undefined;
     this.#ownLeaseOf(attempt).hasten(nowMs);
     this.#check(attempt, nowMs);
     return new Promise((resolve) => this.#starts.set(attempt, resolve));
@@ -128,7 +129,7 @@ export class Leases {
   }
 }
 
-function needsRenewals({ phase }: Attempt): boolean {
+function needsRenewals({ phase, isPatient }: Attempt): boolean {
   switch (phase.is) {
     // The first renewal makes the attempt count, and a task without a slot may still go to another worker.
     case 'received':
@@ -140,7 +141,7 @@ function needsRenewals({ phase }: Attempt): boolean {
       return true;
     // A cancelled task stays held while its handler cleans up. Otherwise its key would go to the next task.
     case 'stopping':
-      return phase.reason === 'cancelled';
+      return phase.reason === 'cancelled' || (isPatient && phase.reason === 'cut-off');
     case 'reporting':
       return isProgressReport(phase.report);
     case 'done':

@@ -10,11 +10,14 @@ import type { AgentCommand, AgentRegistration, HeartbeatAnswer } from '../types.
 import { Condition } from './condition.ts';
 import { Heartbeats } from './heartbeats.ts';
 import type { TaskRunner } from './task-runner.ts';
+import type { WorkerOptions } from './worker-options.ts';
 import type { WorkerSeat } from './worker-seat.ts';
 
 export interface RegistrationParts {
   readonly client: QuorateClient;
   readonly agent: AgentRegistration;
+  /** Set for a patient worker. */
+  readonly holdMs: number | undefined;
   readonly runner: TaskRunner;
   readonly seat: WorkerSeat;
   /** Aborts when the worker may register no more. */
@@ -24,6 +27,7 @@ export interface RegistrationParts {
   readonly onCommands: (commands: readonly AgentCommand[]) => void;
   readonly onError: (error: unknown) => void;
   readonly onHeard: () => void;
+  readonly onRegistered: NonNullable<WorkerOptions['onRegistered']>;
 }
 
 /** Whether the worker knows its newest generation. */
@@ -41,6 +45,10 @@ type Duty = { readonly is: 'working' } | { readonly is: 'drained'; readonly canc
 const drainMs = 1000;
 /** How long it tries to deregister, at most. The client's own timeout may be endless. */
 const deregisterMs = 10_000;
+const noPatience = failure(
+  'upgrade_unfinished',
+  'the worker runs without patience, which needs state version 7; restart it after the upgrade of the cluster',
+);
 
 /**
  * The only owner of a worker's agent in one cell: it registers, obeys the answers to heartbeats, registers again if the
@@ -53,6 +61,7 @@ export class Registration {
   #standing: Standing = 'unregistered';
   #duty: Duty = { is: 'working' };
   #generation = 0;
+  #holdMs: number | undefined;
   #cell: number | undefined;
   #stopListening = (): void => {};
 
@@ -80,6 +89,11 @@ export class Registration {
   /** Rises with each registration; 0 before the first. */
   get generation(): number {
     return this.#generation;
+  }
+
+  /** Undefined unless the cell has registered the agent as patient. */
+  get holdMs(): number | undefined {
+    return this.#holdMs;
   }
 
   get mayClaim(): boolean {
@@ -159,24 +173,30 @@ export class Registration {
 
   /** Returns the interval of heartbeats. */
   async #register(signal: AbortSignal): Promise<number> {
-    const { client, agent } = this.#parts;
+    const { client, agent, holdMs: wanted, onError, onRegistered } = this.#parts;
     const before = this.#standing;
     // With `resumes`, a process that was frozen yields to one that was started in its place.
     const resumes = before === 'registered' ? this.#generation : undefined;
-    const register = (fields: Partial<AgentRegistration>) =>
-      client.agents.register({ ...withSteps(agent), ...fields }, { signal, cell: this.#cell });
+    const register = async ({ holdMs, ...fields }: Partial<AgentRegistration>) => ({
+      ...(await client.agents.register({ ...withSteps(agent), ...fields, holdMs }, { signal, cell: this.#cell })),
+      holdMs,
+    });
     const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) =>
       isOfEarlierRelease(refusal) ? register(fields) : Promise.reject(refusal);
     this.#standing = 'registering';
     try {
       // A cluster whose upgrade is unfinished doesn't know all fields.
-      const { generation, heartbeatMs } = await register({ ahead: maxAhead, resumes })
+      const { generation, heartbeatMs, holdMs } = await register({ ahead: maxAhead, resumes, holdMs: wanted })
+        .catch(wanted === undefined ? undefined : orElse({ ahead: maxAhead, resumes }))
         .catch(orElse({ ahead: maxAhead }))
         .catch(orElse({ ahead: undefined }));
       this.#standing = 'registered';
       this.#generation = generation;
       this.#cell ??= client.home && (agent.group === undefined ? client.home.number : cellOf(agent.group, client.home.of));
+      this.#holdMs = holdMs;
       this.#heartbeats.onRegistered();
+      onRegistered({ generation, cell: this.#cell, holdMs });
+      if (holdMs !== wanted) onError(new QuorateError(noPatience));
       return heartbeatMs;
     } catch (error) {
       this.#standing = error instanceof QuorateError && error.isDefinite && before !== 'registering' ? before : 'unsure';

@@ -119,6 +119,7 @@ export class Reporter {
       return this.#sendInTurn(sending);
     }
     this.#window.leave(upload);
+    if (attempt.isPatient && textBytes > 0) return this.#sendInTurn(sending);
     // Its lease isn't renewed, so it waits for no turn, and loses its last output if the link is busy.
     if (textBytes === 0 || this.#window.enter(upload, () => sending.bytes) !== undefined) return this.#send(sending);
     return void this.#sendAfterOutput(sending, minOutputMs);
@@ -137,7 +138,7 @@ export class Reporter {
     this.#outputs.set(attempt, upload);
     await this.#window.enter(upload, () => commandBytes + pendingBytes());
     const { isBehind } = news;
-    const isTaken = pendingBytes() > 0 && !this.#isCellSilent(attempt) && (await this.#sendPiece(attempt));
+    const isTaken = pendingBytes() > 0 && !this.#isCellSilent(attempt) && (await this.#sendPiece(attempt)) === 'taken';
     if (isTaken) this.#window.confirm([upload]);
     this.#window.leave(upload);
     this.#outputs.delete(attempt);
@@ -184,25 +185,43 @@ export class Reporter {
     this.#sendInTurn(sending);
   }
 
-  /** Sends the next piece of the output. Resolves to true if the cluster has taken it. */
-  async #sendPiece({ task, news }: Attempt, timeoutMs?: number): Promise<boolean> {
+  /** Sends the next piece of the output. */
+  async #sendPiece({ task, news }: Attempt, timeoutMs?: number): Promise<'taken' | 'unanswered' | 'refused'> {
     const { progress, note, output, onTaken } = news.tell();
     const { tasks } = this.#parts.client;
     const [sent] = await Promise.allSettled([tasks.heartbeat(task.taskId, task.fence, progress, { note, output, timeoutMs })]);
-    if (sent.status === 'fulfilled') onTaken();
-    return sent.status === 'fulfilled';
+    if (sent.status === 'rejected') return isTemporary(sent.reason, 'outage') ? 'unanswered' : 'refused';
+    onTaken();
+    return 'taken';
   }
 
   /** The report ends the fence under which output has to be sent. So the rest goes first, and its end gets one try. */
   async #sendAfterOutput(sending: Sending, timeoutMs: number): Promise<void> {
     const { attempt, catchUpEndsMs = 0 } = sending;
+    if (attempt.isPatient) return await this.#sendAfterWholeOutput(sending);
     while (attempt.news.isBehind && this.#nowMs < catchUpEndsMs) {
       const sentMs = this.#nowMs;
-      if (!(await this.#sendPiece(attempt, timeoutMs)) || this.#nowMs > sentMs + slowPieceMs) break;
+      if ((await this.#sendPiece(attempt, timeoutMs)) !== 'taken' || this.#nowMs > sentMs + slowPieceMs) break;
     }
     attempt.news.skipAhead();
     await this.#sendPiece(attempt, timeoutMs);
     if (!this.#isOver(sending.attempt)) this.#send(sending);
+  }
+
+  /** A patient worker may have the output of a long outage. So only the time in which pieces arrive counts. */
+  async #sendAfterWholeOutput(sending: Sending): Promise<void> {
+    const { attempt } = sending;
+    const { surroundings, closed } = this.#parts.client;
+    for (let sendingMs = 0; attempt.news.untaken > 0 && !this.#isOver(attempt); ) {
+      if (sendingMs >= catchUpMs) attempt.news.skipAhead();
+      const sentMs = this.#nowMs;
+      const outcome = await this.#sendPiece(attempt);
+      if (outcome === 'refused' || (outcome === 'taken' && sendingMs >= catchUpMs)) break;
+      // One answer may have waited for the end of the outage.
+      if (outcome === 'taken') sendingMs += Math.min(this.#nowMs - sentMs, 2 * slowPieceMs);
+      else await pause(surroundings, retries.firstMs, closed);
+    }
+    if (!this.#isOver(attempt)) this.#send(sending);
   }
 
   #send(sending: Sending): void {
@@ -223,7 +242,8 @@ export class Reporter {
     // The cluster accepts the repeat of a result that it has. It refuses that of any other report.
     if (report.is === 'result' && !isTemporary(error)) return onFailed(attempt, report, error);
     const nowMs = client.surroundings.now();
-    const sinceMs = failures === undefined || failedWith(error, 'overloaded', 'unavailable') ? nowMs : failures.sinceMs;
+    const isExcused = attempt.isPatient ? isTemporary(error, 'overload') : failedWith(error, 'overloaded', 'unavailable');
+    const sinceMs = failures === undefined || isExcused ? nowMs : failures.sinceMs;
     if (!isTemporary(error) || nowMs >= sinceMs + Math.max(minPatienceMs, attempt.task.leaseMs))
       return onFailed(attempt, report, failures?.mayHaveArrived === true ? asUnknown(error) : error);
     if (report.is === 'result' && failedWith(error, 'overloaded')) this.#onRefused(attempt);

@@ -16,12 +16,12 @@ export class Runs {
    * Makes the attempts for the answer to a claim, in its order, and leaves out assignments that are held already.
    * A task may come again under a new fence while its old attempt is still ending.
    */
-  add(tasks: readonly ClaimedTask[], arrivedMs: number): readonly Attempt[] {
+  add(tasks: readonly ClaimedTask[], arrivedMs: number, holdMs?: number): readonly Attempt[] {
     const byLease = new Map<number, HeldRun>();
     const added: Attempt[] = [];
     for (const task of this.#newAmong(tasks)) {
       const { leaseMs, fence } = task;
-      const run = byLease.get(leaseMs) ?? { arrivedMs, leaseMs, attempts: new Map<number, Attempt>() };
+      const run = byLease.get(leaseMs) ?? { arrivedMs, leaseMs, holdMs, attempts: new Map<number, Attempt>() };
       const attempt = new Attempt(task, run);
       byLease.set(leaseMs, run);
       run.attempts.set(fence, attempt);

@@ -6,6 +6,7 @@ import {
   type Attempt,
   type AttemptAction,
   type AttemptEvent,
+  type AttemptReport,
   isOutcome,
   maxSlotWaitMs,
   type HeldRun,
@@ -76,6 +77,8 @@ export class TaskRunner {
   #slots = new Map<Attempt, Slot>();
   /** Their reports will begin a rest. They count as held, or a claim could overtake them and bring another task. */
   readonly #unavailable = new Set<Attempt>();
+  /** The calls that an outage has stopped after the worker's patience. They may outlast their slots. */
+  readonly #cutOff = new WeakMap<Attempt, HandlerCall>();
   readonly #onHandlerEnd = gathered<HandlerEnd>((ends) => this.#onHandlersEnded(ends));
   readonly #tell = (attempt: Attempt, event: AttemptEvent): void => {
     this.#countOutcome(attempt, event);
@@ -131,9 +134,9 @@ export class TaskRunner {
     return this.#roomWithin(prefetchMs, this.#line.size);
   }
 
-  /** Takes the answer to a claim. */
-  take(tasks: readonly ClaimedTask[]): void {
-    const attempts = this.#runs.add(tasks, this.#nowMs);
+  /** Takes the answer to a claim. `holdMs`: that of the registration. */
+  take(tasks: readonly ClaimedTask[], holdMs?: number): void {
+    const attempts = this.#runs.add(tasks, this.#nowMs, holdMs);
     if (attempts.length === 0) return;
     // New tables, because old ones would keep each task until a full garbage collection (see `TransientMap`).
     this.#line = new Set([...this.#line, ...attempts]);
@@ -230,12 +233,12 @@ export class TaskRunner {
       case 'call-handler':
         return this.#call(attempt);
       case 'abort-handler':
-        return this.#slots.get(attempt)?.call.abort.abort(new Error(stopMessages[action.reason]));
+        return this.#abort(attempt, action.reason);
       case 'vacate':
         return this.#vacate(attempt, nowMs);
       case 'report':
         if (action.report.is === 'unavailable') this.#unavailable.add(attempt);
-        return this.#reporter.report(attempt, action.report);
+        return this.#report(attempt, action.report);
       case 'warn':
         // A handler that waits for the cluster to save its step is not at fault.
         if (action.of === 'stuck-handler' && this.#slots.get(attempt)?.call.isSaving === true) return undefined;
@@ -248,6 +251,19 @@ export class TaskRunner {
     }
   }
 
+  /** A release ends the fence. So the steps that a patient worker has finished during an outage are saved first. */
+  #report(attempt: Attempt, report: AttemptReport): void {
+    const call = report.is === 'released' ? this.#cutOff.get(attempt) : undefined;
+    if (call === undefined) this.#reporter.report(attempt, report);
+    else void call.untilSaved().then(() => attempt.phase.is === 'done' || this.#reporter.report(attempt, report));
+  }
+
+  #abort(attempt: Attempt, reason: StopReason | 'paused'): void {
+    const call = this.#slots.get(attempt)?.call;
+    if (call !== undefined && reason === 'cut-off' && attempt.isPatient) this.#cutOff.set(attempt, call);
+    call?.abort.abort(new Error(stopMessages[reason]));
+  }
+
   #fillSlots(): void {
     for (const attempt of this.#line) {
       if (this.#slots.size >= this.#parts.concurrency) break;
@@ -255,7 +271,7 @@ export class TaskRunner {
       // The last handler may have blocked the process for longer than a lease.
       const nowMs = this.#nowMs;
       this.#line.delete(attempt);
-      this.#slots.set(attempt, { sinceMs: nowMs, call: new HandlerCall(attempt, this.#parts.client, this.#tell) });
+      this.#slots.set(attempt, { sinceMs: nowMs, call: new HandlerCall(attempt, this.#parts.client, this.#tell, this.#leases) });
       this.#step(attempt, { is: 'slot-taken' }, nowMs);
     }
     this.#parts.onChange();
@@ -360,7 +376,8 @@ export class TaskRunner {
   }
 }
 
-function cutOffError({ task }: Attempt): Error {
-  const why = "no node answered, or this process was blocked, for most of the agent's ttlMs";
+function cutOffError({ task, isPatient }: Attempt): Error {
+  const time = isPatient ? "longer than the worker's patience or the task's lease" : "most of the agent's ttlMs";
+  const why = `no node answered, or this process was blocked, for ${time}`;
   return new QuorateError(failure('unavailable', `task ${task.taskId} is stopped: ${why}`));
 }

@@ -4,6 +4,15 @@ import type { AgentCommand, AgentRegistration } from '../types.ts';
 export interface WorkerOptions {
   readonly client: QuorateClient;
   readonly agent: AgentRegistration;
+  /**
+   * The longest outage that running handlers outlast, up to 12 hours. The tasks of a lost worker move only a little
+   * after this time. Without it, handlers outlast about 5 s. An `agent.ttlMs`, or a task's own shorter lease, wins.
+   */
+  readonly patienceMs?: number | undefined;
+  /** Called after each registration of the agent. A cluster with cells has one registration in each cell. */
+  readonly onRegistered?:
+    | ((registration: { readonly generation: number; readonly cell: number | undefined; readonly holdMs: number | undefined }) => void)
+    | undefined;
   /** Called with the node's requests in the answer to a heartbeat: votes that the agent may judge, and messages. */
   readonly onCommands?: ((commands: readonly AgentCommand[]) => void) | undefined;
   /**

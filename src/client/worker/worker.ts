@@ -12,6 +12,7 @@ import type { AgentCommand, SeatState } from '../types.ts';
 import { Claimer } from './claimer.ts';
 import { Condition } from './condition.ts';
 import type { TaskHandler } from './handler.ts';
+import { holdMsOf } from './patience.ts';
 import { Registration, type RegistrationParts } from './registration.ts';
 import { TaskRunner } from './task-runner.ts';
 import { checkedHandler, type TypedHandler } from './typed-handler.ts';
@@ -50,7 +51,8 @@ export class Worker {
   #state: 'new' | 'started' | 'draining' | 'ended' = 'new';
 
   /** @param like deprecated: a worker whose handlers this one shares. */
-  constructor({ client, agent, onCommands = () => {}, onError: tell = warn, onHeard = () => {} }: WorkerOptions, like?: Worker) {
+  constructor(options: WorkerOptions, like?: Worker) {
+    const { client, agent, patienceMs, onCommands = () => {}, onError: tell = warn, onHeard = () => {}, onRegistered } = options;
     // An error that a callback throws is the program's, but must not end the loop that calls it.
     const onError = (trouble: unknown): void => void Promise.resolve().then(() => tell(trouble));
     const stopping = this.#stopping.signal;
@@ -79,6 +81,7 @@ export class Worker {
     this.#parts = {
       client,
       agent,
+      holdMs: holdMsOf(agent, patienceMs),
       runner: this.#runner,
       seat: this.#seat,
       stopping,
@@ -86,6 +89,7 @@ export class Worker {
       onCommands,
       onError,
       onHeard: () => void Promise.resolve().then(onHeard),
+      onRegistered: (registration) => void Promise.resolve(registration).then(onRegistered),
     };
     this.#registrations = [new Registration(this.#parts)];
   }

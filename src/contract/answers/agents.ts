@@ -47,6 +47,7 @@ export const agentAnswer = named(
       .optional()
       .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
     soft: z.boolean().optional(),
+    holdMs: ms.optional(),
     queues: z.array(text).optional(),
     account: text.optional(),
     rest: z

@@ -1,5 +1,16 @@
 import * as z from 'zod';
-import { dayMs, defaultTtlMs, maxAhead, maxConcurrency, maxSoftTtlMs, maxTags, maxWeight, softTtlRule, ttlMs } from '../../state/bounds.ts';
+import {
+  dayMs,
+  defaultTtlMs,
+  holdMs,
+  maxAhead,
+  maxConcurrency,
+  maxSoftTtlMs,
+  maxTags,
+  maxWeight,
+  softTtlRule,
+  ttlMs,
+} from '../../state/bounds.ts';
 import { requestParts } from './parts.ts';
 
 const { name, taskName, tag, pathTag, tags, labels, index, count, list, consistency, limit, cursor } = requestParts;
@@ -19,6 +30,13 @@ export const agentBody = z
     ttlMs: z.number().int().min(ttlMs.min).max(maxSoftTtlMs).default(defaultTtlMs).describe(softTtlRule),
     role: z.enum(['primary', 'backup']).optional(),
     group: pathTag.optional(),
+    holdMs: z
+      .number()
+      .int()
+      .min(holdMs.min)
+      .max(holdMs.max)
+      .optional()
+      .describe('makes it patient: a task that it has begun stays this long after a renewal, and then until another agent asks for it'),
     soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
     queues: z.array(name).min(1).max(maxTags).optional().describe('it gets only tasks of these queues'),
     account: tag.optional().describe('agents of one account share a usage limit, and rest together'),

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { asWork } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
 import { isThere } from '../../storage/files.ts';
 import type { Workspace } from '../drivers/driver.ts';
@@ -64,16 +65,18 @@ export async function runFlagCommand(
     tail = `${tail}${text}`.slice(-4 * tailBytes);
   };
   const streams = { stdin: '', onStdout: onText, onStderr: onText };
-  const { ended, wasPaused } = await runBounded({
-    command,
-    cwd,
-    env: { ...owner.env, ...env },
-    onStart,
-    ...streams,
-    timeoutMs,
-    signal: owner.ended,
-    leftovers: 'end',
-  });
+  const { ended, wasPaused } = await asWork(owner.context, () =>
+    runBounded({
+      command,
+      cwd,
+      env: { ...owner.env, ...env },
+      onStart,
+      ...streams,
+      timeoutMs,
+      signal: owner.ended,
+      leftovers: 'end',
+    }),
+  );
   if (ended !== undefined && hasEndedWithWorker(owner.host, ended)) throw new WorkerBrokenError('the worker stops');
   if (tail !== '' && !tail.endsWith('\n')) owner.context.output('\n');
   const output = Buffer.from(stripVTControlCharacters(tail))

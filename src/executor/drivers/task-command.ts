@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '../../client/answers.ts';
+import { asWork } from '../../client/worker/handler-call.ts';
 import { isCancelled } from '../../client/worker/task-runner.ts';
 import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -38,7 +39,7 @@ export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'
 export async function runTaskCommand(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
   const files = new TaskFiles(execution.task);
   try {
-    return await runWithSteps(command, execution, workspace, files);
+    return await asWork(execution.context, () => runWithSteps(command, execution, workspace, files));
   } finally {
     const flaw = files.close();
     execution.carryOver();

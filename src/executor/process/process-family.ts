@@ -56,6 +56,11 @@ export class ProcessFamily {
     return this.#repeat('SIGKILL');
   }
 
+  /** Whether any of its processes is left. */
+  isAlive(): Promise<boolean> {
+    return this.#signal(0);
+  }
+
   async #repeat(signal: 'SIGKILL' | 0): Promise<void> {
     const late = new AbortController();
     const cancel = afterAwake(backgroundTime, patienceMs, () => late.abort());

@@ -1,8 +1,41 @@
+import { text } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isTemporary } from '../../core/retry.ts';
 import { ProcessFamily } from './process-family.ts';
+import type { CrashNotice } from './watchdog.ts';
 
 // The program that the watchdog runs after its worker has died. Each argument is a family to kill, as LEADER:MARK.
+// Stdin may have a `CrashNotice`, as JSON in Base64.
 
-for (const argument of process.argv.slice(2)) {
+/** How long it tries to reach the cluster. After that, the tasks move as those of a lost machine do. */
+const tellMs = 10_000;
+const retryMs = 250;
+
+/** Returns false if a process has survived. */
+async function kill(argument: string): Promise<boolean> {
   const [, leader, mark] = /^([1-9]\d*):(\d+)$/.exec(argument) ?? [];
-  if (leader !== undefined) void new ProcessFamily(Number(leader), Number(mark)).kill();
+  if (leader === undefined) return true;
+  const family = new ProcessFamily(Number(leader), Number(mark));
+  await family.kill();
+  return !(await family.isAlive());
 }
+
+async function tell({ client: options, agent, registrations }: CrashNotice): Promise<void> {
+  // Only now, so that loading the client doesn't delay the kills.
+  const { createClient } = await import('../../client/client.ts');
+  const client = createClient(options);
+  const signal = AbortSignal.timeout(tellMs);
+  await Promise.all(
+    registrations.map(async ({ generation, cell }) => {
+      const mustRepeat = (): Promise<boolean> =>
+        client.agents.reportCrash(agent, generation, { cell, signal }).then(() => false, isTemporary);
+      while (!signal.aborted && (await mustRepeat())) await pause(retryMs);
+    }),
+  );
+  client.close();
+}
+
+const ends = await Promise.all(process.argv.slice(2).map(kill));
+const notice = await text(process.stdin);
+// An exit with an error would make the watchdog signal groups whose numbers may have been reused by now.
+if (notice !== '' && ends.every(Boolean)) await tell(JSON.parse(Buffer.from(notice, 'base64').toString())).catch(() => {});

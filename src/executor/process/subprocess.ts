@@ -4,7 +4,7 @@ import { StringDecoder } from 'node:string_decoder';
 import type { Environment } from '../../core/environment.ts';
 import { newMark, ProcessFamily, withMark } from './process-family.ts';
 import { timeLimits } from './time-limits.ts';
-import { Watchdog } from './watchdog.ts';
+import { watchdog } from './watchdog.ts';
 
 export interface SubprocessOptions {
   /** A shell command, or a program with its arguments, which no shell interprets. */
@@ -41,8 +41,6 @@ const maxStdoutBytes = 8 * 1024 * 1024;
 const maxStderrBytes = 2_048;
 /** Time between the end of the command and that of its output. */
 const cutMs = 2_000;
-
-const watchdog = new Watchdog();
 
 /** Runs a command in its own session. Until `gone` has resolved, none of its descendants outlives this process. */
 export class Subprocess {

@@ -1,21 +1,39 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import type { ClientOptions } from '../../client/types.ts';
 import type { ProcessFamily } from './process-family.ts';
 
+/** All that the reaper needs to tell the cluster that a worker has died. */
+export interface CrashNotice {
+  readonly client: Pick<ClientOptions, 'endpoints' | 'token' | 'tls'>;
+  readonly agent: string;
+  readonly registrations: readonly { readonly generation: number; readonly cell: number | undefined }[];
+}
+
 /**
- * Each line of its input lists the families that run. At the end of the input, it has those of the last line killed.
- * If an upgrade has removed the reaper, it kills at least their leaders' groups.
+ * Each line of its input lists the families that run, or has the notice after a `!`. At the end of the input, it gives
+ * the last of each to the reaper. The notice has a token, so it goes only through pipes. If an upgrade has removed the
+ * reaper, the script kills at least the leaders' groups.
  */
-const script = `while read -r line; do left=$line; done
-[ -z "$left" ] || "$NODE" "$REAPER" $left || for each in $left; do kill -9 "-\${each%:*}"; done`;
+const script = `left= notice=
+while read -r line; do case $line in !*) notice=\${line#?};; *) left=$line;; esac; done
+[ -z "$left$notice" ] || printf %s "$notice" | "$NODE" "$REAPER" $left || for each in $left; do kill -9 "-\${each%:*}"; done`;
 
 /**
  * Ends the commands of this process if it is killed and can't do so itself. Otherwise they would go on while other
  * agents run the same tasks. A shell holds the other end of a pipe, which ends with this process.
  */
-export class Watchdog {
+class Watchdog {
   readonly #families = new Set<ProcessFamily>();
   #shell: ChildProcess | undefined;
+  #notice = '';
+
+  /** Sets what the cluster is told once the commands have ended. Undefined: nothing. */
+  setNotice(notice: CrashNotice | undefined): void {
+    this.#notice = notice === undefined ? '' : Buffer.from(JSON.stringify(notice)).toString('base64');
+    if (this.#shell !== undefined) this.#shell.stdin?.write(`!${this.#notice}\n`);
+    else if (notice !== undefined) this.#tell();
+  }
 
   watch(family: ProcessFamily): void {
     this.#families.add(family);
@@ -39,7 +57,10 @@ export class Watchdog {
     // Without the shell the commands still run, and the next change starts another.
     for (const event of ['error', 'exit']) shell.on(event, () => (this.#shell = undefined));
     shell.stdin?.on('error', () => {});
+    shell.stdin?.write(`!${this.#notice}\n`);
     shell.unref();
     return shell;
   }
 }
+
+export const watchdog = new Watchdog();

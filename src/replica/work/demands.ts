@@ -117,8 +117,8 @@ export class Demands {
   }
 
   /** The open claims, and those that have ended without a task since the last call. */
-  takeAsked(nowMs: number): Demand {
-    const [open, unserved] = [this.at(nowMs), this.#unserved];
+  takeAsked(nowMs: number, isSilent?: (agent: AgentId) => boolean): Demand {
+    const [open, unserved] = [this.at(nowMs, isSilent), this.#unserved];
     if (unserved.size === 0) return open;
     this.#unserved = new Map();
     const others = [...unserved.keys()].filter((agent) => !open.has(agent));
@@ -216,9 +216,15 @@ export class Demands {
     return open.applied >= (this.#assignedAt.get(agent) ?? 0) && nowMs < open.expiresMs && this.#links.isReachable(node, nowMs);
   }
 
-  at(nowMs: number): Demand {
+  /** `isSilent`: true for an agent whose claims are ignored, because it is probably cut off. */
+  at(nowMs: number, isSilent?: (agent: AgentId) => boolean): Demand {
     const open = this.#open;
-    return { size: open.size, has: (agent) => open.has(agent), keys: () => open.keys(), get: (agent) => this.#demandOf(agent, nowMs) };
+    return {
+      size: open.size,
+      has: (agent) => open.has(agent),
+      keys: () => open.keys(),
+      get: (agent) => (isSilent?.(agent) === true ? undefined : this.#demandOf(agent, nowMs)),
+    };
   }
 
   /** The agent's demand at all nodes together; undefined if it has not asked this leader. */

@@ -46,7 +46,7 @@ export class Dispatch {
   constructor(parts: DispatchParts) {
     this.#liveness = parts.liveness;
     this.#pipeline = parts.pipeline;
-    this.#matcher = new Matcher(parts.links, parts.memory);
+    this.#matcher = new Matcher(parts.links, parts.memory, parts.liveness);
     this.#silent = new SilentAgents(parts.liveness, this.#heirs);
     this.#leases = new TaskLeases(parts, this.#silent.accused, this.#matcher);
     this.#pauses = parts.countPauses === true ? undefined : new PauseWatch();

@@ -17,6 +17,7 @@ import { fenceOf, maxAssignmentsPerCommand, type Task } from '../../tasks/task.t
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { Links } from '../links.ts';
 import { Demands, type OpenSlots } from './demands.ts';
+import type { Liveness } from './liveness.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
 
 /**
@@ -49,6 +50,7 @@ const maxLookups = 2 ** 18;
 export class Matcher {
   readonly #memory: SchedulerMemory;
   readonly #demands: Demands;
+  readonly #liveness: Pick<Liveness, 'evidence'>;
   /** Proposed assignments that are not applied yet. */
   readonly #inFlight = new Map<TaskId, AgentId>();
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
@@ -58,7 +60,8 @@ export class Matcher {
   #asked: AskedClaim[] = [];
   #search: Search = 'due';
 
-  constructor(links: Pick<Links, 'isReachable'>, memory: SchedulerMemory) {
+  constructor(links: Pick<Links, 'isReachable'>, memory: SchedulerMemory, liveness: Pick<Liveness, 'evidence'>) {
+    this.#liveness = liveness;
     this.#memory = memory;
     this.#demands = new Demands(links);
   }
@@ -127,7 +130,7 @@ export class Matcher {
 
   /** The overdue tasks of soft agents that something else has wanted since the last call. */
   takeWanted(overdue: readonly StoredTask[], state: ClusterState, ts: number, nowMs: number): Iterable<Task> {
-    return wantedOf(state, overdue, this.#demands.takeAsked(nowMs), ts, this.#memory);
+    return wantedOf(state, overdue, this.#demands.takeAsked(nowMs, this.#silenceTest(state, nowMs)), ts, this.#memory);
   }
 
   /** False if `takeWanted` has stopped at a limit, and needs the same tasks again. */
@@ -165,14 +168,29 @@ export class Matcher {
     this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
   }
 
+  /** Finds the patient agents that are suspect. Unlike other agents, they may stay up, with their claims open. */
+  #silenceTest({ registry }: ClusterState, nowMs: number): (id: AgentId) => boolean {
+    return (id) => {
+      const agent = registry.get(id);
+      return agent?.holdMs !== undefined && this.#liveness.evidence(agent, nowMs)?.measure === 'silence';
+    };
+  }
+
   /** Assigns tasks until no open claim or no task is left, or a limit is reached. */
   #assign(state: ClusterState, tasks: Pick<ClusterState['tasks'], 'pending' | 'get'>, ts: number, nowMs: number, propose: Propose): Search {
     const lastLookup = this.#memory.lookups + maxLookups;
     for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight && this.#memory.lookups < lastLookup; round++) {
-      const assignments = schedule(state, this.#demands.at(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand, {
-        memory: this.#memory,
-        pending: tasks.pending,
-      });
+      const assignments = schedule(
+        state,
+        this.#demands.at(nowMs, this.#silenceTest(state, nowMs)),
+        ts,
+        this.#inFlight,
+        maxAssignmentsPerCommand,
+        {
+          memory: this.#memory,
+          pending: tasks.pending,
+        },
+      );
       if (assignments.length === 0) return 'done';
       const nodes = this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs);
       const index = propose({ op: 'AssignTasks', assignments, ...namedNodes(nodes, state.version) });

@@ -1,4 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
+import { outlastsTtl } from '../../core/patient-lease.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { CommandOf } from '../../state/commands.ts';
@@ -107,7 +108,9 @@ export class SilentAgents {
       const agent = registry.get(look.agent);
       if (agent?.generation !== look.generation || agent.state === 'down') continue;
       const isThinking = agent.soft === true && agent.load > 0 && !this.#isAwaited(agent, state);
-      if (!this.#accused.has(agent.id) && !isThinking && this.#liveness.accuse(agent, nowMs)) {
+      // A patient agent loses its tasks one by one, by their leases.
+      const isWaitedFor = outlastsTtl(agent) && agent.load > 0;
+      if (!isWaitedFor && !this.#accused.has(agent.id) && !isThinking && this.#liveness.accuse(agent, nowMs)) {
         silent.push(agent);
         held += movesOfLoss(state, agent);
       }

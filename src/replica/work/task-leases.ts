@@ -1,5 +1,6 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import { patientLeaseMs } from '../../core/patient-lease.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { streaksOf } from '../../core/streaks.ts';
 import { TransientMap } from '../../core/transient-map.ts';
@@ -10,7 +11,7 @@ import type { StateEvent } from '../../tasks/events.ts';
 import { areSiblings, type Run } from '../../tasks/runs.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { isHeld } from '../../tasks/task.ts';
+import { hasBegun, isHeld, type Task } from '../../tasks/task.ts';
 import { isDrainOver } from '../../tasks/transitions.ts';
 import { movesOfEnd } from '../../tasks/unblocking.ts';
 import type { UsageReport } from '../../tasks/usage.ts';
@@ -39,9 +40,14 @@ const ending: Phase = { is: 'ending' };
 interface Lease extends FenceRange {
   phase: Phase;
   readonly sinceMs: number;
-  /** It ends only once something could use the task, and is for one task. */
-  readonly isSoft: boolean;
-  readonly leaseMs: number;
+  /**
+   * A `soft` lease ends only once something could use the task, and is for one task. So does a `patient` lease, which
+   * begins with the first renewal. Its worker keeps the whole margin for the clocks, so the leader adds none.
+   */
+  kind: 'hard' | 'soft' | 'patient';
+  leaseMs: number;
+  /** Since when the agent of an overdue patient lease is heard again, by `Liveness.listenedMs`. */
+  agentBackMs?: number | undefined;
   /** By `Liveness.listenedMs`: a leader that was paused has heard no renewal, and its agents may have slept too. */
   expiresMs: number;
   /** The cost for each task that ends with it (`movesOfEnd`). */
@@ -57,7 +63,7 @@ const continuesRun = (before: StoredTask, task: StoredTask): boolean => hasNextF
 const holdingsOf = ({ fence, tasks }: Lease): readonly Holding[] => tasks.map((task, k) => ({ task, fence: fence + k }));
 
 export interface LeaseParts {
-  readonly liveness: Pick<Liveness, 'beat' | 'listenedMs'>;
+  readonly liveness: Pick<Liveness, 'beat' | 'listenedMs' | 'restMs'>;
   readonly links: { mayDeliver(via: NodeId, lease: Pick<Lease, 'fence' | 'sinceMs'>, nowMs: number): boolean };
   readonly pipeline: Pick<Proposer, 'add' | 'now'>;
   readonly progress: Pick<TaskProgress, 'hear'>;
@@ -75,6 +81,8 @@ const overduePart = 4096;
 const usageMs = 10_000;
 /** Time for a task to reach its agent, however short its lease. Otherwise it could be dead before any agent saw it. */
 const minDeliveryMs = 2000;
+/** Time for a patient agent that is back to renew an overdue lease. After that, it has evidently dropped the task. */
+const renewAgainMs = 30_000;
 
 /**
  * The agent counts its lease from when it *sent* the renewal, and stops at 90 % of it. The leader counts from when it
@@ -92,7 +100,7 @@ export class TaskLeases {
   readonly #accused: ReadonlySet<AgentId>;
   readonly #wants: Wants;
   readonly #leases = new FenceRanges<Lease>();
-  /** The soft ones among them. */
+  /** The soft and the patient ones among them. */
   readonly #soft = new Map<TaskId, Lease>();
   /** Renewals that wait until the log says that their task has begun. */
   readonly #waiting = new TransientMap<TaskId, Renewal[]>();
@@ -175,6 +183,7 @@ export class TaskLeases {
       const detail = `task ${id} is no longer held under fence ${fence}`;
       return respond({ kind: 'failure', failure: failure('stale_fence', detail, { fence: task.fence }) });
     }
+    if (lease.kind === 'hard' && hasBegun(task)) this.#becomePatient(task, state, nowMs);
     this.#extend(lease, nowMs);
     if (task.agent !== undefined) this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
     if (task.state === 'running' && progress !== undefined) this.#parts.progress.hear({ task: id, fence, progress, note });
@@ -187,10 +196,22 @@ export class TaskLeases {
     return undefined;
   }
 
+  /** Gives a task that has begun the long lease of its agent, if it has one. */
+  #becomePatient({ id, fence, agent, leaseMs }: Task, { registry }: ClusterState, nowMs: number): void {
+    const holdMs = patientLeaseMs(agent && registry.get(agent), leaseMs);
+    if (holdMs === undefined) return;
+    for (const lease of this.#leases.cut(fence, 1)) {
+      [lease.kind, lease.leaseMs] = ['patient', holdMs];
+      this.#soft.set(id, lease);
+      this.#extend(lease, nowMs);
+    }
+  }
+
   /** The agent has shown that it has the task. */
   #extend(lease: Lease, nowMs: number): void {
     lease.phase = held;
-    lease.expiresMs = this.#parts.liveness.listenedMs(nowMs) + leaderLeaseMs(lease.leaseMs);
+    lease.agentBackMs = undefined;
+    lease.expiresMs = this.#parts.liveness.listenedMs(nowMs) + (lease.kind === 'patient' ? lease.leaseMs : leaderLeaseMs(lease.leaseMs));
   }
 
   #logUsage(task: TaskId, lease: Lease, usage: UsageReport, nowMs: number): void {
@@ -205,7 +226,7 @@ export class TaskLeases {
     const listenedMs = this.#parts.liveness.listenedMs(nowMs);
     const wanted = this.#wantedOfSoft(state, ts, nowMs);
     this.#proposeFor(
-      (lease) => listenedMs >= lease.expiresMs && (!lease.isSoft || wanted.has(lease)),
+      (lease) => listenedMs >= lease.expiresMs && (lease.kind === 'hard' || wanted.has(lease)),
       (leases) => propose({ op: 'ExpireLeases', leases }),
       ending,
     );
@@ -252,12 +273,23 @@ export class TaskLeases {
     for (const id of this.#overdue.partOf(all, this.#wants.hasSeenAllOverdue)) {
       const task = state.tasks.record(id);
       if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#soft.get(id));
+      else if (task !== undefined && this.#isDropped(task, state, nowMs)) wanted.add(this.#soft.get(id));
       else if (task !== undefined && !isWaiting) overdue.push(task);
     }
     const timed = overdue.map((task) => ({ task, expiresMs: this.#soft.get(task.id)?.expiresMs ?? 0 }));
     const sorted = timed.toSorted((a, b) => a.expiresMs - b.expiresMs).map(({ task }) => task);
     for (const { id } of this.#wants.takeWanted(sorted, state, ts, nowMs)) wanted.add(this.#soft.get(id));
     return wanted;
+  }
+
+  /** Whether a patient agent is alive, and still doesn't renew this overdue lease. */
+  #isDropped({ id, agent }: Task, { registry }: ClusterState, nowMs: number): boolean {
+    const { liveness } = this.#parts;
+    const [lease, holder] = [this.#soft.get(id), agent && registry.get(agent)];
+    if (lease?.kind !== 'patient' || holder === undefined) return false;
+    const listenedMs = liveness.listenedMs(nowMs);
+    lease.agentBackMs = liveness.restMs(holder, nowMs) > 0 ? (lease.agentBackMs ?? listenedMs) : undefined;
+    return lease.agentBackMs !== undefined && listenedMs >= lease.agentBackMs + renewAgainMs;
   }
 
   #startLease(run: Run, state: ClusterState, nowMs: number, isOnItsWay: boolean): void {
@@ -269,13 +301,14 @@ export class TaskLeases {
       fence,
       tasks: run.map(({ id }) => id),
       phase: via === undefined ? held : { is: 'delivering', via },
-      isSoft: holder?.soft === true,
+      kind: holder?.soft === true ? 'soft' : 'hard',
       leaseMs,
       sinceMs: nowMs,
       expiresMs: this.#parts.liveness.listenedMs(nowMs) + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
       moves: movesOfEnd(state, task),
     };
     this.#leases.set(lease);
-    if (lease.isSoft) for (const each of run) for (const own of this.#leases.cut(each.fence, 1)) this.#soft.set(each.id, own);
+    if (hasBegun(task)) this.#becomePatient(task, state, nowMs);
+    if (lease.kind === 'soft') for (const each of run) for (const own of this.#leases.cut(each.fence, 1)) this.#soft.set(each.id, own);
   }
 }

@@ -1,8 +1,6 @@
 import type { AgentId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
-import { done, emitAgent } from '../machine.ts';
-import { fillSeat } from '../../tasks/seating.ts';
-import { loseAgent } from '../lapses.ts';
+import { done } from '../machine.ts';
+import { markDown } from '../lapses.ts';
 import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, name, since, whole } from '../field.ts';
@@ -27,20 +25,7 @@ export const agentsDown = command({
   steps: 'usual',
   check: 'none',
   apply(machine, { agents, heirs = [] }) {
-    const { registry } = machine;
-    // All are marked first. Otherwise the heir of a seat could be the next one to go.
-    const lost = agents.flatMap(({ agent: id, generation }) => {
-      const agent = registry.get(id);
-      if (agent?.generation !== generation || agent.state === 'down') return [];
-      const drainEndsTs = machine.version >= versionWith.lastingDrains && agent.state === 'draining' ? machine.ts : undefined;
-      return [registry.setState(id, 'down', drainEndsTs)];
-    });
-    const named = new Set(heirs.map(({ agent }) => agent));
-    for (const agent of lost) {
-      emitAgent(machine, agent, 'down', 'lost');
-      fillSeat(machine, agent.group, named);
-      loseAgent(machine, agent.id, 'agent_down');
-    }
+    markDown(machine, agents, heirs);
     return done;
   },
 });

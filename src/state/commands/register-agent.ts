@@ -8,6 +8,7 @@ import { accepted, emitAgent, type Machine, refused } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { loseAgent } from '../lapses.ts';
 import {
+  holdMs,
   isReachableKey,
   maxAhead,
   maxConcurrency,
@@ -53,6 +54,7 @@ export const registerAgent = command({
     resumes: since(4, whole(0)),
     queues: since(6, arrayOf(1, maxTags, name())),
     account: since(6, text(1, maxNameLength)),
+    holdMs: since(7, whole(holdMs.min, holdMs.max)),
   },
   growth: 'work',
   subject: ({ agent, swarms, capabilities, account }) => ({
@@ -71,7 +73,7 @@ export const registerAgent = command({
     ([...swarms, group ?? ''].every(isReachableKey) ? undefined : 'no URL can name this swarm or group'),
   unseats: ({ agent }) => [agent],
   // Without `node`, because a repeat may go through another node.
-  essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group, account }) => [
+  essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group, account, holdMs: hold }) => [
     agent,
     capabilities,
     swarms,
@@ -82,11 +84,14 @@ export const registerAgent = command({
     role ?? null,
     group ?? null,
     ...(account === undefined ? [] : [account]),
+    ...(hold === undefined ? [] : [hold]),
   ],
   apply(machine, registration) {
     const { registry, limits, index, by, version } = machine;
     if (registration.soft === true && registration.group !== undefined)
       return refused('invalid_argument', "a soft agent can't join a group: its silence would keep the seat");
+    if (registration.holdMs !== undefined && (registration.soft === true || registration.group !== undefined))
+      return refused('invalid_argument', "a patient agent can't be soft, or join a group");
     if (registration.soft !== true && registration.ttlMs > ttlMs.max) return refused('invalid_argument', `ttlMs: ${softTtlRule}`);
     const before = registry.get(registration.agent);
     const { resumes } = registration;

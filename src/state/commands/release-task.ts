@@ -76,11 +76,17 @@ export const releaseTask = command({
     // An agent that drains or rests gets no other task, so this can't repeat.
     const isDraining = machine.version >= versionWith.freeReturns && giver?.state === 'draining';
     const isResting = giver !== undefined && restAt(machine, giver, machine.ts) !== undefined;
+    const isGivenUp = task.state === 'running' && !isUntouched;
+    // A patient worker releases a task after each outage that has outlasted its patience.
+    const isAfterOutage = giver?.holdMs !== undefined && isGivenUp && release.to === undefined;
     const isFree =
-      isDraining || isResting || isOverBudget(machine, task, machine.ts) || (release.unsent === true && task.state === 'assigned');
+      isAfterOutage ||
+      isDraining ||
+      isResting ||
+      isOverBudget(machine, task, machine.ts) ||
+      (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
-    const isGivenUp = task.state === 'running' && !isUntouched;
     const needs = release.to === undefined ? (isGivenUp ? givenBack(task, machine.version) : {}) : passedOn(task, release.to);
     // It asks for work again at once, and would get the same task until that has no attempt left.
     const avoided =

@@ -27,6 +27,7 @@ export function writeAgent(agent: Agent): SnapshotRecord {
       agent.queues ?? null,
       agent.rest === undefined ? null : writeRest(agent.rest),
       agent.account ?? null,
+      agent.holdMs ?? null,
     ]),
   ];
 }
@@ -55,6 +56,7 @@ export function readAgent(fields: RecordFields): Agent {
     queues: fields.maybe((each) => each.texts()),
     rest: fields.within(readRest),
     account: fields.maybe(asText),
+    holdMs: fields.maybe(asNumber),
     load: 0,
   };
 }
