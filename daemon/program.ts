@@ -13,6 +13,7 @@ const groups: Groups = {
     ui: async () => (await import('./commands/ui/ui.ts')).addUiCommand,
     waiting: async () => (await import('./commands/people/waiting.ts')).addWaitingCommand,
     approve: async () => (await import('./commands/people/approve.ts')).addApproveCommand,
+    land: async () => (await import('./commands/land/land.ts')).addLandCommand,
     answer: async () => (await import('./commands/people/answer.ts')).addAnswerCommand,
     explain: async () => (await import('./commands/explain/explain.ts')).addExplainCommands,
   },

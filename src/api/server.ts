@@ -14,6 +14,7 @@ import { A2aError } from './a2a/rpc-error.ts';
 import { batchRoutes } from './routes/batches.ts';
 import { changeRoutes } from './routes/changes.ts';
 import { invitationRoutes } from './routes/invitations.ts';
+import { landingRoutes } from './routes/landings.ts';
 import { machineRoutes } from './routes/machines.ts';
 import { sourceRoutes } from './routes/sources.ts';
 import { stepRoutes } from './routes/steps.ts';
@@ -150,6 +151,7 @@ async function routesOf(
     ...scheduleRoutes(node),
     ...batchRoutes(node),
     ...changeRoutes(node),
+    ...landingRoutes(node),
     ...voteRoutes(node),
     ...decisionRoutes(node),
     ...secretRoutes(node),

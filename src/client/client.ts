@@ -6,6 +6,7 @@ import { batchCalls } from './calls/batches.ts';
 import { groupCalls } from './calls/groups.ts';
 import { historyCalls } from './calls/history.ts';
 import { keyCalls } from './calls/keys.ts';
+import { landingCalls } from './calls/landings.ts';
 import { messageCalls } from './calls/messages.ts';
 import { queueCalls } from './calls/queues.ts';
 import { Requester } from './calls/requester.ts';
@@ -72,6 +73,8 @@ export class QuorateClient {
   readonly votes: ReturnType<typeof voteCalls>;
   /** @internal For `agent run --worktree`. */
   readonly sources: ReturnType<typeof sourceCalls>;
+  /** @internal For `agent run --worktree`. */
+  readonly landings: ReturnType<typeof landingCalls>;
 
   /** @throws QuorateError if an endpoint is not a valid address, or the token is malformed. */
   constructor(
@@ -94,6 +97,7 @@ export class QuorateClient {
     this.steps = stepCalls(via);
     this.votes = voteCalls(via);
     this.sources = sourceCalls(via);
+    this.landings = landingCalls(via);
     this.kv = keyCalls(via);
     this.sessions = sessionCalls(via);
     this.queues = queueCalls(via);

@@ -1,14 +1,21 @@
 import * as z from 'zod';
 import { commitPattern } from '../core/source.ts';
+import { requestParts } from './requests/parts.ts';
 
 // The formats of `agent run --worktree`, which workers write and reviewers read. To nodes they are ordinary data.
 
 /** The names of the files that a change attaches to its attempt. */
-export const changeFiles = { facts: 'change.json', patch: 'change.patch', check: 'check.log' } as const;
+export const changeFiles = { facts: 'change.json', patch: 'change.patch', check: 'check.log', resolution: 'resolution.patch' } as const;
 
 export const commitSchema = z.string().regex(commitPattern);
 /** The name of a worktree. It is safe in a path and in a ref. */
 export const slugSchema = z.string().regex(/^[A-Za-z\d][\w-]{0,119}$/);
+
+/** A name of a commit that git can't take for a flag. */
+export const baseSchema = z.string().regex(/^(?![-^])[^\s\p{Cc}]{1,255}$/u);
+
+/** Why a landing gives a change back to its tool. `feedback` comes from a pull request. */
+export const returnCauses = ['conflict', 'check', 'feedback'] as const;
 
 /** The content of `change.json`. */
 export const changeSchema = z.object({
@@ -19,6 +26,8 @@ export const changeSchema = z.object({
   commit: commitSchema,
   /** Only a change that has passed has one. */
   branch: z.string().optional(),
+  /** Set if the remote has that branch too. */
+  pushed: z.boolean().optional(),
   files: z.number(),
   added: z.number(),
   removed: z.number(),
@@ -27,11 +36,18 @@ export const changeSchema = z.object({
   vote: z.string().optional(),
   /** The tool's answer, if it has changed no file. A revision then has the files of the change before it. */
   answer: z.string().optional(),
+  /** Set if a landing has had the tool fit an approved change to its target. The size is that of `resolution.patch`. */
+  resolution: z.object({ of: z.string(), rounds: z.number(), files: z.number(), added: z.number(), removed: z.number() }).optional(),
 });
 export type Change = z.infer<typeof changeSchema>;
 
 /** The field `revision` of a payload. Its task goes on from the change of the task `of`, in the same worktree. */
-export const revisionSchema = changeSchema
-  .pick({ worktree: true, base: true, commit: true })
-  .extend({ of: z.string(), request: z.string() });
+export const revisionSchema = changeSchema.pick({ worktree: true, base: true, commit: true }).extend({
+  of: z.string(),
+  request: z.string(),
+  /** The branch, tag or commit onto which the change moves before the tool's turn. */
+  newBase: baseSchema.optional(),
+  /** Set if a landing has asked for it, and no person. `rounds`: the turns that the tool has left. */
+  landing: z.object({ id: requestParts.taskName, cause: z.enum(returnCauses), rounds: z.int().min(1), vote: z.boolean() }).optional(),
+});
 export type Revision = z.infer<typeof revisionSchema>;

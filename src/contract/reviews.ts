@@ -2,7 +2,8 @@ import * as z from 'zod';
 import { maxNameLength, maxReviewLength } from '../state/bounds.ts';
 import { judgements } from '../tasks/history-records.ts';
 import { answerParts } from './answers/parts.ts';
-import { changeSchema, commitSchema } from './change.ts';
+import { baseSchema, changeSchema, commitSchema } from './change.ts';
+import { landingNoteSchema } from './landing.ts';
 
 const { text, int, count, date, gaps, named } = answerParts;
 
@@ -12,7 +13,9 @@ export const reviewBody = z
     verdict: z.enum(judgements).describe('changes_requested submits a revision'),
     by: z.string().min(1).max(maxNameLength).optional().describe("the person's name"),
     reason: z.string().trim().min(1).max(maxReviewLength).optional(),
+    base: baseSchema.optional().describe('with changes_requested: the branch, tag or commit onto which the change moves first'),
   })
+  .refine(({ verdict, base }) => verdict === 'changes_requested' || base === undefined, { path: ['base'], error: 'is for a revision' })
   .refine(({ verdict, reason }) => verdict !== 'changes_requested' || reason !== undefined, {
     path: ['reason'],
     error: 'must say what to change',
@@ -32,13 +35,14 @@ const reviewAnswer = named(
 );
 
 export const changeSummary = changeSchema
-  .pick({ commit: true, branch: true, files: true, added: true, removed: true, vote: true, answer: true })
+  .pick({ commit: true, branch: true, files: true, added: true, removed: true, vote: true, answer: true, resolution: true })
   .extend({
     check: changeSchema.shape.check.unwrap().omit({ command: true }).optional(),
     verdict: z
       .enum([...judgements, 'unreviewed', 'voting', 'no_consensus', 'unknown'])
       .describe("the decision of its vote, or else its newest review; unknown: this node doesn't have the vote"),
     revision: text.optional().describe('the newest task that revises it'),
+    landing: landingNoteSchema.optional().describe('how far it, or its newest revision, has come on the way to a target'),
   });
 export type ChangeSummary = z.infer<typeof changeSummary>;
 
@@ -50,6 +54,7 @@ export const changeAnswer = named(
     task: text.describe('the task that has its files and output; of a race, the winner'),
     fence: int.describe('read them with this attemptFence'),
     patchBytes: count.optional().describe('of change.patch; absent if that was too large to attach'),
+    resolutionBytes: count.optional().describe('of resolution.patch'),
     checkBytes: count.optional().describe('of check.log'),
     reviews: z.array(reviewAnswer).describe('the newest 100 of this commit, the oldest first'),
     gaps,

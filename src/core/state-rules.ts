@@ -173,6 +173,8 @@ export const versionWith = {
   batchFailures: 7,
   /** The timeout of an attempt doesn't count a pause of the whole cluster. */
   extendedAttempts: 7,
+  /** A landing needs the scope `approve`, and a worker that can land. */
+  landings: 7,
   /** Tasks and batches have sources. */
   sources: 7,
   /** `RetryTask` discards every failed step that the handler has not acted on. Before, it discards only a last one. */

@@ -1,5 +1,6 @@
 import { type Cell, drawnId } from './cell.ts';
 import { isName } from './ids.ts';
+import { isLandingCapability } from './landing.ts';
 import { isRepositoryCapability } from './source.ts';
 
 // The words of steps that nodes, clients and tools share (docs/guide/steps.md).
@@ -9,7 +10,7 @@ export const stepsCapability = 'quorate.steps';
 
 /** Capabilities or needs as their user gave them. */
 export const withoutBuiltIn = (names: readonly string[]): string[] =>
-  names.filter((name) => name !== stepsCapability && !isRepositoryCapability(name));
+  names.filter((name) => name !== stepsCapability && !isRepositoryCapability(name) && !isLandingCapability(name));
 
 /**
  * A `run` has a value of the handler, a `spawn` the ids of its children, and a `cleanup` the id of its clean-up task.

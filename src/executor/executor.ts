@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { TaskHandler } from '../client/index.ts';
+import { landingType } from '../core/landing.ts';
 import { repositoryCapability } from '../core/source.ts';
 import { makeChange } from './change/changes.ts';
 import { changeDefaults, type ChangeOptions } from './change/options.ts';
@@ -8,6 +9,7 @@ import type { Driver } from './drivers/driver.ts';
 import { type Execution, executionHandler } from './execution/execution.ts';
 import type { ExecutorHost } from './execution/host.ts';
 import type { ResultRules } from './execution/result.ts';
+import { landingCapabilitiesOf, runLandingTask } from './landing/landing-task.ts';
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,
@@ -35,7 +37,9 @@ export async function createExecutor(given: ExecutorOptions): Promise<Executor> 
   if (worktree === undefined) return executorOf(host, [], (execution) => driver.takeTurn(execution, { workspace: { folder }, round: 1 }));
   const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host);
   const capability = repositoryCapability(await parts.repository.head());
-  return executorOf(host, [capability], (execution) => makeChange(parts, execution));
+  return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], (execution) =>
+    (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution),
+  );
 }
 
 function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (execution: Execution) => Promise<unknown>): Executor {

@@ -30,6 +30,8 @@ export function weightOfRecord(record: HistoryRecord, before?: HistoryRecord): n
       return fixed + record.length;
     case 'review':
       return fixed + (record.reason?.length ?? 0);
+    case 'landing':
+      return fixed + record.note.length;
     case 'retried':
     case 'dropped':
       return fixed;

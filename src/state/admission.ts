@@ -1,5 +1,6 @@
 import { defined } from '../core/assert.ts';
 import type { TaskId } from '../core/ids.ts';
+import { landingCapabilities, landingType } from '../core/landing.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { streaksOf } from '../core/streaks.ts';
 import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bucket.ts';
@@ -174,11 +175,13 @@ export function raceConflict({ task, requires, options }: Submission): CommandOu
 /** The task as it would be added, or why it can't be. */
 function planned(
   machine: Machine,
-  submission: Submission,
+  given: Submission,
   row: number | undefined,
   maker: TaskMaker,
   find: (id: TaskId) => Task | undefined,
 ): StoredTask | CommandOutcome {
+  const submission = given.type === landingType && machine.version >= versionWith.landings ? asLanding(machine, given) : given;
+  if ('ok' in submission) return submission;
   const name = submission.queue ?? routeOf(machine, submission).queue;
   const queue = machine.queues.get(name);
   if (queue === undefined) return unknownQueue(name);
@@ -251,4 +254,12 @@ export function lackInQueue(
   if (intake === undefined || tokensIn(intake, intakeUs, ts) >= needed(intake)) return undefined;
   const retryAfterMs = refillMs(intake, intakeUs, ts, needed(intake));
   return refused('overloaded', `queue ${name} takes ${intake.count} tasks in ${intake.perMs} ms`, { queue: name, count, retryAfterMs });
+}
+
+/** Holds for a landing whichever command submits it, and so also for one that is written by hand. */
+function asLanding({ tokens, by = '' }: Machine, submission: Submission): Submission | CommandOutcome {
+  const scopes = tokens.get(by)?.scopes;
+  if (scopes !== undefined && !scopes.includes('approve') && !scopes.includes('admin'))
+    return refused('forbidden', `a landing needs the scope approve; token ${by} has ${scopes.join(', ')}`);
+  return { ...submission, requires: [...new Set([...submission.requires, landingCapabilities.any])] };
 }

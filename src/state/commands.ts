@@ -3,6 +3,7 @@ import { failure, type Failure } from '../core/errors.ts';
 import type { AgentId } from '../core/ids.ts';
 import { moveMember } from './commands/move-member.ts';
 import { admitMachine } from './commands/admit-machine.ts';
+import { noteLanding } from './commands/note-landing.ts';
 import { putBatchBudget } from './commands/put-batch-budget.ts';
 import { bindTask } from './commands/bind-task.ts';
 import { moveSource } from './commands/move-source.ts';
@@ -183,6 +184,7 @@ const types = [
   keepOutput,
   attachFile,
   reviewChange,
+  noteLanding,
   moveSeat,
   nameHeirs,
   checkpointSeat,

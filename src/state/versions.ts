@@ -37,7 +37,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
  *   `ExtendAttempts`, `MoveMember` and `AdmitMachine`.
  *   `holdMs` of `RegisterAgent`, and `crashed` of `DeregisterAgent`.
- *   `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
+ *   `NoteLanding`, `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
  */
 export const newestVersion = 7;

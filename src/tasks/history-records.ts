@@ -65,6 +65,8 @@ export type RecordContent =
   /** The task was revived after its end at this time. `group`: its `rowGroupOf`. */
   | { readonly kind: 'retried'; readonly endedTs: number; readonly group: string | undefined }
   | ({ readonly kind: 'review' } & Review)
+  /** How far a landing has come with this commit of the task. `note` is JSON. */
+  | { readonly kind: 'landing'; readonly commit: string; readonly note: string }
   /** The dead task was deleted. */
   | { readonly kind: 'dropped' };
 

@@ -33,7 +33,7 @@ export interface PackedRecords<Large = Uint8Array> {
   readonly large: Large;
 }
 
-const singleKinds = ['attempt', 'output', 'file', 'retried', 'dropped', 'review'] as const;
+const singleKinds = ['attempt', 'output', 'file', 'retried', 'dropped', 'review', 'landing'] as const;
 /** The *sort* of a record is the state of an end, or else its kind. New ones go to the end. */
 const sorts: readonly string[] = ['succeeded', 'dead', 'cancelled', 'expired', ...singleKinds];
 

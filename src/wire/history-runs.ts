@@ -43,6 +43,8 @@ export function packRun(run: Streak<HistoryRecord>): PackedRun {
       const { commit, verdict, who = null, token = null, revision = null, reason = null } = record;
       return packed([commit, verdict, who, token, revision], pack([reason]));
     }
+    case 'landing':
+      return packed([record.commit, record.note]);
     case 'dropped':
       return packed([]);
   }
@@ -138,6 +140,8 @@ function contentIn(kind: SingleKind, fields: RecordFields, large: Uint8Array | u
       const [who, token, revision] = [fields.maybe(asText), fields.maybe(asText), fields.maybe(asText)];
       return { kind, commit, verdict, who, token, revision, reason: large && unpackFields(large).maybe(asText) };
     }
+    case 'landing':
+      return { kind, commit: fields.text(), note: fields.text() };
     case 'dropped':
       return { kind };
   }

@@ -334,3 +334,17 @@ describe('state: invitations', () => {
     expect(log.state.tokens.ofMachine('desk').map(({ id }) => id)).to.deep.equal(['desk']);
   });
 });
+
+describe('state: a landing', () => {
+  it('needs the scope approve and a worker that can land, also if it is written by hand', () => {
+    const log = new Log();
+    log.must(tokenCreation({ token: 'author', scopes: ['submit'] }));
+    log.must(tokenCreation({ token: 'reviewer', scopes: ['submit', 'approve'] }));
+    const landing = submission({ task: t1, type: 'quorate.land', requires: [] });
+
+    expect(log.applyBy('author', landing)).to.have.nested.property('failure.code', 'forbidden');
+    log.applyBy('reviewer', landing);
+
+    expect(log.state.tasks.get(t1)?.requires).to.deep.equal(['quorate.landing']);
+  });
+});

@@ -98,6 +98,7 @@ const ops: readonly Step['op'][] = [
   'PutBatchBudget',
   'BindTask',
   'ReportBaseFailure',
+  'NoteLanding',
   'MoveSource',
   'SteerBatch',
   'PutMember',
@@ -266,6 +267,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return revival('b', 1 + step.task, 'dead', step.fenceOff);
     case 'BindTask':
       return { op: step.op, task, fence, offer: { repository: `r${step.small}`, name: 'shop', commit: 'a'.repeat(40) }, adopt: step.bit };
+    case 'NoteLanding':
+      return { op: step.op, task, fence, change: task, createdIndex: 1, queue: 'default', commit: 'a'.repeat(40), note: '{}' };
     case 'ReportBaseFailure':
       return { op: step.op, task, fence, commit: 'a'.repeat(40) };
     case 'MoveSource':

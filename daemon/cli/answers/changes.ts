@@ -10,3 +10,6 @@ export const sizeText = ({ files, added, removed }: Pick<ShownChange, 'files' | 
   `${files} ${files === 1 ? 'file' : 'files'}, +${added} -${removed}`;
 
 export const checkText = (change: CheckedChange): string => checkOutcomeOf(change)?.replace('_', ' ') ?? 'none';
+
+export const verdictText = ({ verdict, landing }: Pick<ShownChange, 'verdict' | 'landing'>): string =>
+  landing?.state === 'merged' ? 'merged' : verdict;

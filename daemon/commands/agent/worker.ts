@@ -10,6 +10,7 @@ import {
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
 import type { Environment } from '../../../src/core/environment.ts';
+import { landingType } from '../../../src/core/landing.ts';
 import { typesLabel } from '../../../src/core/source.ts';
 import { backgroundTime } from '../../../src/core/system-time.ts';
 import { checkVoting } from '../../../src/executor/change/approval.ts';
@@ -126,7 +127,8 @@ async function serve(
   };
   if (executor !== undefined) {
     const handler = watched(keepingAwake(executor, options.env), refused, { stop, hurry, log });
-    for (const type of types) worker.onTask(type, handler);
+    for (const type of new Set(worktree === undefined || types.includes('*') ? types : [...types, landingType]))
+      worker.onTask(type, handler);
   }
   if (!(await hasStarted(start, stop, options))) return;
   log(`agent ${agent.id} registered, generation ${worker.generation}`);

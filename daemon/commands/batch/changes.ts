@@ -2,7 +2,7 @@ import { rowAnswer, rowsAnswer } from '../../../src/contract/answers/batches.ts'
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { batchPath } from '../../cli/answers/batches.ts';
-import { checkText, sizeText } from '../../cli/answers/changes.ts';
+import { checkText, sizeText, verdictText } from '../../cli/answers/changes.ts';
 import type { PageFlags } from '../../cli/arguments.ts';
 import { pairsText, shortError } from '../../cli/facts.ts';
 import type { Session } from '../../cli/session.ts';
@@ -21,9 +21,13 @@ export async function listChanges(batch: string, page: PageFlags, { http, printe
     state,
     ...(change === undefined ? ['-', '-'] : [sizeText(change), checkText(change)]),
     pairsText(usage) || '-',
-    change?.verdict ?? '-',
+    change === undefined ? '-' : verdictText(change),
     change?.revision ?? '-',
-    change?.answer === undefined ? (change?.branch ?? shortError(error)) : shortError(change.answer || '-'),
+    change?.landing?.state === 'merged'
+      ? (change.landing.ownBranch ?? change.landing.onto)
+      : change?.answer === undefined
+        ? (change?.branch ?? shortError(error))
+        : shortError(change.answer || '-'),
   ]);
   printer.more(cursor);
 }

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { changeFiles } from '../../../src/contract/change.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { checkText, type ShownChange, shownChangeSchema, sizeText } from '../../cli/answers/changes.ts';
+import { checkText, type ShownChange, shownChangeSchema, sizeText, verdictText } from '../../cli/answers/changes.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
@@ -22,6 +22,7 @@ interface ReviewFlags extends CommitFlag {
   readonly approve?: boolean;
   readonly reject?: boolean;
   readonly ask?: string;
+  readonly base?: string;
   readonly reason?: string;
   readonly by?: string;
 }
@@ -40,15 +41,23 @@ export function addChangeVerbs(task: Command, context: Context): void {
     .description('print the change of a task of `agent run --worktree` as a patch for `git apply`, also if the task is dead')
     .argument('<id>')
     .option(...commitFlag)
+    .option('--whole', 'of a resolution, print the whole change, and not only what differs from the approved one')
     .addHelpText('after', example('quorate task diff night-7 > night-7.patch'))
     .action(onTask(context, 'reads', printDiff));
   task
     .command('review')
     .description("approve or reject a task's change, or ask for changes; without these flags, show it with its verdict")
     .argument('<id>')
-    .addOption(new Option('--approve', 'record an approval; it signs and merges nothing').conflicts(['reject', 'ask']))
+    .addOption(new Option('--approve', 'record an approval; `quorate land` merges approved changes').conflicts(['reject', 'ask']))
     .addOption(new Option('--reject', 'record a rejection').conflicts('ask'))
     .addOption(new Option('--ask <text>', 'submit a task that makes these changes in the same worktree').conflicts('reason'))
+    .addOption(
+      new Option('--base <branch>', 'submit a task that moves the change onto this branch, tag or commit').conflicts([
+        'approve',
+        'reject',
+        'reason',
+      ]),
+    )
     .option('--reason <text>', 'kept with the approval or rejection')
     .option(...byFlag)
     .option(...commitFlag)
@@ -69,17 +78,24 @@ async function readChange(id: string, { http, printer, settings: { consistency }
   throw new CliError(exitCodes.conflict, `the change of task ${id} is commit ${change.commit}, not ${commit}`);
 }
 
-async function printDiff(id: string, session: Session, flags: CommitFlag): Promise<void> {
+async function printDiff(id: string, session: Session, flags: CommitFlag & { readonly whole?: boolean }): Promise<void> {
   const { printer, context } = session;
   const change = await readChange(id, session, flags.commit);
   const { task, fence, patchBytes, branch, base, commit, check, revision } = change;
-  if (patchBytes === undefined)
+  const resolved = flags.whole === true || change.resolutionBytes === undefined ? undefined : change.resolution?.of;
+  if (resolved !== undefined) printer.note(`This is only what differs from the approved change ${resolved}; --whole prints all of it.`);
+  else if (patchBytes === undefined)
     throw new CliError(
       exitCodes.notFound,
       `the diff of task ${id} is over 8 MiB, so only ${branch === undefined ? "its worker's repository" : `the branch ${branch}`} has it`,
       `run there: git diff --binary ${base} ${commit}`,
     );
-  const bytes = await readAttached(task, changeFiles.patch, { attemptFence: fence }, session);
+  const bytes = await readAttached(
+    task,
+    resolved === undefined ? changeFiles.patch : changeFiles.resolution,
+    { attemptFence: fence },
+    session,
+  );
   if (check?.passed === false) printer.note(`The change of task ${id} has failed its check.`);
   if (revision !== undefined) printer.note(`This is the change before its revision; see \`quorate task diff ${taskArgument(revision)}\`.`);
   if (bytes.length === 0) printer.note(`Task ${id} has changed no file.`);
@@ -94,22 +110,25 @@ function coloured(patch: string, { bold, dim, green, red }: Session['printer']['
   return patch.replaceAll(/[^\n]+/g, (line) => colourOf(line)?.(line) ?? line);
 }
 
-async function review(id: string, session: Session, { approve, reject, ask, reason = ask, by, commit }: ReviewFlags): Promise<void> {
+async function review(id: string, session: Session, flags: ReviewFlags): Promise<void> {
+  const { approve, reject, base, ask = base && `Make sure that the change still works on ${base}.`, reason = ask, by, commit } = flags;
   const { http, context } = session;
   const verdict = approve === true ? 'approved' : reject === true ? 'rejected' : ask === undefined ? undefined : 'changes_requested';
   if (verdict === undefined && (reason ?? by) !== undefined) throw usageError('no verdict is given', 'add --approve, --reject or --ask');
   if (ask?.trim() === '') throw usageError('--ask is empty', 'say what to change');
   const change = await readChange(id, session, commit);
   if (verdict === undefined) return show(change, session);
-  const body = { commit: change.commit, verdict, by: personOf(by, context.env), reason };
+  const body = { commit: change.commit, verdict, by: personOf(by, context.env), reason, base };
   return show(shownChangeSchema.parse(await http.request('POST', `${taskPath(id)}/reviews`, { body, isRepeatable: true })), session);
 }
 
 function show(change: ShownChange, { printer }: Session): void {
-  const { check, reviews } = change;
+  const { check, reviews, landing, resolution } = change;
   const facts = factLines([
     ['task', change.task],
-    ['verdict', change.verdict],
+    ['verdict', verdictText(change)],
+    ['landing', landing && [landing.state, `onto ${landing.onto}`, `task ${landing.id}`, landing.detail].filter(Boolean).join('  ')],
+    ['resolves', resolution && `${resolution.of}  ${sizeText(resolution)}`],
     ['revision', change.revision],
     ['vote', change.vote],
     ['size', sizeText(change)],

@@ -37,6 +37,14 @@ const homes: readonly (readonly [RegExp, Home])[] = [
   [/ \/v1\/history\/tasks\/:/, byName],
   [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
   [/^PUT \/v1\/agents\/:id$/, byBody(z.object({ group: z.string() }).transform(({ group }) => group))],
+  [
+    /^POST \/v1\/landings/,
+    byBody(
+      z
+        .object({ batch: z.string().optional(), tasks: z.array(z.string()).optional() })
+        .transform(({ batch, tasks }) => batch ?? tasks?.[0] ?? ''),
+    ),
+  ],
   [/ \/v1\/(secrets|seal-keys|reservations)/, () => 0],
   [/^POST \/a2a$/, byBody(a2aName)],
 ];

@@ -1,5 +1,7 @@
 import { type Change, changeFiles, changeSchema } from '../../contract/change.ts';
+import { type LandingNote, landingNoteSchema } from '../../contract/landing.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { jsonIn } from '../../core/parse-json.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { RecordOf } from '../../tasks/history-records.ts';
 import { historyModeOf } from '../../tasks/keeping.ts';
@@ -18,6 +20,8 @@ export interface FoundChange {
   readonly reviews: readonly RecordOf<'review'>[];
   /** The newest review that has submitted a revision. */
   readonly request: RecordOf<'review'> | undefined;
+  /** The newest note on this commit for each target, the newest first. */
+  readonly landings: readonly LandingNote[];
   readonly gaps: TaskRecords['gaps'];
 }
 
@@ -65,14 +69,17 @@ function factsIn(bytes: Uint8Array): Change | undefined {
   }
 }
 
-async function reviewsOf(task: Task, commit: string, records: TaskRecords): Promise<Pick<FoundChange, 'reviews' | 'request'>> {
+async function reviewsOf(task: Task, commit: string, records: TaskRecords): Promise<Pick<FoundChange, 'reviews' | 'request' | 'landings'>> {
   const reviews: RecordOf<'review'>[] = [];
+  const landings: LandingNote[] = [];
   let request: FoundChange['request'];
-  await records.of(task, { full: true, where: (each) => each.kind === 'review' && each.commit === commit }, (review) => {
+  await records.of(task, { full: true, where: (each) => 'commit' in each && each.commit === commit }, (review) => {
+    const note = review.kind === 'landing' ? landingNoteSchema.safeParse(jsonIn(review.note)).data : undefined;
+    if (note !== undefined && landings.every(({ onto }) => onto !== note.onto)) landings.push(note);
     if (review.kind !== 'review') return 'next';
     if (reviews.length < maxReviews) reviews.unshift(review);
     if (review.revision !== undefined) request ??= review;
     return 'next';
   });
-  return { reviews, request };
+  return { reviews, request, landings };
 }

@@ -7,6 +7,7 @@ import type { ReviewRequest } from '../../contract/reviews.ts';
 import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { landingCapabilities } from '../../core/landing.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
@@ -16,24 +17,35 @@ import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sha256, submissionFor } from '../submitting.ts';
 import { taskView } from '../views.ts';
-import { changeView } from './change-views.ts';
 import { changeOf, type FoundChange } from './find-change.ts';
+import { lineageOf, mergeOf, verdictOf } from './lineage.ts';
 
 const conflict = (detail: string): QuorateError => new QuorateError(failure('wrong_state', detail));
 
 /** Records a review, unless it repeats the newest. @throws QuorateError if the change can't have this one. */
-export async function review(node: NodeService, found: FoundChange, asked: ReviewRequest, context: RouteContext): Promise<void> {
+export async function review(
+  node: NodeService,
+  found: FoundChange,
+  asked: ReviewRequest & Pick<Revision, 'landing'>,
+  context: RouteContext,
+): Promise<void> {
   const { submit, by } = context;
   const { task, facts, reviews, request } = found;
-  const { commit, verdict, by: who, reason } = asked;
+  const { commit, verdict, by: who, reason, base: newBase, landing } = asked;
   const isRequest = verdict === 'changes_requested';
   if (commit !== facts.commit) throw conflict(`the change of task ${task.id} is commit ${facts.commit}, not ${commit}; read it again`);
   if (!isRequest && facts.vote !== undefined)
     throw conflict(`a vote decides on this change; cast a ballot with: quorate vote cast ${facts.vote} CHOICE`);
   const last = reviews.at(-1);
   if (last?.verdict === verdict && last.reason === reason && last.who === who && last.token === by) return;
-  if (isRequest && request?.revision !== undefined) await refuseIfRevised(node, request.revision, context);
-  const revisions = isRequest ? [await revisionOf(node, found, defined(reason, 'a request has a reason'), context)] : [];
+  const merge = mergeOf((await lineageOf(node, found, context)).newest);
+  if (merge !== undefined && verdict !== 'approved')
+    throw conflict(`this change is merged into ${merge.onto}; submit a new task to change or undo it`);
+  // A landing gives back only the version that counts, so a person has set any earlier revision aside.
+  if (isRequest && landing === undefined && request?.revision !== undefined) await refuseIfRevised(node, request.revision, context);
+  const revisions = isRequest
+    ? [await revisionOf(node, found, { request: defined(reason, 'a request has a reason'), newBase, landing }, context)]
+    : [];
   const { id, createdIndex, queue, swarm, agent: author } = task;
   const result = await submit({
     op: 'ReviewChange',
@@ -59,25 +71,31 @@ async function refuseIfRevised(node: NodeService, revision: string, bounds: Read
   if (!isTerminal(earlier.state))
     throw conflict(`task ${revision} revises this change already, in the same worktree; wait for it, or cancel it`);
   const found = earlier.state === 'cancelled' ? undefined : await changeOf(earlier, new TaskRecords(node, bounds));
-  if (found !== undefined && changeView(node, found).verdict !== 'rejected')
+  if (found !== undefined && verdictOf(node, found) !== 'rejected')
     throw conflict(`this change goes on as task ${revision}; ask for changes there, or reject that one to drop its work`);
 }
 
 const anyFields = z.looseObject({}).catch({});
 
 /** A copy of the task that goes on from its commit. It has no predecessors, because their work is in that commit. */
-async function revisionOf(node: NodeService, found: FoundChange, request: string, bounds: TokenBounds): Promise<Submission> {
+async function revisionOf(
+  node: NodeService,
+  found: FoundChange,
+  wish: Pick<Revision, 'request' | 'newBase' | 'landing'>,
+  bounds: TokenBounds,
+): Promise<Submission> {
   const { task, facts } = found;
   const parent = task.extras?.parent && (await findTask(node, task.extras.parent.id, bounds).catch(unlessUnknown))?.task;
   // A runner lacks the budget, the deadline and the approval of its race.
   const view = taskView(node, parent?.extras?.runners?.includes(task.id) === true ? parent : task);
   const original = view['payload'] ?? task.type;
   const { prompt } = splitPayload(original);
-  const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, request };
+  const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, ...wish };
   const own = {
     id: revisionId(node, found),
     payload: { ...anyFields.parse(inAnyCase('prompt')(original)), prompt, revision },
-    requires: ownNeedsOf(task),
+    // A worker of release 1.1.0 would ignore the new base.
+    requires: [...new Set([...ownNeedsOf(task), ...((wish.newBase ?? wish.landing) === undefined ? [] : [landingCapabilities.any])])],
   };
   const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined, race: undefined };
   return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);

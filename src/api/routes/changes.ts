@@ -5,6 +5,7 @@ import type { NodeService } from '../../node/service.ts';
 import { changeView } from '../changes/change-views.ts';
 import { findChange } from '../changes/find-change.ts';
 import { review } from '../changes/reviewing.ts';
+import { wakeLandingsOf } from '../landings/waking.ts';
 import { route, type Route } from '../route.ts';
 
 export const changeRoutes = (node: NodeService): Route[] => [
@@ -18,7 +19,7 @@ export const changeRoutes = (node: NodeService): Route[] => [
     answers: { 200: changeAnswer },
     handle: async (request) => {
       await request.read(request.query.consistency);
-      return { body: changeView(node, await findChange(node, request.params.id, request)) };
+      return { body: await changeView(node, await findChange(node, request.params.id, request), request) };
     },
   }),
   route({
@@ -34,8 +35,10 @@ export const changeRoutes = (node: NodeService): Route[] => [
       const find = () => findChange(node, request.params.id, request);
       request.check({}, 'read');
       await request.read('linearizable');
-      await review(node, await find(), request.body, request);
-      return { body: changeView(node, await find()) };
+      const found = await find();
+      await review(node, found, request.body, request);
+      await wakeLandingsOf(node, found);
+      return { body: await changeView(node, await find(), request) };
     },
   }),
 ];

@@ -4,11 +4,12 @@ import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, WorkerUnavailableError } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
-import type { Change } from '../../contract/change.ts';
+import type { Change, Revision } from '../../contract/change.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { changedPaths, sizeOf, someOf } from '../git/diff.ts';
+import { baseAfterTurn } from '../git/moved-base.ts';
 import { branchOf, branchRef, saveRef } from '../git/refs.ts';
 import { openVote } from './approval.ts';
 import { reportIfBaseFails } from './base-faults.ts';
@@ -49,11 +50,13 @@ export class ChangeRun {
   readonly #execution: Execution;
   readonly #opened: ChangeWorkspace;
   readonly #keeper: ProgressKeeper;
+  readonly #revision: Revision | undefined;
   #verdict: Verdict | undefined;
 
   constructor(parts: ChangeParts, execution: Execution, opened: ChangeWorkspace) {
     const { progress } = opened;
     [this.#parts, this.#execution, this.#opened] = [parts, execution, opened];
+    this.#revision = revisionOf(execution.task);
     const ref = saveRef(opened.origin.worktree, execution.context.fence);
     this.#keeper = new ProgressKeeper({ execution, snapshots: opened.snapshots, remote: parts.repository.target, ref }, progress);
   }
@@ -78,7 +81,7 @@ export class ChangeRun {
       const verdict = (this.#verdict = await this.#check());
       if (verdict.failure === undefined) return await this.#finish(summary, verdict);
       this.#execution.note(`the check has failed: ${verdict.failure}`);
-      const death = round % roundsOfTry === 0 ? await this.#deathBy(verdict) : undefined;
+      const death = round % (this.#revision?.landing?.rounds ?? roundsOfTry) === 0 ? await this.#deathBy(verdict) : undefined;
       // A retry by hand also grants another `--budget`.
       if (death !== undefined) this.#execution.checkpoint.amend({ spent: undefined });
       const wasFresh = this.#parts.options.checkIn === 'fresh-checkout' && verdict.failedAt !== undefined;
@@ -88,7 +91,8 @@ export class ChangeRun {
   }
 
   async #deathBy(verdict: Verdict): Promise<FatalTaskError> {
-    const base = this.#opened.origin.commit;
+    if (this.#isResolution) return new FatalTaskError(`the tool has no round left to fit the change to its target: ${reasonOf(verdict)}`);
+    const base = this.#base;
     const isRed = verdict.failedAt === 'check' && (await reportIfBaseFails(this.#parts, this.#execution, base));
     const hint = isRed ? `the base fails too (${base.slice(0, 12)}), and ` : '';
     return new FatalTaskError(`${hint}the check still fails after ${roundsOfTry - 1} rounds of mending: ${reasonOf(verdict)}`);
@@ -98,10 +102,10 @@ export class ChangeRun {
   async #work({ request, summary: earlier }: ChangeProgress['phase'] & { is: 'working' }): Promise<string> {
     const { options, repository, driver } = this.#parts;
     const { stop } = this.#execution.host;
-    const { origin } = this.#opened;
+    const { worktree, snapshots } = this.#opened;
     const workspace = await this.#workspaceFor(request);
     const { round, commit } = this.#keeper.progress;
-    const earlierWork = earlierWorkText(origin.commit, await changedPaths(repository.git, origin.commit, commit));
+    const earlierWork = earlierWorkText(this.#base, await changedPaths(repository.git, this.#base, commit));
     const save = (): Promise<void> => this.#keeper.save().catch(this.#noteUnsaved);
     const timer = setTimeout(() => void save().then(() => timer.refresh()), options.saveEveryMs).unref();
     // After the grace, the time may be too short for a push.
@@ -114,7 +118,9 @@ export class ChangeRun {
     // A command that was killed may still exit with 0.
     this.#execution.ended.throwIfAborted();
     const summary = shortenedText(wholeSummary(earlier, plainTextOf(answer ?? '').trim()), maxSummaryLength);
-    await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary));
+    const findBase = async (): Promise<string> =>
+      await baseAfterTurn(repository, worktree.folder, this.#base, await snapshots.files.tree());
+    await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary), this.#revision && findBase);
     return summary;
   }
 
@@ -133,11 +139,16 @@ export class ChangeRun {
     const { options, repository } = this.#parts;
     // The tool's answer is saved by now, so a key that is locked costs no second turn.
     const unsigned = this.#keeper.progress.commit;
-    if (unsigned !== this.#opened.origin.commit) await this.#keeper.replaceCommit(await repository.signed(unsigned));
+    if (unsigned !== this.#base) await this.#keeper.replaceCommit(await repository.signed(unsigned));
     const { round, commit } = this.#keeper.progress;
     return await stepOf(this.#execution, `check-${round}-${commit.slice(0, 12)}`, async () => {
       if (options.check !== undefined) this.#execution.note(`check ${round}: ${options.check}`);
-      const end = await checkCommit(this.#parts, this.#execution, this.#opened, commit);
+      const end = await checkCommit(
+        this.#parts,
+        this.#execution,
+        { ...this.#opened, origin: { ...this.#opened.origin, commit: this.#base } },
+        commit,
+      );
       return { command: options.check, commit, round, fence: this.#execution.context.fence, ...end };
     });
   }
@@ -147,7 +158,7 @@ export class ChangeRun {
     const { origin, worktree } = this.#opened;
     const { note, ended } = this.#execution;
     ended.throwIfAborted();
-    const revised = revisionOf(this.#execution.task)?.commit;
+    const revised = this.#revision?.commit;
     const start = revised && (await repository.resolve(revised));
     const isUnchanged = (await changedPaths(repository.git, start ?? origin.commit, verdict.commit)).length === 0;
     const answer = isUnchanged ? shortenedText(summary, maxAnswerLength) : undefined;
@@ -155,10 +166,11 @@ export class ChangeRun {
     if (isUnchanged && origin.race !== undefined) throw new FatalTaskError(`no changes, which wins no race: ${answer}`);
     const branch = branchOf(repository.branchPrefix, origin.worktree, verdict.fence);
     await repository.publish(verdict.commit, branchRef(branch));
-    const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch };
+    const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch, pushed: repository.target && true };
     // Without a changed file the commit is the base, which no judge is shown.
-    const vote = options.vote && change.files > 0 ? await openVote(this.#execution, change) : undefined;
-    await handIn(this.#execution, repository.git, { ...change, vote, answer }, verdict);
+    const vote =
+      (options.vote || this.#revision?.landing?.vote === true) && change.files > 0 ? await openVote(this.#execution, change) : undefined;
+    await handIn(this.#execution, repository.git, { ...change, vote, answer }, verdict, origin.replayed);
     const { base, commit, files, added, removed } = change;
     const leftOut = await this.#opened.snapshots.files.leftOut();
     if (leftOut.length > 0) note(`git ignores these new files, so the commit lacks them: ${someOf(leftOut)}`);
@@ -177,17 +189,39 @@ export class ChangeRun {
     const { git } = this.#parts.repository;
     const [{ commit }, last] = [this.#keeper.progress, this.#verdict];
     const verdict = last !== undefined && (await changedPaths(git, last.commit, commit)).length === 0 ? last : undefined;
-    await handIn(this.#execution, git, await this.#changeOf(verdict?.commit ?? commit, verdict), verdict);
+    await handIn(this.#execution, git, await this.#changeOf(verdict?.commit ?? commit, verdict), verdict, this.#opened.origin.replayed);
   }
 
   async #changeOf(commit: string, verdict: Verdict | undefined): Promise<Change> {
     const { repository } = this.#parts;
-    const { worktree, commit: base } = this.#opened.origin;
+    const [{ worktree }, base] = [this.#opened.origin, this.#base];
     const check =
       verdict?.command === undefined
         ? undefined
         : { command: verdict.command, passed: verdict.failure === undefined, rounds: verdict.round };
-    return { repository: repository.name, worktree, base, commit, ...(await sizeOf(repository.git, base, commit)), check };
+    return {
+      repository: repository.name,
+      worktree,
+      base,
+      commit,
+      ...(await sizeOf(repository.git, base, commit)),
+      check,
+      resolution: await this.#resolutionOf(commit),
+    };
+  }
+
+  async #resolutionOf(commit: string): Promise<Change['resolution']> {
+    const { replayed } = this.#opened.origin;
+    if (!this.#isResolution || this.#revision === undefined || replayed === undefined) return undefined;
+    return { of: this.#revision.of, rounds: this.#keeper.progress.round, ...(await sizeOf(this.#parts.repository.git, replayed, commit)) };
+  }
+
+  get #isResolution(): boolean {
+    return this.#revision?.landing !== undefined && this.#revision.newBase !== undefined;
+  }
+
+  get #base(): string {
+    return this.#keeper.progress.base ?? this.#opened.origin.commit;
   }
 
   /** Keeps the tool's session for a revision. */

@@ -11,7 +11,7 @@ import type { LockHolder } from '../git/worktree-lock.ts';
 import { Worktree } from '../git/worktree.ts';
 import { ruleOutSetupFault, setupFault } from './base-faults.ts';
 import { briefReasonOf, type CommandEnd, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
-import { conflictRequest, summaryIn } from './messages.ts';
+import { conflictRequest, lacksCommit, revisionRequest, summaryIn } from './messages.ts';
 import type { ChangeParts } from './options.ts';
 import { type Origin, revisionOf } from './origin.ts';
 import { type ChangeProgress, progressSchema } from './progress.ts';
@@ -95,11 +95,11 @@ export class WorkspaceOpener {
   async #beginning(): Promise<Omit<ChangeProgress, 'fence'>> {
     const { repository } = this.#parts;
     const revision = revisionOf(this.#execution.task);
-    const { commit } = revision ?? this.#origin;
-    if (!(await this.#has(commit))) throw new Error(`${repository.root} lacks the commit ${commit}; workers in several clones need --push`);
+    const commit = this.#origin.replayed ?? (revision ?? this.#origin).commit;
+    if (!(await this.#has(commit))) throw new Error(lacksCommit(repository, commit));
     if (revision === undefined) return { commit, round: 1, phase: { is: 'working', request: conflictRequest(this.#origin.conflicts) } };
-    const request = `A reviewer has read the change, and asks for this:\n\n${revision.request}`;
-    const summary = commit === revision.base ? undefined : summaryIn((await repository.read(commit)).message);
+    const request = revisionRequest(revision, this.#origin.conflicts);
+    const summary = revision.commit === revision.base ? undefined : summaryIn((await repository.read(commit)).message);
     return { commit, round: 1, phase: { is: 'working', request, summary } };
   }
 

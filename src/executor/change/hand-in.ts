@@ -10,13 +10,21 @@ import type { Git } from '../git/git.ts';
 import type { CommandEnd } from './flag-command.ts';
 
 /** Attaches the files of a change. If its queue keeps none, the task still ends, because git has the work. */
-export async function handIn({ context, note }: Execution, git: Git, change: Change, check: CommandEnd | undefined): Promise<void> {
+export async function handIn(
+  { context, note }: Execution,
+  git: Git,
+  change: Change,
+  check: CommandEnd | undefined,
+  replayed?: string,
+): Promise<void> {
   const patch = await patchOf(git, change.base, change.commit);
+  const resolution = change.resolution === undefined || replayed === undefined ? undefined : await patchOf(git, replayed, change.commit);
   const inGit = `only git has it, in ${change.branch ?? change.commit}`;
   if (patch === undefined) note(`the diff is over 8 MiB, so ${inGit}`);
   const log = [check?.output.trimEnd(), check?.failure].filter(Boolean).join('\n');
   try {
     if (patch !== undefined) await context.attach(changeFiles.patch, patch);
+    if (resolution !== undefined) await context.attach(changeFiles.resolution, resolution);
     if (log !== '') await context.attach(changeFiles.check, `${log}\n`);
     // Last, because readers take it as the sign that the others are there.
     await context.attach(changeFiles.facts, JSON.stringify(change));

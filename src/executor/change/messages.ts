@@ -1,7 +1,9 @@
 import type { WorkerTask } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
+import type { Revision } from '../../contract/change.ts';
 import { splitPayload } from '../../contract/prompt.ts';
 import { someOf } from '../git/diff.ts';
+import type { Repository } from '../git/repository.ts';
 import type { CommandEnd } from './flag-command.ts';
 
 // The texts that a worker writes for the tool and into commits.
@@ -17,6 +19,17 @@ export const conflictRequest = (conflicts: readonly string[] = []): string | und
   conflicts.length === 0
     ? undefined
     : `This folder is a merge of the earlier tasks' changes, which conflict in: ${someOf(conflicts)}. First resolve the conflicts so that all these changes keep their purpose, and remove the conflict markers. Then do the task.`;
+
+/** The first request of a revision. `conflicts` is set if the change has moved to a newer base. */
+export function revisionRequest({ request, landing }: Revision, conflicts: readonly string[] | undefined): string {
+  const asked = landing === undefined ? `A reviewer has read the change, and asks for this:\n\n${request}` : request;
+  if (conflicts === undefined) return asked;
+  const resolve = ` Git has left conflicts in: ${someOf(conflicts)}. Resolve them so that your change and the newer code both keep their purpose, and remove the conflict markers. A file that is binary, or that one side has deleted, has no markers.`;
+  return `${asked}\n\nThis folder now has the newer code with your change on top, so don't rebase or merge.${conflicts.length === 0 ? '' : resolve}`;
+}
+
+export const lacksCommit = ({ root }: Repository, commit: string): string =>
+  `${root} lacks the commit ${commit}; workers in several clones need --push`;
 
 /** A tool's later answers describe only what it has mended, so the summary of a change has all its answers. */
 export const wholeSummary = (earlier: string | undefined, answer: string): string =>

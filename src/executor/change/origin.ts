@@ -1,14 +1,15 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { FatalTaskError, type WorkerTask } from '../../client/index.ts';
-import { commitSchema, type Revision, revisionSchema, slugSchema } from '../../contract/change.ts';
+import { baseSchema, commitSchema, type Revision, revisionSchema, slugSchema } from '../../contract/change.ts';
 import { inAnyCase } from '../../contract/prompt.ts';
 import { isThere } from '../../storage/files.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
-import { mergeCommits } from '../git/merge.ts';
+import { mergeCommits, replayChange } from '../git/merge.ts';
 import { saveRef } from '../git/refs.ts';
 import type { Repository } from '../git/repository.ts';
+import { lacksCommit } from './messages.ts';
 
 const slugOf = (text: string): string => text.replaceAll(/[^\w-]/g, '-').replace(/^[-_]+/, '');
 
@@ -21,7 +22,9 @@ export const originSchema = z.object({
   sourceCommit: commitSchema.optional(),
   /** The race of which the task is a runner. */
   race: z.string().optional(),
-  /** Set if the base is a merge of several predecessors. */
+  /** The earlier change on this base, if a revision has moved it here. The tool begins with its files. */
+  replayed: commitSchema.optional(),
+  /** Of that commit, or of a base that is a merge of several predecessors. */
   conflicts: z.array(z.string()).readonly().optional(),
 });
 export type Origin = z.infer<typeof originSchema>;
@@ -29,7 +32,6 @@ export type Origin = z.infer<typeof originSchema>;
 const fieldsSchema = z
   .preprocess(inAnyCase('base'), z.object({ base: z.unknown().optional(), revision: z.unknown().optional() }))
   .catch({});
-const baseSchema = z.string().regex(/^(?![-^])[^\s\p{Cc}]{1,255}$/u);
 /** A list may have a column `revision` of its own, so only this form is meant for the worker. */
 const meantSchema = z.object({ of: z.string(), worktree: z.string() });
 
@@ -49,7 +51,7 @@ export function revisionOf({ payload }: WorkerTask): Revision | undefined {
  */
 export async function originOf({ task, context }: Execution, repository: Repository, sourceCommit: string): Promise<Origin> {
   const revision = revisionOf(task);
-  if (revision !== undefined) return { commit: revision.base, worktree: revision.worktree };
+  if (revision !== undefined) return await originOfRevision(revision, repository, context.fence);
   const names = baseNamesOf(task);
   const worktree = await freeSlugFor(task, repository);
   if (names.length === 0) {
@@ -71,6 +73,19 @@ export async function originOf({ task, context }: Execution, repository: Reposit
   // The step will name the merge, so every worker that may go on needs it.
   await repository.publish(commit, saveRef(worktree, context.fence));
   return { ...origin, conflicts };
+}
+
+async function originOfRevision(revision: Revision, repository: Repository, fence: number): Promise<Origin> {
+  const { base, worktree, newBase } = revision;
+  if (newBase === undefined) return { commit: base, worktree };
+  // The clone of a worker is seldom pulled, so its own branch may be old.
+  const commit = (await repository.remoteTip(newBase.replace(/^origin\//, ''))) ?? (await repository.find(newBase, worktree));
+  if (commit === undefined) throw new FatalTaskError(`the base ${newBase} is unknown in ${repository.name}, also after a fetch`);
+  if ((await repository.find(revision.commit, worktree)) === undefined) throw new Error(lacksCommit(repository, revision.commit));
+  const { commit: replayed, conflicts } = await replayChange(repository, revision, commit);
+  // The step will name that commit, so every worker that may go on needs it.
+  await repository.publish(replayed, saveRef(worktree, fence));
+  return { commit, worktree, replayed, conflicts };
 }
 
 function commitsOf(after: WorkerTask['after']): string[] {

@@ -14,6 +14,8 @@ export const progressSchema = z.object({
   commit: commitSchema,
   /** The newest commit that the remote has. */
   pushed: commitSchema.optional(),
+  /** The parent of the commit to check. A tool that rebases moves it away from the origin. */
+  base: commitSchema.optional(),
   round: z.number(),
   phase: z.discriminatedUnion('is', [
     // `summary` has the tool's answers in the earlier rounds.
@@ -60,10 +62,11 @@ export class ProgressKeeper {
     });
   }
 
-  becomeChecking(summary: string, message: string): Promise<void> {
+  becomeChecking(summary: string, message: string, findBase?: () => Promise<string>): Promise<void> {
     return this.#advance(async () => {
-      const { commit, tip } = await this.#parts.snapshots.squash(message);
-      return { commit, pushed: await this.#push(tip), phase: { is: 'checking', summary } };
+      const base = await findBase?.();
+      const { commit, tip } = await this.#parts.snapshots.squash(message, base);
+      return { commit, base, pushed: await this.#push(tip), phase: { is: 'checking', summary } };
     });
   }
 

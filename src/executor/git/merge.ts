@@ -1,3 +1,4 @@
+import type { Change } from '../../contract/change.ts';
 import type { Git } from './git.ts';
 import { readablePath } from './quoted-path.ts';
 import type { Repository } from './repository.ts';
@@ -33,6 +34,22 @@ export async function mergeCommits(repository: Repository, commits: readonly str
     }
     return { commit, conflicts: [...conflicts] };
   });
+}
+
+/**
+ * Returns a commit on `onto` that makes the same edits as the change, like `git cherry-pick`. The commits below the
+ * change's base stay out, because no one has approved them with it.
+ */
+export async function replayChange(
+  repository: Repository,
+  { base, commit }: Pick<Change, 'base' | 'commit'>,
+  onto: string,
+): Promise<MergedCommits> {
+  if (onto === base) return { commit, conflicts: [] };
+  // A copy of `onto` as a child of the base makes that the merge base. Git 2.30 has no flag for it.
+  const sibling = await repository.commit(`${onto}^{tree}`, [base], 'The target');
+  const merged = await mergeCommits(repository, [sibling, commit], 'The change on the target');
+  return { ...merged, commit: await repository.commit(`${merged.commit}^{tree}`, [onto], (await repository.read(commit)).message) };
 }
 
 /** The paths among these that still have conflict markers in a commit. */

@@ -50,6 +50,10 @@ export class Remote {
     await this.#call(['push', '--quiet', '--no-follow-tags', '--no-signed', '--recurse-submodules=no', ...flags], [`${commit}:${ref}`]);
   }
 
+  async delete(refs: readonly string[]): Promise<void> {
+    if (refs.length > 0) await this.#call(['push', '--quiet', '--no-signed', '--delete'], refs);
+  }
+
   async #call(command: readonly string[], names: readonly string[], stdin?: string): Promise<string> {
     try {
       return await this.#git.run([...command, '--end-of-options', this.#name, ...names], stdin);

@@ -75,7 +75,28 @@ export class Repository {
     return this.git.ask(['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`]);
   }
 
-  /** The same, or else after a fetch of branches, tags and the saves of this worktree. @throws RemoteDownError */
+  async isAncestor(ancestor: string, commit: string): Promise<boolean> {
+    return (await this.git.ask(['merge-base', '--is-ancestor', ancestor, commit])) !== undefined;
+  }
+
+  /** The tip of a branch at the remote of `--push`, fetched. Undefined without one. @throws RemoteDownError */
+  async remoteTip(branch: string): Promise<string | undefined> {
+    const { target } = this;
+    const tip = (await target?.refs([branchRef(branch)]))?.get(branchRef(branch));
+    // Also if the commit is here: a fetch that was killed may have left it without its files.
+    if (tip !== undefined) await this.exclusively(async () => await target?.fetch([tip]));
+    return tip;
+  }
+
+  /** The refs of the branches that are checked out, in the user's checkout or in any worktree. */
+  async checkedOut(): Promise<string[]> {
+    const listed = await this.exclusively(() => this.git.run(['worktree', 'list', '--porcelain']));
+    return listed.match(/(?<=^branch ).+/gm) ?? [];
+  }
+
+  /**
+   * The commit with this name, also after a fetch of branches, tags and this worktree's saves. @throws RemoteDownError
+   */
   async find(name: string, slug: string): Promise<string | undefined> {
     const [known, upstream] = [await this.resolve(name), this.#upstream];
     if (known !== undefined || upstream === undefined) return known;

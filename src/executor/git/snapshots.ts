@@ -30,9 +30,9 @@ export class WorktreeSnapshots {
     return await this.#moveTo(await this.#commitOn(tip, await this.files.tree(), 'Save work in progress'));
   }
 
-  /** Makes the whole change one commit on the base. */
-  async squash(message: string): Promise<Squashed> {
-    return await this.keep(await this.#commitOn(this.#options.base, await this.files.tree(), message));
+  /** Makes the whole change one commit on this base. */
+  async squash(message: string, base = this.#options.base): Promise<Squashed> {
+    return await this.keep(await this.#commitOn(base, await this.files.tree(), message));
   }
 
   /** Makes a commit on the base reachable from the ref. */

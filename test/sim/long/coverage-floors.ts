@@ -3,12 +3,13 @@ import type { RunResult } from '../../../sim/run.ts';
 
 /** What the runs of `broadScenarios` need not reach, by the reason. Each entry is the beginning of a name. */
 const excused: Readonly<Record<string, readonly string[]>> = {
-  'tokens, sealed secrets and copies need the HTTP server or a daemon': [
+  'tokens, landings, sealed secrets and copies need the HTTP server or a daemon': [
     'command AdmitMachine',
     'command AskChange',
     'command AskDecision',
     'command BeginRequest',
     'command CreateToken',
+    'command NoteLanding',
     'command PutSealKey',
     'command PutSecret',
     'command ReportCopy',

@@ -1,0 +1,81 @@
+import * as z from 'zod';
+import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { taskArgument } from '../../../src/core/ids.ts';
+import { taskPath } from '../../cli/answers/tasks.ts';
+import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
+import { shortError } from '../../cli/facts.ts';
+import { pause } from '../../cli/http.ts';
+import type { Session } from '../../cli/session.ts';
+import { quoted } from '../../cli/suggestions.ts';
+
+type ShownLanding = z.infer<typeof startedLandingAnswer>;
+
+const taskSchema = z.object({ state: z.string(), error: z.string().nullish() });
+
+const [pollMs, unclaimedMs] = [500, 10_000];
+
+/** Prints each step of each change, until the landing has ended or only approvals can move it. @throws CliError */
+export async function followLanding(started: ShownLanding & { readonly id: string }, session: Session): Promise<void> {
+  const { http, printer, settings, context } = session;
+  const { id } = started;
+  const goesOn = `the landing ${id} goes on; \`quorate task cancel ${taskArgument(id)}\` ends it`;
+  const shown = new Map(
+    started.items.flatMap((item) => (item.state === 'queued' || item.state === 'merged' ? [[item.id, lineOf(item)]] : [])),
+  );
+  const say = (topic: string, line: string): void => {
+    if (shown.get(topic) !== line) printer.note(line);
+    shown.set(topic, line);
+  };
+  const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
+  for (let claimedMs = performance.now(); !context.interrupt.aborted; await pause(pollMs + 10 * started.items.length, context.interrupt)) {
+    // The task first, so that the items of a task that has ended are final.
+    const { state, error } = taskSchema.parse(await http.persistent('GET', taskPath(id), {}));
+    const { items } = landingAnswer.parse(await http.persistent('GET', `${taskPath(id)}/landing`, {}));
+    for (const item of items) say(item.id, lineOf(item));
+    if (state !== 'pending' || items.some((item) => item.state === 'revising')) claimedMs = performance.now();
+    if (performance.now() - claimedMs > unclaimedMs)
+      say(id, `The landing waits for a worker; see \`quorate explain task ${taskArgument(id)}\``);
+    const hasEnded = ['succeeded', 'dead', 'cancelled', 'expired'].includes(state);
+    if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
+      printLanding({ ...started, items }, session);
+      if (state === 'succeeded') return;
+      throw hasEnded ? new CliError(exitCodes.error, error ?? `the landing is ${state}`) : approvalsNeeded(items);
+    }
+    if (performance.now() > endMs) throw new CliError(exitCodes.error, 'not all changes have landed within --timeout', goesOn);
+  }
+  throw interrupted(goesOn);
+}
+
+const lineOf = ({ id, state, detail }: LandingItem): string => `${id}  ${state}${detail === undefined ? '' : `  ${detail.split('\n')[0]}`}`;
+
+const needsOnlyApprovals = (items: readonly LandingItem[]): boolean =>
+  items.some(({ state }) => state === 'unapproved') &&
+  items.every(
+    ({ state, after }) => ['merged', 'failed', 'rejected', 'unapproved'].includes(state) || (state === 'queued' && after.length > 0),
+  );
+
+function approvalsNeeded(items: readonly LandingItem[]): CliError {
+  const waiting = items.filter(({ state }) => state === 'unapproved');
+  const [first, vote] = [taskArgument(waiting[0]?.task ?? ''), waiting[0]?.change?.vote];
+  const approve = vote === undefined ? `quorate task review ${first} --approve` : `quorate vote cast ${vote} approve`;
+  return new CliError(
+    exitCodes.error,
+    `waiting for approval: ${waiting.map(({ task }) => task).join(', ')}`,
+    `read \`quorate task diff ${first}\`, and run \`${approve}\`; each lands once it is approved`,
+  );
+}
+
+export function printLanding(landing: ShownLanding, { printer }: Session): void {
+  const { items, onto } = landing;
+  printer.rows(landing, items, ['TASK', 'STATE', 'REVISION', 'DETAIL'], ({ id, state, task, detail = '-' }) => [
+    id,
+    state,
+    task === id ? '-' : task,
+    shortError(detail),
+  ]);
+  if (printer.format !== 'table') return;
+  const ownBranch = items.find((item) => item.ownBranch !== undefined)?.ownBranch;
+  printer.line(`${items.filter(({ state }) => state === 'merged').length} of ${items.length} landed on ${ownBranch ?? onto}`);
+  if (ownBranch !== undefined)
+    printer.line(`To take them, run this on ${onto} in the worker's checkout:\ngit merge --ff-only ${quoted(ownBranch)}`);
+}

@@ -1,0 +1,122 @@
+import { randomBytes } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { type LandingItem, type LandingOrder, landingOrderSchema, type LandingRequest } from '../../contract/landing.ts';
+import { taskBody } from '../../contract/requests/tasks.ts';
+import { defined } from '../../core/assert.ts';
+import { drawnId } from '../../core/cell.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { landingCapabilities, landingLimits, landingType } from '../../core/landing.ts';
+import { jsonIn } from '../../core/parse-json.ts';
+import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
+import type { NodeService } from '../../node/service.ts';
+import { upgradeNeeded } from '../../state/versions.ts';
+import { ownNeedsOf } from '../../tasks/passing.ts';
+import { idOfRow } from '../../tasks/rows.ts';
+import type { Task } from '../../tasks/task.ts';
+import { batchNamed } from '../batches/batch-view.ts';
+import { readRows } from '../batches/read-rows.ts';
+import { findChange, type FoundChange } from '../changes/find-change.ts';
+import { firstVersionOf, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
+import { parsePart, resultOf, type RouteContext } from '../route.ts';
+import { sourceOfRequest } from '../sources.ts';
+import { sha256, submissionFor } from '../submitting.ts';
+import { changeOrWhyNot, landingItemOf, rowOfChange } from './items.ts';
+import { wakeLanding } from './waking.ts';
+
+interface Chosen {
+  readonly first: FoundChange;
+  readonly row: Task;
+}
+
+/** A landing is safe to repeat, so it may outlast many workers. */
+const maxAttempts = 10;
+
+/** Submits the landing of the approved changes, unless the same is under way or all have landed. */
+export async function startLanding(node: NodeService, { batch, tasks, ...terms }: LandingRequest, context: RouteContext): Promise<object> {
+  const { version } = node.state();
+  if (version < versionWith.landings) throw new QuorateError(upgradeNeeded('a landing', versionWith.landings, version));
+  const chosen = new Map<string, Chosen>();
+  const skipped: { readonly id: string; readonly why: string }[] = [];
+  for (const id of tasks ?? (await idsOfBatch(node, batch ?? '', context))) {
+    const found = await (tasks === undefined ? changeOrWhyNot : findChange)(node, id, context);
+    const choice = typeof found === 'string' ? 'no change' : await choose(node, found, context);
+    if (typeof choice !== 'string') chosen.set(choice.row.id, choice);
+    else if (tasks === undefined) skipped.push({ id, why: choice });
+    else throw new QuorateError(failure('wrong_state', `the change of task ${id} is not approved (${choice})`));
+  }
+  const items: LandingItem[] = [];
+  for (const id of chosen.keys()) items.push(await landingItemOf(node, id, terms, context));
+  const isDone = items.every(({ state }) => state === 'merged');
+  const id = isDone ? undefined : await submitLanding(node, { changes: [...chosen.keys()], ...terms }, [...chosen.values()], context);
+  return { id, onto: terms.onto, items, skipped };
+}
+
+/** @throws QuorateError if it has more rows than a landing may. */
+export async function idsOfBatch(node: NodeService, id: string, context: RouteContext): Promise<string[]> {
+  const batch = batchNamed(node, id);
+  if (batch.submitted > landingLimits.changes)
+    throw new QuorateError(failure('too_large', `a landing has at most ${landingLimits.changes} changes; name the tasks in parts`));
+  const ids: string[] = [];
+  while (ids.length < batch.submitted) {
+    const { rows, last } = await readRows(node, batch, { after: ids.length, limit: Infinity }, context);
+    for (let row = ids.length + 1; row <= last; row++) ids.push(rows.get(row)?.task.id ?? idOfRow(id, row));
+  }
+  return ids;
+}
+
+/** A change stays chosen while a landing has it revised. Otherwise this returns the verdict that keeps it out. */
+async function choose(node: NodeService, found: FoundChange, context: RouteContext): Promise<Chosen | string> {
+  const first = await firstVersionOf(node, found, context);
+  const { versions, newest, next } = await lineageOf(node, first, context);
+  if (versions.every(({ task }) => task.id !== found.task.id)) return 'set aside';
+  const verdict = next === undefined ? verdictOf(node, newest) : 'being revised';
+  const isReturned = (next !== undefined || newest !== first) && revisionOfTask(next ?? newest.task)?.landing !== undefined;
+  const isChosen = verdict === 'approved' || mergeOf(newest) !== undefined || (isReturned && verdict !== 'rejected');
+  return isChosen ? { first, row: await rowOfChange(node, first.task, context) } : verdict.replace('_', ' ');
+}
+
+async function submitLanding(node: NodeService, order: LandingOrder, chosen: readonly Chosen[], context: RouteContext): Promise<string> {
+  const { queue, swarm, priority } = defined(chosen[0], 'a landing has a change').row;
+  const repository = repositoryOf(chosen, context);
+  const key = `land ${repository ?? '-'} ${order.onto.length <= 50 ? order.onto : sha256(order.onto).slice(0, 16)}`;
+  for (const { id, payload } of node.state().tasks.keys.lineOf({ queue, extras: { key } })) {
+    if (!isDeepStrictEqual({ ...landingOrderSchema.safeParse(jsonIn(payload)).data, by: '' }, { ...order, by: '' })) continue;
+    await wakeLanding(node, id);
+    return id;
+  }
+  const requires = [...needsOf(order, chosen), ...(repository === undefined ? [] : [repositoryCapability({ repository })])];
+  const title = `Land ${order.changes.length} change${order.changes.length === 1 ? '' : 's'} onto ${order.onto}`.slice(0, 100);
+  const id = newLandingId(node, 'land');
+  const body = { id, type: landingType, payload: order, title, key, queue, swarm, priority, requires, maxAttempts };
+  resultOf(await context.submit(submissionFor(node, parsePart(taskBody, body, 'the landing'), undefined)));
+  return id;
+}
+
+export function newLandingId({ cells }: NodeService, verb: 'land' | 'prune'): string {
+  const id = `${verb}-${randomBytes(5).toString('hex')}`;
+  return cells === undefined ? id : drawnId(id, cells);
+}
+
+/** A change of release 1.1.0 names none. Then the checkout in which the command runs counts. */
+function repositoryOf(chosen: readonly Chosen[], { header }: RouteContext): string | undefined {
+  const named = [...new Set(chosen.flatMap(({ first }) => repositoryAmong(first.task.requires) ?? []))];
+  if (named.length > 1)
+    throw new QuorateError(
+      failure('invalid_argument', `the changes are of several repositories (${named.join(', ')}); name the tasks of one`),
+    );
+  return named[0] ?? sourceOfRequest(header)?.repository;
+}
+
+/** A landing goes to a worker like those that have made its changes: with a check if they had one, and so on. */
+function needsOf({ pullRequest }: LandingOrder, chosen: readonly Chosen[]): string[] {
+  const [needs = [], ...others] = chosen.map(({ row }) => withoutBuiltIn(ownNeedsOf(row)));
+  const { check, push, forge } = landingCapabilities;
+  return [
+    ...needs.filter((need) => others.every((each) => each.includes(need))),
+    ...(chosen.some(({ first }) => first.facts.check !== undefined) ? [check] : []),
+    ...(chosen.some(({ first }) => first.facts.pushed === true) ? [push] : []),
+    ...(pullRequest ? [forge] : []),
+  ];
+}

@@ -1,0 +1,59 @@
+import { failedWith } from '../../client/answers.ts';
+import { shortenedText } from '../../client/worker/outcome.ts';
+import {
+  landingAnswer,
+  type LandingItem,
+  type LandingProgress,
+  mayLand,
+  type ReadyItem,
+  type ReturnRequest,
+} from '../../contract/landing.ts';
+import { landingLimits } from '../../core/landing.ts';
+import { maxReviewLength } from '../../state/bounds.ts';
+import type { Execution } from '../execution/execution.ts';
+
+/** The calls of a landing's holder to the cluster. */
+export class LandingLink {
+  readonly #execution: Execution;
+
+  constructor(execution: Execution) {
+    this.#execution = execution;
+  }
+
+  /** In the order in which they land. */
+  async items(change?: string): Promise<readonly LandingItem[]> {
+    const { host, task, ended } = this.#execution;
+    return landingAnswer.parse(await host.client.landings.read(task.id, 'landing', { change }, ended)).items;
+  }
+
+  /** The item as it is now, if the same commit may still land. A person may reject it at any time. */
+  async confirmed({ id, change }: ReadyItem): Promise<ReadyItem | undefined> {
+    return (await this.items(id)).filter(mayLand).find((item) => item.change.commit === change.commit);
+  }
+
+  /** Records the progress, unless the item has it already. */
+  async report(item: ReadyItem, { detail: whole, ...progress }: LandingProgress): Promise<void> {
+    const detail = whole && shortenedText(whole, landingLimits.detailLength);
+    if (item.state === progress.state && item.detail === detail) return;
+    await this.#send('progress', { change: item.id, commit: item.change.commit, progress: { ...progress, detail } });
+    this.#execution.note(`${item.id}: ${progress.state}${detail === undefined ? '' : `: ${detail}`}`);
+  }
+
+  /** Submits a revision of the change. */
+  async giveBack({ id, change }: ReadyItem, { request, ...why }: Pick<ReturnRequest, 'cause' | 'request' | 'newBase'>): Promise<void> {
+    await this.#send('returns', { change: id, commit: change.commit, ...why, request: shortenedText(request, maxReviewLength) });
+    this.#execution.note(`${id} goes back to its tool. ${request.split('\n')[0]}`);
+  }
+
+  pruneOtherClones(): Promise<void> {
+    return this.#send('prune', {});
+  }
+
+  async #send(what: 'progress' | 'returns' | 'prune', body: object): Promise<void> {
+    const { host, task, context, ended } = this.#execution;
+    await host.client.landings.send(task.id, what, { fence: context.fence, ...body }, ended).catch((error: unknown) => {
+      // The change has moved on, perhaps by an earlier copy of this request. The next pass sees how.
+      if (!failedWith(error, 'wrong_state')) throw error;
+    });
+  }
+}

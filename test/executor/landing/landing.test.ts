@@ -1,0 +1,160 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { until } from '../../end-to-end/polling.ts';
+import { client, diffOf, endOf, quorate, resultOf, shop, start, submit, useWorkshop } from '../change/workshop.ts';
+
+/** The payload is a shell command. With feedback, the tool runs `$ROOT/mend` instead, and keeps that feedback. */
+const tool = 'if [ -n "$QUORATE_FEEDBACK_FILE" ]; then cat "$QUORATE_FEEDBACK_FILE" >> $ROOT/feedback; sh $ROOT/mend; else sh; fi';
+/** Fails with a file `red`, and with both `cat` and `dog`. It runs `$ROOT/meanwhile` once. */
+const check = '! mv $ROOT/meanwhile $ROOT/ran 2>/dev/null || sh $ROOT/ran; ! ls red && ! ls cat dog';
+const keepBoth = "sed -i '/^[<=>]/d' price.txt; [ ! -e dog ] || mv dog hound";
+
+const script = (name: string, text: string) => writeFileSync(join(shop.root, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+const line = (text: string) => quorate(shop.first, text);
+const land = (flags = '') => line(`land --batch night --onto main --wait ${flags}`.trim());
+const subjects = (cwd = shop.remote, branch = 'main') =>
+  shop.git(cwd, 'log', '--reverse', '--format=%s', `${shop.base}..${branch}`).split('\n');
+const ownRefs = (cwd: string) => shop.refs(cwd, 'refs').filter((ref) => ref.includes('quorate'));
+const changeOf = async (id: string) => JSON.parse((await line(`task review ${id} -o json`)).out);
+const feedback = () => readFileSync(join(shop.root, 'feedback'), 'utf8');
+
+async function worker(clone: string, ...flags: string[]) {
+  const started = start(clone, tool, '--stdin', 'text', '--check', check, '--concurrency', '1', ...flags);
+  await started.says('passes --check');
+  return started;
+}
+
+async function approvedNight(...rows: string[]): Promise<void> {
+  await quorate(shop.first, 'task submit fix --from - --format text --id night', rows.join('\n'));
+  for (let row = 1; row <= rows.length; row++) {
+    await resultOf(`night-${row}`);
+    await line(`task review night-${row} --approve`);
+  }
+}
+
+function personPushes(files: Record<string, string>): void {
+  shop.commit(shop.second, files);
+  shop.git(shop.second, 'push', 'origin', 'HEAD:main');
+}
+
+describe('landing @slow', () => {
+  useWorkshop();
+
+  it('lands in row order, has misfits resolved, begins again after a push by a person, and clears its refs', async () => {
+    await worker(shop.first, '--push', 'origin', '--types', 'fix');
+    await approvedNight('echo 2 >> price.txt; touch cat', 'echo 3 >> price.txt', 'touch dog', 'touch bad', 'touch last');
+    await line('task review night-4 --reject');
+    shop.commit(shop.second, { person: '' });
+    script('meanwhile', `git -C '${shop.second}' push origin HEAD:main`);
+    script('mend', keepBoth);
+
+    const { code, out, err } = await land('--accept-resolutions');
+
+    expect(code, err).to.equal(0);
+    expect(out).to.contain('4 of 4 landed on main');
+    expect(subjects()).to.deep.equal(['Add files', 'echo 2 >> price.txt; touch cat', 'touch last', 'echo 3 >> price.txt', 'touch dog']);
+    expect(shop.git(shop.remote, 'show', 'main:price.txt')).to.equal('1\n2\n3');
+    expect(feedback()).to.contain('conflicts in: price.txt').and.contain('passes by itself');
+    expect((await land()).code).to.equal(0);
+    expect(subjects()).to.have.length(5);
+    expect((await line('batch changes night')).out.match(/merged/g)).to.have.length(4);
+    expect((await line('task review night-1 --ask more')).err).to.contain('is merged');
+    expect(ownRefs(shop.remote).map((ref) => /night-\d/.exec(ref)?.[0])).to.deep.equal(['night-4', 'night-4']);
+    expect((await line('land --prune')).out).to.contain('pruned night-4');
+    expect([...ownRefs(shop.remote), ...ownRefs(shop.first)]).to.deep.equal([]);
+  });
+
+  it('lands a change once if its worker is killed between the push and the record', async () => {
+    const first = await worker(shop.first, '--push', 'origin', '--ttl', '3s');
+    await approvedNight('echo 2 >> price.txt');
+    personPushes({ person: '' });
+    script('remote.git/hooks/post-receive', `rm "$0"; kill -9 ${first.child.pid}`);
+    await line('land --batch night --onto main');
+    await first.exited;
+    // After this commit, the change would apply cleanly a second time.
+    shop.git(shop.second, 'pull', '--ff-only');
+    personPushes({ 'price.txt': '1\n' });
+    await worker(shop.second, '--push', 'origin');
+
+    expect((await land()).code).to.equal(0);
+    expect(subjects()).to.deep.equal(['Add files', 'echo 2 >> price.txt', 'Add files']);
+  });
+
+  it("has a resolution approved by its own diff, and without --push leaves the user's checkout alone", async () => {
+    await worker(shop.first);
+    await approvedNight('echo 2 >> price.txt', 'echo 3 >> price.txt; echo x > approved');
+    script('mend', keepBoth);
+
+    const waiting = await land();
+    const { revision } = await changeOf('night-2');
+
+    expect([waiting.code, subjects(shop.first, 'quorate/landed/main').length], waiting.err).to.deep.equal([1, 1]);
+    expect(waiting.err).to.contain(`quorate task review ${revision} --approve`);
+    expect(await diffOf(revision))
+      .to.contain('-<<<<<<<')
+      .and.not.contain('approved');
+    expect((await line(`task diff ${revision} --whole`)).out).to.contain('approved');
+    const head = shop.commit(shop.first, { person: '' });
+    await line(`task review ${revision} --approve`);
+    expect((await land()).out).to.contain('git merge --ff-only quorate/landed/main');
+    expect([shop.git(shop.first, 'rev-parse', 'HEAD'), shop.git(shop.first, 'status', '--porcelain')]).to.deep.equal([head, '']);
+    shop.git(shop.first, 'merge', '--ff-only', 'quorate/landed/main');
+    expect(readFileSync(join(shop.first, 'price.txt'), 'utf8')).to.equal('1\n2\n3\n');
+  });
+
+  it('waits while the target is red, and gives a tool three rounds', async () => {
+    await worker(shop.first, '--push', 'origin');
+    await approvedNight('echo 2 >> price.txt', 'touch last');
+    personPushes({ red: '', 'price.txt': '1\n9\n' });
+    script('mend', 'echo called >> $ROOT/feedback');
+
+    await line('land --batch night --onto main --accept-resolutions');
+    await until('the queue to wait', async () => /main is red/.exec((await changeOf('night-1')).landing?.detail) ?? undefined);
+    expect(existsSync(join(shop.root, 'feedback'))).to.equal(false);
+    shop.git(shop.second, 'rm', 'red');
+    personPushes({});
+    const { code, err } = await land('--accept-resolutions');
+
+    expect([code, feedback().match(/called/g)?.length, subjects().at(-1)], err).to.deep.equal([1, 3, 'touch last']);
+    expect(err).to.contain('1 of 2 changes have not landed').and.contain('conflict markers');
+  });
+
+  it('lands nothing unapproved: neither a predecessor, nor a change that is rejected during its check', async () => {
+    await worker(shop.first, '--push', 'origin');
+    await submit('a', { payload: 'touch a' });
+    await submit('b', { payload: 'touch b', after: ['a'] });
+    await resultOf('b');
+    await line('task review b --approve');
+
+    expect((await line('land a --onto main')).err).to.contain('not approved');
+    expect((await line('land b --onto main --wait')).err).to.contain('builds on a');
+    await line('task review a --approve');
+    script('meanwhile', 'echo yes > $ROOT/checking; until [ -e $ROOT/go ]; do sleep 0.1; done');
+    await client.tasks.submit({ id: 'by-hand', type: 'quorate.land', payload: { changes: ['a', 'b'], onto: 'main' } });
+    await shop.written('checking');
+    await line('task review a --reject');
+    script('go', '');
+
+    expect((await endOf('by-hand')).error).to.contain('a: rejected');
+    expect(shop.git(shop.remote, 'rev-parse', 'main')).to.equal(shop.base);
+  });
+
+  it('moves a change to a newer base, and shows only its own work, also if the tool rebases', async () => {
+    await worker(shop.first);
+    await approvedNight('echo 1 > one', 'echo 2 > two');
+    const base = shop.commit(shop.first, { person: 'x\n', other: 'y\n' });
+    const revised = async (id: string, flags: string, mend: string) => {
+      script('mend', mend);
+      await line(`task review ${id} ${flags}`);
+      return await resultOf((await changeOf(id)).revision);
+    };
+    const git = 'git -c user.name=Tool -c user.email=tool@example.org';
+
+    expect(await revised('night-1', '--base main', 'true')).to.include({ base, files: 1 });
+    expect(await revised('night-2', '--ask Rebase', `git switch -c own; git add -A; ${git} commit -m own; ${git} rebase main`)).to.include({
+      base,
+      files: 1,
+    });
+  });
+});
