@@ -112,15 +112,30 @@ export const stepCalls = (via: Requester) => ({
     return { items, saved: first.saved, retries: first.retries };
   },
 
+  /** The names of the steps from this position on, in saved order, at least until all of `names` are among them. */
+  async order({ taskId, fence }: Held, names: readonly string[], from: number): Promise<readonly string[]> {
+    const found: string[] = [];
+    while (!names.every((name) => found.includes(name))) {
+      const { items } = await via.request<LoadedSteps>('steps', [taskId, fence, from + found.length], {});
+      if (items.length === 0) throw new QuorateError(failure('unavailable', 'the node has yet to apply the saved steps'));
+      found.push(...items.map(({ name }) => name));
+    }
+    return found;
+  },
+
   /** The outcome of a predecessor or child of a held task. */
   input: (held: Held, id: string, signal: AbortSignal): Promise<Input> => readInput(via, held, id, signal),
 
-  save: ({ taskId, fence }: ClaimedTask, write: StepWrite, usage: Usage | undefined): Promise<MoveAfterSave> =>
+  save: (
+    { taskId, fence }: ClaimedTask,
+    write: StepWrite,
+    usage: Usage | undefined,
+  ): Promise<{ readonly next: MoveAfterSave; readonly index: number }> =>
     via.call({}, () => {
       const command = { task: taskNamed(taskId), fence, usage, ...write };
       const hasLaterFields = 'seen' in write || ('note' in write && write.note !== undefined);
       const earlier = hasLaterFields ? { ...command, seen: undefined, note: undefined } : undefined;
-      return { command, earlier, answer: ({ value }) => ofKind(value, 'saved').next };
+      return { command, earlier, answer: ({ value, index }) => ({ next: ofKind(value, 'saved').next, index }) };
     }),
 
   wait: ({ taskId, fence }: ClaimedTask, wait: WaitRequest, usage: Usage | undefined): Promise<unknown> =>

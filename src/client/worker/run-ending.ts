@@ -3,6 +3,7 @@ import type { QuorateClient } from '../client.ts';
 import { pause } from '../timers.ts';
 import { type Attempt, type AttemptEvent, type AttemptReport, stopPatienceMs } from './attempt.ts';
 import { FatalTaskError } from './handler.ts';
+import { LazyAbort } from './lazy-abort.ts';
 import { outcomeOfThrown } from './outcome.ts';
 import type { StepOrder } from './step-order.ts';
 import { isStepRejection } from './step-rejections.ts';
@@ -44,8 +45,8 @@ export class RunEnding {
   readonly #open = new Set<Promise<unknown>>();
   /** The functions of `onPause`. */
   readonly #cleanUps: ((why: string) => Promise<unknown>)[] = [];
-  readonly #failed = new AbortController();
-  readonly #handlerEnded = new AbortController();
+  readonly #failed = new LazyAbort();
+  readonly #handlerEnded = new LazyAbort();
   #phase: Phase = { is: 'running' };
   #rejections = 0;
 
@@ -59,8 +60,8 @@ export class RunEnding {
   }
 
   /** Aborts once the run ends for another reason than a wait. Open steps then begin no further attempt. */
-  get failed(): AbortSignal {
-    return this.#failed.signal;
+  get failed(): Omit<LazyAbort, 'abort'> {
+    return this.#failed;
   }
 
   /** Keeps the run from ending before this work. */
@@ -148,7 +149,7 @@ export class RunEnding {
   async #breakDeadlock(): Promise<void> {
     if (this.#cleanUps.length > 0 || this.#open.size === 0) return;
     await this.#untilSaved(openStepsPatienceMs);
-    if (this.#open.size > 0) this.#unwind(this.failed.reason);
+    if (this.#open.size > 0) this.#unwind(this.failed.signal.reason);
   }
 
   /** Resolves when the steps that are open now have ended, or after this time. */

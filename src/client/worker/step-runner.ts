@@ -223,7 +223,8 @@ export class StepRunner {
   async #attemptAll(name: string, run: StepFunction, policy: RetryPolicy | undefined): Promise<StepTexts | undefined> {
     const { client, signal } = this.#parts;
     for (let attempt = (this.#retries?.find((each) => each.name === name)?.attempts ?? 0) + 1; ; attempt++) {
-      if (attempt > 1 && this.#mayGoOn) await pause(client.surroundings, policy?.pauseMs(attempt - 1) ?? 0, signal, this.#ending.failed);
+      if (attempt > 1 && this.#mayGoOn)
+        await pause(client.surroundings, policy?.pauseMs(attempt - 1) ?? 0, signal, this.#ending.failed.signal);
       if (!this.#mayGoOn) return undefined;
       let result: unknown;
       try {

@@ -5,6 +5,7 @@ import { defineTask } from '../../../src/client/task-definition.ts';
 import { FatalTaskError, type TaskContext } from '../../../src/client/worker/handler.ts';
 import type { StepRun } from '../../../src/client/worker/step-context.ts';
 import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
+import { failure, QuorateError } from '../../../src/core/errors.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { logbookOf } from '../../../src/tasks/task.ts';
 import { MemoryCluster } from '../memory-cluster.ts';
@@ -40,6 +41,39 @@ describe('client: the steps of a handler', () => {
     await cluster.outcome(client.tasks.submit({ id: 'p', type: 't', ...fields }));
     await pass(5);
   }
+
+  /** Ends in a wait, because an ended task leaves its logbook to the history. */
+  const many = (ctx: TaskContext, count: number) =>
+    Promise.all(Array.from({ length: count }, async (_, n) => ran.push(await ctx.step(`s${n}`, () => `s${n}`)))).then(() =>
+      ctx.waitFor('go'),
+    );
+
+  it('share a commit if they end together', async () => {
+    await run((ctx) => many(ctx, 200));
+
+    expect(ran).to.have.length(200).and.deep.equal(names());
+    expect(new Set(logbookOf({ extras: task()?.extras }).steps.map(({ endedTs }) => endedTs)).size).to.equal(2);
+  });
+
+  for (const [trouble, order] of [
+    ['is overtaken', ['s1', 's2', 's0']],
+    ['is lost', ['s1', 's2', 's0']],
+    ['loses its answer', ['s0', 's1', 's2']],
+  ] as const)
+    it(`settle in the order of the logbook if the first save of a group ${trouble}`, async () => {
+      await run((ctx) => {
+        const { save } = client.steps;
+        client.steps.save = async (...write) => {
+          client.steps.save = save;
+          if (trouble === 'is overtaken') return await delay(10).then(() => save(...write));
+          if (trouble === 'loses its answer') await save(...write);
+          throw new QuorateError(failure('timeout', 'no answer'));
+        };
+        return many(ctx, 3);
+      });
+
+      expect([ran, names()]).to.deep.equal([order, order]);
+    });
 
   it('run once around sleeps, signals, children and a question, within one attempt', async () => {
     await run(
