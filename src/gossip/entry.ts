@@ -43,10 +43,10 @@ export interface GossipEntry {
 }
 
 /** Creates the entry for a write by a node that has seen `seen`. It replaces all values there. */
-export const write = (seen: GossipEntry | undefined, sibling: Sibling): GossipEntry => ({
-  vector: joinVectors(seen?.vector ?? [], [sibling.dot]),
+export const write = (seen: GossipEntry | undefined, { dot, stamp, generation, role, value }: Sibling): GossipEntry => ({
+  vector: joinVectors([dot], seen?.vector ?? []),
   // The value may be part of a large buffer, which would stay as long as the key.
-  siblings: [{ ...sibling, value: sibling.value && copyBytes(sibling.value) }],
+  siblings: [{ dot, stamp, generation, role, value: value && copyBytes(value) }],
 });
 
 /**

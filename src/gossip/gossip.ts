@@ -218,8 +218,8 @@ export class Gossip {
   /** Writes a key; `undefined` removes it. Returns false if the key or value exceeds a limit. */
   write(key: string, value: Uint8Array | undefined, { generation, role }: { generation: number; role: WriterRole }, now: Moment): boolean {
     const isFair = key.length > 0 && key.length <= gossipLimits.keyLength && (value?.length ?? 0) <= gossipLimits.valueBytes;
-    if (!isFair || this.#store.isFull(key)) return false;
     const seen = this.#store.get(key);
+    if (!isFair || (seen === undefined && this.#store.isFull(key))) return false;
     if (seen === undefined && value === undefined) return true;
     const dot = { node: this.#self, counter: ++this.#counter };
     assert(numberOf(dot.counter) > 0, 'a boot has fewer than 2^32 writes');
@@ -289,7 +289,7 @@ export class Gossip {
 
   #flush(now: Moment): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    this.#pace.onFlush(now.ms);
+    this.#pace.onFlush(now.ms, this.#outbox.size);
     this.#antiEntropy.stir(now.ms);
     const stamp = this.#clock.stamp(now.unixMs);
     for (const { low, high, updates } of this.#outbox.take()) {
@@ -315,7 +315,7 @@ export class Gossip {
     if (!this.#sealer.isGenuine(batch)) return this.refusals.reject('forged', from);
     const updates = this.#sealer.open(batch);
     if (updates === undefined || !isOfHeader(updates, batch.header)) return this.refusals.reject('malformed', origin);
-    const dots = updates.flatMap(({ vector }) => vector);
+    const dots = updates.filter(({ vector }) => vector.length > 0).flatMap(({ vector }) => vector);
     const isAhead = dots.some((dot) => this.#isAhead(dot));
     // The origin's price covers neither made-up nodes nor a batch that isn't taken, which anyone can send again.
     this.#chores.charge(
@@ -455,11 +455,12 @@ export class Gossip {
   }
 
   #takeEntry(from: NodeId, key: string, entry: GossipEntry, now: Moment): boolean {
-    const before = this.#store.get(key);
+    const isApart = this.#reunion.isApart(from);
+    const before = isApart ? this.#store.get(key) : undefined;
     const came = this.#store.take(key, entry, now.ms);
     if (came === 'full') this.counters.full++;
     if (came !== 'changed') return false;
-    this.#reunion.onTaken(from, key, before, this.#store.get(key), now.unixMs);
+    if (isApart) this.#reunion.onTaken(from, key, before, this.#store.get(key), now.unixMs);
     this.#note(key, entry, now);
     return true;
   }

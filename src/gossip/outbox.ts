@@ -38,6 +38,7 @@ export class UpdateOutbox {
     this.#drop(update.key);
     this.#updates.set(update.key, update);
     this.#bytes += sizeOf(update);
+    if (this.#bytes <= gossipLimits.pendingBytes) return 0;
     let dropped = 0;
     for (const [key, oldest] of this.#updates) {
       if (this.#bytes <= gossipLimits.pendingBytes) break;
@@ -91,17 +92,21 @@ export const batchId = (origin: NodeId, high: number): string => `${origin}/${Ma
 
 /** The longest interval. Beyond it, values would be too old when they arrive. */
 const longestMs = 50;
+/** A busy writer's interval: so many milliseconds for each 1,000 updates a second, up to a limit. */
+const [busyMsPerThousand, busiestMs] = [10, 40];
 
 /**
  * Decides when this node's updates are sent. After a pause the first one is sent at once; others wait until the
  * interval since the last flush is over.
  *
  * If flushes are late, the node is overloaded. Then the interval grows to up to 50 ms, because larger batches cost all
- * nodes less. It shrinks again once flushes are on time.
+ * nodes less. It shrinks again once flushes are on time. The interval also grows with the rate of updates, because
+ * each batch costs every node a frame and a signature, as much as some hundred updates.
  */
 export class FlushPace {
   readonly #shortestMs: number;
   #intervalMs: number;
+  #busyMs = 0;
   #lastMs = Number.NEGATIVE_INFINITY;
 
   constructor(shortestMs: number) {
@@ -111,10 +116,11 @@ export class FlushPace {
 
   /** The time at which an update written now is sent. */
   nextMs(nowMs: number): number {
-    return Math.max(nowMs, this.#lastMs + this.#intervalMs);
+    return Math.max(nowMs, this.#lastMs + Math.max(this.#intervalMs, this.#busyMs));
   }
 
-  onFlush(nowMs: number): void {
+  onFlush(nowMs: number, updates: number): void {
+    this.#busyMs = Math.min(busiestMs, (busyMsPerThousand * updates) / Math.max(1, nowMs - this.#lastMs));
     this.#lastMs = nowMs;
   }
 

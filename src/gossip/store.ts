@@ -1,5 +1,5 @@
 import type { NodeId } from '../core/ids.ts';
-import { Buckets, type BucketHashes, bucketOf } from './buckets.ts';
+import { Buckets, type BucketHashes, bucketOf, hashText, type KeyHash } from './buckets.ts';
 import { bootOf, type Dot, isSameDot } from './dot.ts';
 import { type GossipEntry, isTombstone, merge, project, type Sibling } from './entry.ts';
 import { gossipLimits } from './limits.ts';
@@ -9,6 +9,12 @@ interface Tombstone {
   readonly sinceMs: number;
   /** The members whose digests cover it. */
   readonly seenBy: Set<NodeId>;
+}
+
+/** The place of a key in the store. An update finds it once, and changes it in place. */
+interface Slot extends KeyHash {
+  readonly key: string;
+  entry: GossipEntry;
 }
 
 const noteEveryMs = 1000;
@@ -21,7 +27,7 @@ export type HasRoom = (key: string, keys: number) => boolean;
 
 /** All keys that a node stores, with an index of writes and the bucket hashes. */
 export class Store {
-  readonly #entries = new Map<string, GossipEntry>();
+  readonly #entries = new Map<string, Slot>();
   readonly #streams: Streams;
   readonly #buckets = new Buckets();
   readonly #tombstones = new Map<string, Tombstone>();
@@ -67,11 +73,11 @@ export class Store {
   }
 
   get(key: string): GossipEntry | undefined {
-    return this.#entries.get(key);
+    return this.#entries.get(key)?.entry;
   }
 
-  entries(): Iterable<readonly [string, GossipEntry]> {
-    return this.#entries;
+  *entries(): Iterable<readonly [string, GossipEntry]> {
+    for (const { key, entry } of this.#entries.values()) yield [key, entry];
   }
 
   isFull(key: string): boolean {
@@ -89,7 +95,8 @@ export class Store {
    * restored.
    */
   take(key: string, theirs: GossipEntry, nowMs: number): Taken {
-    const own = this.#entries.get(key);
+    const slot = this.#entries.get(key);
+    const own = slot?.entry;
     if (own === undefined && this.isFull(key)) {
       this.#hasRefused = true;
       return 'full';
@@ -102,7 +109,7 @@ export class Store {
     const news = siblings.length === theirs.siblings.length ? theirs : { vector: theirs.vector, siblings };
     const merged = project(own === undefined ? news : merge(own, news), this.#isMember, this.#isKnown);
     if (merged === own) return 'known';
-    this.#replace(key, own, merged, nowMs);
+    this.#replace(key, slot, merged, nowMs);
     return 'changed';
   }
 
@@ -119,10 +126,11 @@ export class Store {
     this.#isKnown = isKnown;
     for (const node of this.#notedMs.keys()) if (!isMember(node)) this.#notedMs.delete(node);
     const changed: string[] = [];
-    for (const [key, entry] of this.#entries) {
+    for (const [key, slot] of this.#entries) {
+      const { entry } = slot;
       const projected = project(entry, isMember, isKnown);
       if (projected === entry) continue;
-      this.#replace(key, entry, projected, nowMs);
+      this.#replace(key, slot, projected, nowMs);
       changed.push(key);
     }
     this.#streams.setMembers(isMember);
@@ -131,7 +139,7 @@ export class Store {
 
   /** All entries of the buckets, including tombstones. */
   inBuckets(bits: number): (readonly [string, GossipEntry])[] {
-    return [...this.#entries].filter(([key]) => ((bits >>> bucketOf(key)) & 1) === 1);
+    return [...this.entries()].filter(([key]) => ((bits >>> bucketOf(key)) & 1) === 1);
   }
 
   /** Records which tombstones a member's digest covers, about as often as tombstones are dropped. */
@@ -141,7 +149,7 @@ export class Store {
     const places = countersOf(have);
     const isCovered = ({ dot }: Sibling): boolean => (places.get(dot.node)?.get(bootOf(dot.counter)) ?? 0) >= dot.counter;
     for (const [key, { seenBy }] of this.#tombstones) {
-      const entry = this.#entries.get(key);
+      const entry = this.get(key);
       if (entry?.siblings.every(isCovered) === true) seenBy.add(member);
     }
   }
@@ -162,18 +170,26 @@ export class Store {
     return dropped;
   }
 
-  #replace(key: string, before: GossipEntry | undefined, after: GossipEntry | undefined, nowMs: number): void {
-    if (before !== undefined) this.#buckets.toggle(key, before);
-    if (after !== undefined) this.#buckets.toggle(key, after);
+  #replace(key: string, known: Slot | undefined, after: GossipEntry | undefined, nowMs: number): void {
+    const before = known?.entry;
+    const slot = known ?? (after && this.#addSlot(key, after));
+    if (slot === undefined) return;
+    this.#buckets.replace(slot, after);
     // Adds before removing, so that a stream whose only value is replaced is not dropped in between.
-    for (const { dot } of after?.siblings ?? []) this.#streams.add(dot, key);
+    for (const { dot } of after?.siblings ?? []) this.#streams.add(dot, slot.key);
     for (const { dot } of before?.siblings ?? []) {
       if (after?.siblings.some((sibling) => isSameDot(sibling.dot, dot)) !== true) this.#streams.remove(dot);
     }
     this.#conflicts += Number((after?.siblings.length ?? 0) > 1) - Number((before?.siblings.length ?? 0) > 1);
     if (after === undefined) this.#entries.delete(key);
-    else this.#entries.set(key, after);
+    else slot.entry = after;
     if (after !== undefined && isTombstone(after)) this.#tombstones.set(key, { sinceMs: nowMs, seenBy: new Set() });
-    else this.#tombstones.delete(key);
+    else this.#tombstones.delete(slot.key);
+  }
+
+  #addSlot(key: string, entry: GossipEntry): Slot {
+    const slot = { key, entry, ofKey: hashText(key), low: 0, high: 0 };
+    this.#entries.set(key, slot);
+    return slot;
   }
 }

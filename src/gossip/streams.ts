@@ -18,11 +18,14 @@ export function countersOf(have: StreamDigest): Map<NodeId, Map<number, number>>
   return places;
 }
 
+/** The low 32 bits of a counter, which are unique within a boot. V8 would allocate each whole counter in a map. */
+const shortOf = (counter: number): number => counter | 0;
+
 /** The writes of one boot of one node. */
 class Stream {
   /** All writes of the stream up to this counter have been seen. */
   have: number;
-  /** The keys of the current values, by counter. */
+  /** The keys of the current values, by `shortOf` their counter. */
   readonly #keys = new Map<number, string>();
   /** The counters of `#keys` and of some removed ones; ascending if `#isSorted`. */
   #order: number[] = [];
@@ -38,17 +41,17 @@ class Stream {
   }
 
   add(counter: number, key: string): void {
-    if (!this.#keys.has(counter)) {
-      if (counter < (this.#order.at(-1) ?? 0)) this.#isSorted = false;
-      this.#order.push(counter);
-    }
-    this.#keys.set(counter, key);
+    const { size } = this.#keys;
+    if (this.#keys.set(shortOf(counter), key).size === size) return;
+    if (counter < (this.#order.at(-1) ?? 0)) this.#isSorted = false;
+    this.#order.push(counter);
   }
 
   remove(counter: number): void {
-    this.#keys.delete(counter);
+    this.#keys.delete(shortOf(counter));
     // Cleans up once more than half of the counters are removed ones.
-    if (this.#order.length > 64 && this.#order.length > 2 * this.#keys.size) this.#order = this.#order.filter((one) => this.#keys.has(one));
+    if (this.#order.length > 64 && this.#order.length > 2 * this.#keys.size)
+      this.#order = this.#order.filter((one) => this.#keys.has(shortOf(one)));
   }
 
   /** False if the stream has neither seen a write nor holds a value after the counter. */
@@ -64,7 +67,7 @@ class Stream {
     }
     for (let i = this.#firstAfter(counter); i < this.#order.length; i++) {
       const next = this.#order[i] ?? 0;
-      const key = this.#keys.get(next);
+      const key = this.#keys.get(shortOf(next));
       if (key !== undefined) yield [next, key];
     }
   }

@@ -6,7 +6,7 @@ describe('gossip: when own updates leave', () => {
     const pace = new FlushPace(10);
 
     expect(pace.nextMs(100)).to.equal(100);
-    pace.onFlush(100);
+    pace.onFlush(100, 1);
     expect(pace.nextMs(103)).to.equal(110);
     expect(pace.nextMs(200)).to.equal(200);
   });
@@ -15,7 +15,7 @@ describe('gossip: when own updates leave', () => {
     const pace = new FlushPace(10);
     const intervalAfter = (lateMs: number): number => {
       pace.onLate(lateMs);
-      pace.onFlush(0);
+      pace.onFlush(0, 1);
       return pace.nextMs(0);
     };
 
@@ -25,5 +25,16 @@ describe('gossip: when own updates leave', () => {
     expect(intervalAfter(0)).to.be.within(10, 49);
     for (let i = 0; i < 100; i++) intervalAfter(0);
     expect(intervalAfter(0)).to.be.closeTo(10, 0.1);
+  });
+
+  it('grows with the rate of updates, and is short again after one quiet interval', () => {
+    const pace = new FlushPace(10);
+
+    const intervals = [100, 100, 200, 10_000, 1].map((updates, at) => {
+      pace.onFlush(100 * at, updates);
+      return pace.nextMs(100 * at) - 100 * at;
+    });
+
+    expect(intervals).to.deep.equal([10, 10, 20, 40, 10]);
   });
 });
