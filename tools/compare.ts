@@ -23,6 +23,7 @@ const lineSchema = z.looseObject({
   nodes: z.number().optional(),
   outstanding: z.number().optional(),
   workers: z.number().optional(),
+  callers: z.string().optional(),
 });
 type Line = z.infer<typeof lineSchema>;
 
@@ -109,10 +110,12 @@ export function compared(rounds: readonly (readonly [before: readonly Line[], no
   throw usageError('the benchmark prints no rate that both commits have', 'compare `kv`, `tasks` or `vote`');
 }
 
-function nameOf({ system, load, nodes, outstanding, workers }: Line): string {
+function nameOf({ system, load, nodes, outstanding, workers, callers }: Line): string {
   const calls = workers === undefined ? `${outstanding ?? '?'} in flight` : `${workers} workers`;
   // Older commits measure only writes, and don't name them.
   const parts = [system === 'quorate' ? undefined : system, load === 'writes' ? undefined : load, nodes && `${nodes} nodes`, calls];
+  // The one row of an older `bench vote` is compared with the library's.
+  if (callers === 'http') parts.push('over HTTP');
   return parts.filter((part) => part !== undefined).join(', ');
 }
 

@@ -145,7 +145,7 @@ export function checkChange(change: KeyChange): void {
 }
 
 /** @throws QuorateError for an unknown field: untyped programs may misspell one, and would get its default. */
-function checkFields(what: string, given: object, known: readonly string[], own: readonly string[] = []): void {
+export function checkFields(what: string, given: object, known: readonly string[], own: readonly string[] = []): void {
   if (typeof given !== 'object' || given === null)
     throw new QuorateError(failure('invalid_argument', `the ${what} needs an object with fields; known are ${known.join(', ')}`));
   const unknown = Object.keys(given).find(

@@ -55,6 +55,8 @@ export class QuorateClient {
   readonly schedules: ReturnType<typeof scheduleCalls>;
   readonly messages: ReturnType<typeof messageCalls>;
   readonly reservations: ReturnType<typeof reservationCalls>;
+  /** Byzantine fault-tolerant decisions (docs/guide/votes.md). */
+  readonly votes: ReturnType<typeof voteCalls>;
   /** Values that no node can read (docs/guide/votes.md). */
   readonly secrets: ReturnType<typeof secretCalls>;
 
@@ -69,8 +71,6 @@ export class QuorateClient {
   readonly beats: Beats;
   /** @internal The steps of their handlers. */
   readonly steps: ReturnType<typeof stepCalls>;
-  /** @internal For `agent run --vote`. */
-  readonly votes: ReturnType<typeof voteCalls>;
   /** @internal For `agent run --worktree`. */
   readonly sources: ReturnType<typeof sourceCalls>;
   /** @internal For `agent run --worktree`. */

@@ -20,6 +20,7 @@ export { createWorker, Worker } from './worker/worker.ts';
 export type { WorkerOptions } from './worker/worker-options.ts';
 export { type Failure, type FailureCode, isDefinite, QuorateError } from '../core/errors.ts';
 export type { TaskState } from '../tasks/task.ts';
+export type { DecideOptions, VoteDecision, VoteSubmission } from './calls/vote-types.ts';
 export type { TaskSteps } from './calls/steps.ts';
 export type { TypedTasks } from './calls/typed-tasks.ts';
 export { defineTask, type StandardSchema, type TaskDefinition } from './task-definition.ts';

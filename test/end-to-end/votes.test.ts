@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { QuorateClient, type QuorateError, type VoteSubmission } from '../../src/client/index.ts';
+import { realSurroundings } from '../../src/client/surroundings.ts';
 import { DevCluster, executable, inProcess, json, post, posting, quorate, served, until } from './dev-cluster.ts';
 
 /** Reads server-sent events until the text has occurred this many times. */
@@ -44,6 +46,80 @@ describe('end to end: Byzantine votes among four real processes', function () {
   });
 
   after(() => cluster.down());
+
+  describe('through the library', () => {
+    let client: QuorateClient;
+    let genesis: string;
+    let posts: number;
+    /** Changes a request on its way to the node, and its answer on the way back. */
+    let forge: { request?: (body: string) => string; answer?: (body: string) => string };
+
+    beforeEach(() => {
+      [genesis, posts, forge] = [readFileSync(join(cluster.directory, 'genesis.json'), 'utf8'), 0, {}];
+      const through: typeof realSurroundings.fetch = async (url, init) => {
+        if (init.method === 'POST') posts++;
+        const answer = await realSurroundings.fetch(
+          url,
+          typeof init.body === 'string' ? { ...init, body: (forge.request ?? String)(init.body) } : init,
+        );
+        return new Response((forge.answer ?? String)(await answer.text()), { status: answer.status });
+      };
+      client = new QuorateClient({ endpoints: cluster.endpoints }, { ...realSurroundings, fetch: through });
+    });
+    afterEach(() => client.close());
+
+    const ask = (vote: Partial<VoteSubmission>, signal?: AbortSignal) =>
+      client.votes.decide({ kind: 'deploy', subject: 'web', timeoutMs: 60_000, ...vote }, { genesis, signal });
+    const outcomeOf = (...asked: Parameters<typeof ask>) =>
+      ask(...asked).then(
+        ({ outcome }) => outcome,
+        ({ code }: QuorateError) => code,
+      );
+
+    it('joins the votes of a turn, and verifies their one certificate once', async () => {
+      await until('the policies to be known', async () => (await Promise.all([ask({}), ask({})]))[0].id.includes('.') || undefined);
+      posts = 0;
+
+      const ends = await Promise.all(Array.from({ length: 30 }, (_, n) => ask({ subject: `joined ${n}`, payload: { n } })));
+
+      expect([posts, new Set(ends.map(({ certificate }) => certificate)).size]).to.deep.equal([1, 1]);
+      expect(ends[7]).to.include({ state: 'decided', outcome: 'approve' });
+      expect(await ended(1, ends[7]?.id ?? '')).to.include({ subject: 'joined 7' });
+    });
+
+    it('fails only the bad and the aborted votes of a turn', async () => {
+      const bad = [{ subject: '' }, { subject: '\ud800' }, { minSupport: 9 }, { validMs: 1n as never }, { payload: 1n }];
+      const others = [{ payload: 'x'.repeat(70_000) }, {}, { subject: '\ufeffweb', payload: '\ufeffé' }];
+
+      const outcomes = await Promise.all([...[...bad, ...others].map((vote) => outcomeOf(vote)), outcomeOf({}, AbortSignal.abort())]);
+
+      expect(outcomes).to.deep.equal([...bad.map(() => 'invalid_argument'), 'too_large', 'approve', 'approve', 'aborted']);
+    });
+
+    it('bundles no votes that people decide, and waits for them beyond the first request', async () => {
+      forge.request = (body) => body.replaceAll(/"wait":\d+/g, '"wait":0');
+
+      const ends = await Promise.all(['a', 'b'].map((subject) => ask({ kind: 'by hand', subject, timeoutMs: 300 })));
+
+      expect(ends.map(({ state, certificate }) => `${state} ${certificate.items.length}`)).to.deep.equal(Array(2).fill('no_consensus 1'));
+    });
+
+    it('refuses an altered certificate, and the valid one of another vote', async () => {
+      forge = { answer: (body) => body.replace('"option":"approve"', '"option":"reject"') };
+      expect(await outcomeOf({})).to.equal('bad_certificate');
+
+      for (const other of [
+        { subject: 'db' },
+        { payload: 'p' },
+        { minSupport: 4 },
+        { options: ['approve', 'no'] },
+        { kind: 'k', timeoutMs: 100 },
+      ]) {
+        forge = { request: (body) => JSON.stringify({ ...JSON.parse(body), ...other }) };
+        expect(await outcomeOf({}), JSON.stringify(other)).to.equal('bad_certificate');
+      }
+    });
+  });
 
   it('decides with a certificate that the offline check accepts, and lists all ballots', async () => {
     const file = join(cluster.directory, 'cert.json');

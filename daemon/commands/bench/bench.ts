@@ -84,6 +84,10 @@ export function addBenchCommands(program: Command, context: Context): void {
     .description('votes per second, each from the request to a verified certificate')
     .option('--nodes <list>', 'comma-separated numbers of nodes, at least 4; a cluster for each', wholeNumbers(4, 128), [4])
     .option('--outstanding <list>', 'comma-separated numbers of requests in flight', wholeNumbers(1, 4096), [1, 16, 64, 256])
+    .option('--callers <list>', 'library: all share one client; http: each sends its own requests', someOf(['library', 'http']), [
+      'library',
+      'http',
+    ])
     .option('--items <n>', 'items in each request', wholeNumber(1, 1000), 1)
     .option('--value-bytes <n>', 'bytes of each payload', wholeNumber(0, 65_536, bytesIn), 0)
     .option('--alone', 'never bundle several items in one vote', false)
@@ -95,6 +99,7 @@ export function addBenchCommands(program: Command, context: Context): void {
       const { benchVote } = await import('./vote.ts');
       const report = table<VoteFigures>(command, context, {
         nodes: ({ nodes }) => nodes,
+        callers: ({ callers }) => callers,
         outstanding,
         'decisions/s': perSecond,
         'certs/s': ({ certificatesPerSecond }) => certificatesPerSecond,

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { createClient, type QuorateClient, type VoteSubmission } from '../../../src/client/index.ts';
 import { openedVotesAnswer, voteAnswer } from '../../../src/contract/answers/votes.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { certificateVerifier } from '../../../src/verify/index.ts';
@@ -13,12 +14,16 @@ import { type ClusterFigures, Latencies, type OwnCluster, withOwnCluster } from 
 const warmUpMs = 3000;
 const flags = ['--votes-auto-approve', 'bench'];
 
+/** `library`: all callers share a client. `http`: each sends its own requests, and verifies each certificate itself. */
+type Callers = 'library' | 'http';
+
 export interface VoteBench extends VoteLoadOptions {
   readonly executable: string;
   /** Numbers of nodes, with a cluster for each. */
   readonly nodes: readonly number[];
   /** Numbers of requests in flight, with a measurement for each. */
   readonly outstanding: readonly number[];
+  readonly callers: readonly Callers[];
   readonly seconds: number;
   /** Kill the last node before the measurements. */
   readonly kill: boolean;
@@ -28,6 +33,7 @@ export interface VoteBench extends VoteLoadOptions {
 
 export interface VoteFigures extends ClusterFigures {
   readonly bench: 'vote';
+  readonly callers: Callers;
   readonly killed: number;
   readonly lying: number;
   readonly itemsPerRequest: number;
@@ -43,7 +49,7 @@ export async function benchVote(options: VoteBench, report: (figures: VoteFigure
 }
 
 async function measure(
-  { outstanding, seconds, kill, liar, items, alone, valueBytes, interrupt }: VoteBench,
+  { outstanding, callers, seconds, kill, liar, items, alone, valueBytes, interrupt }: VoteBench,
   endpoints: readonly string[],
   { directory, dev }: OwnCluster,
   report: (figures: VoteFigures) => void,
@@ -56,15 +62,17 @@ async function measure(
       ? undefined
       : spawn(process.execPath, [liar, 'start', '--data-dir', join(directory, `node-${nodes}`), ...flags], { stdio: 'ignore' });
   const genesis = await readFile(join(directory, 'genesis.json'), 'utf8');
-  const load = new VoteLoad(endpoints.slice(0, isWhole ? nodes : -1), genesis, { items, alone, valueBytes, interrupt });
+  const asked = endpoints.slice(0, isWhole ? nodes : -1);
+  const load = new VoteLoad(asked, genesis, { items, alone, valueBytes, interrupt });
   try {
     await load.ready();
-    for (const lanes of outstanding) {
-      await load.run(lanes, warmUpMs);
-      const { latencies, tookMs, decisions, certificates, failed } = await load.run(lanes, 1000 * seconds);
+    for (const [caller, lanes] of outstanding.flatMap((count) => callers.map((each) => [each, count] as const))) {
+      await load.run(caller, lanes, warmUpMs);
+      const { latencies, tookMs, decisions, certificates, failed } = await load.run(caller, lanes, 1000 * seconds);
       if (interrupt.aborted) throw interrupted();
       report({
         bench: 'vote',
+        callers: caller,
         nodes,
         killed: kill ? 1 : 0,
         lying: liar === undefined ? 0 : 1,
@@ -112,9 +120,11 @@ interface VoteLoadResult {
   readonly failed: number;
 }
 
-/** Closed loop of votes over all nodes in turn. Verifies each certificate as a deploy tool would. */
+/** Closed loop of votes with verified certificates. Callers over HTTP ask all nodes in turn. */
 class VoteLoad {
   readonly #endpoints: readonly string[];
+  readonly #client: QuorateClient;
+  readonly #genesis: string;
   readonly #verify: ReturnType<typeof certificateVerifier>;
   readonly #options: VoteLoadOptions;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4096 });
@@ -124,6 +134,8 @@ class VoteLoad {
 
   constructor(endpoints: readonly string[], genesis: string, options: VoteLoadOptions) {
     this.#endpoints = endpoints;
+    this.#client = createClient({ endpoints });
+    this.#genesis = genesis;
     this.#verify = certificateVerifier(genesis);
     this.#options = options;
   }
@@ -133,7 +145,7 @@ class VoteLoad {
     for (let round = 0, decided = 0; decided < this.#endpoints.length; round++) {
       if (this.#options.interrupt.aborted) throw interrupted();
       if (round > 600) throw new CliError(exitCodes.unhealthy, 'the nodes reach no decision', 'see the logs of the nodes');
-      if (await this.#decide()) decided++;
+      if (await this.#overHttp()) decided++;
       else {
         decided = 0;
         await pause(100);
@@ -142,7 +154,7 @@ class VoteLoad {
   }
 
   /** Keeps `lanes` requests in flight. */
-  async run(lanes: number, durationMs: number): Promise<VoteLoadResult> {
+  async run(callers: Callers, lanes: number, durationMs: number): Promise<VoteLoadResult> {
     const latencies = new Latencies();
     const startedMs = performance.now();
     let failed = 0;
@@ -151,7 +163,7 @@ class VoteLoad {
     const lane = async (): Promise<void> => {
       while (performance.now() - startedMs < durationMs && !this.#options.interrupt.aborted) {
         const fromMs = performance.now();
-        if (await this.#decide()) latencies.record(performance.now() - fromMs);
+        if (await (callers === 'library' ? this.#byLibrary() : this.#overHttp())) latencies.record(performance.now() - fromMs);
         else failed++;
       }
     };
@@ -161,19 +173,29 @@ class VoteLoad {
 
   close(): void {
     this.#agent.destroy();
+    this.#client.close();
+  }
+
+  #nextVotes(): readonly VoteSubmission[] {
+    const { items, alone, valueBytes } = this.#options;
+    const [number, payload] = [this.#next++, 'p'.repeat(valueBytes)];
+    return Array.from({ length: items }, (_, i) => ({ kind: 'bench', subject: `item ${number}.${i}`, bundle: !alone, payload }));
   }
 
   /** Returns whether all items were approved with valid certificates. */
-  async #decide(): Promise<boolean> {
-    const endpoint = this.#endpoints[this.#next++ % this.#endpoints.length] ?? '';
-    const { items, alone, valueBytes } = this.#options;
-    const bodies = Array.from({ length: items }, (_, i) => ({
-      kind: 'bench',
-      subject: `item ${this.#next}.${i}`,
-      bundle: !alone,
-      payload: 'p'.repeat(valueBytes),
-      wait: 20_000,
-    }));
+  async #byLibrary(): Promise<boolean> {
+    const options = { genesis: this.#genesis, signal: this.#options.interrupt };
+    const ends = await Promise.allSettled(this.#nextVotes().map((vote) => this.#client.votes.decide(vote, options)));
+    const approved = ends.flatMap((end) => (end.status === 'fulfilled' && end.value.outcome === 'approve' ? end.value : []));
+    for (const { certificate } of approved) this.#certificates.add(certificate.id);
+    this.#decisions += approved.length;
+    return approved.length === ends.length;
+  }
+
+  /** Like `#byLibrary`, with one request for the items. */
+  async #overHttp(): Promise<boolean> {
+    const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
+    const bodies = this.#nextVotes().map((vote) => Object.assign(vote, { wait: 20_000 }));
     const answer = answerSchema.safeParse(await this.#post(`${endpoint}/v1/votes`, JSON.stringify(bodies)));
     if (!answer.success) return false;
     const { certificates } = answer.data;
@@ -181,7 +203,7 @@ class VoteLoad {
     for (const { id } of certificates) this.#certificates.add(id);
     const decided = answer.data.items.filter(({ state }) => state === 'decided').length;
     this.#decisions += decided;
-    return decided === items;
+    return decided === bodies.length;
   }
 
   #post(url: string, body: string): Promise<unknown> {
