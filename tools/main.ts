@@ -6,6 +6,7 @@ import { warnOfMemoryFolder } from '../daemon/commands/bench/bench-folder.ts';
 import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addCountsBench } from './counts.ts';
+import { addEnginesBench } from './engines.ts';
 import { addHistoryBench } from './history.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
@@ -76,6 +77,7 @@ function createTools(main: Context): Command {
   addFootprintBench(bench, context, isJson);
   addHistoryBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
+  addEnginesBench(bench, context, isJson);
   addMcpBench(bench, context, isJson);
   addUpgradeBench(bench, context);
   addDoorsBench(bench, context, isJson);
