@@ -14,6 +14,7 @@ import type { Observer } from '../invariants/observer.ts';
 import type { StepsHold } from '../invariants/steps/all.ts';
 import type { Plan } from '../plan/plan.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
+import { AwaitedResults } from './awaited-results.ts';
 import { type CustomerPorts, Customers } from './customers.ts';
 import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
@@ -87,6 +88,12 @@ export class People {
   readonly #lines: Lines;
   readonly #customers: Customers;
   readonly #deputies: Deputies;
+  readonly #results = new AwaitedResults(
+    (violation) => this.#fail(violation),
+    (id) => this.#isUnfinished(id),
+  );
+  /** In a calm world, a client for each node, so that followers are asked too. */
+  #awaiters: readonly QuorateClient[] = [];
   #scribes: Scribes | undefined;
   #orders: Orders | undefined;
   #workers = 0;
@@ -124,7 +131,7 @@ export class People {
   }
 
   get watchers(): readonly Watcher[] {
-    return this.#customers.watchers;
+    return [...this.#customers.watchers, this.#results];
   }
 
   start(plan: Plan): void {
@@ -141,6 +148,7 @@ export class People {
         isCalm: this.#parts.isCalm,
       });
     const submitter = this.#client();
+    if (this.#parts.isCalm) this.#awaiters = this.#allNodes().map((node) => this.#client([node]));
     for (let number = 0; number < this.#workers; number++)
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
     this.#after(this.#below(1000), () => this.#submit(submitter));
@@ -274,11 +282,13 @@ export class People {
     }
   }
 
-  async #hand(errand: Errand, client: QuorateClient, submit: () => Promise<unknown>): Promise<void> {
+  async #hand(errand: Errand, client: QuorateClient, submit: () => Promise<{ readonly index: number }>): Promise<void> {
     const answer = submit();
     errand.isAccepted = (await this.#call(`submit ${errand.id}`, () => answer)) !== undefined;
     if (!errand.isAccepted) void answer.catch((error: unknown) => this.#checkRefusal(errand, error));
     if (!errand.isAccepted || this.#below(4) > 0) return;
+    const { index } = await answer;
+    void this.#results.await(this.#awaiters[index % this.#parts.nodes] ?? client, errand.id, index);
     // The wait is longer than the timeout, which must not count it.
     const wait = client.tasks.get(errand.id, { waitMs, timeoutMs: 2000 });
     const sinceMs = this.#nowMs;
@@ -464,6 +474,13 @@ export class People {
       if (nowMs - (errand.endedMs ?? nowMs) > toldWithinMs && !this.#customers.ended.has(id))
         throw new Violation('watchers-hear-their-own', `no watcher was told that ${id} is ${task.state}`);
     }
+  }
+
+  /** False also while no running node has applied the whole log. */
+  #isUnfinished(id: TaskId): boolean {
+    const states = this.#allNodes().map((node) => this.#parts.doorOf(node)?.service.state());
+    const task = states.find((state) => state?.index === this.#parts.observer.agreed.lastIndex)?.tasks.get(id);
+    return task !== undefined && !isTerminal(task.state);
   }
 
   /** The state of the first running node. */

@@ -8,6 +8,8 @@ import type { Task } from '../tasks/task.ts';
 import { gapsView } from './history-views.ts';
 import { dateOf } from './views.ts';
 
+export type TaskFinder = Pick<NodeService, 'state'> & { readonly history: Pick<NodeService['history'], 'lookup'> };
+
 export interface FoundTask {
   readonly task: Task;
   readonly isArchived: boolean;
@@ -18,7 +20,7 @@ export interface FoundTask {
 const tellsFate = ({ kind }: HistoryRecord): boolean => kind === 'end' || kind === 'retried' || kind === 'dropped';
 
 /** The newest task with this id: from the state, or else from the history. @throws QuorateError `unknown_task` */
-export async function findTask(node: NodeService, id: string, bounds: TokenBounds): Promise<FoundTask> {
+export async function findTask(node: TaskFinder, id: string, bounds: TokenBounds): Promise<FoundTask> {
   const { tasks, history, version } = node.state();
   const task = tasks.get(taskId(id));
   if (task !== undefined) return { task, isArchived: false, gaps: [] };
@@ -35,13 +37,13 @@ export async function findTask(node: NodeService, id: string, bounds: TokenBound
 }
 
 /** The error for a task that neither the state nor the history shows. `last` is its newest record. */
-export function absenceOfTask(node: NodeService, id: string, gaps: readonly Gap[], last?: HistoryRecord): QuorateError {
+export function absenceOfTask(node: TaskFinder, id: string, gaps: readonly Gap[], last?: HistoryRecord): QuorateError {
   const detail = `there is no task ${id}${whyAbsent(node, id, last)}`;
   if (gaps.length === 0) return new QuorateError(failure('unknown_task', detail));
   return new QuorateError(failure('unknown_task', `${detail}; it may lie in a gap of the history`, { gaps: gapsView(gaps) }));
 }
 
-function whyAbsent(node: NodeService, id: string, last: HistoryRecord | undefined): string {
+function whyAbsent(node: TaskFinder, id: string, last: HistoryRecord | undefined): string {
   const { tasks, history } = node.state();
   const [purged, erasure] = [tasks.purged(taskId(id)), history.erasures.get(taskId(id))];
   if (last?.kind === 'dropped') return ` any more: it was purged at ${dateOf(last.ts)}; quorate history erase also removes its records`;

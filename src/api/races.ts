@@ -1,13 +1,13 @@
 import { failure, QuorateError } from '../core/errors.ts';
-import type { NodeService, TokenBounds } from '../node/service.ts';
+import type { TokenBounds } from '../node/service.ts';
 import type { Amounts, Task } from '../tasks/task.ts';
 import { spentBy, sumOf } from '../tasks/usage.ts';
-import { findTask, type FoundTask, unlessUnknown } from './find-task.ts';
+import { findTask, type FoundTask, type TaskFinder, unlessUnknown } from './find-task.ts';
 
 // How reads get from a race to its runners, in the state or in the history.
 
 /** The task that has the output and the files of this one: for a race, its winner. @throws QuorateError */
-export async function findWork(node: NodeService, id: string, bounds: TokenBounds): Promise<FoundTask> {
+export async function findWork(node: TaskFinder, id: string, bounds: TokenBounds): Promise<FoundTask> {
   const found = await findTask(node, id, bounds);
   const winner = found.task.extras?.winner;
   return winner === undefined ? found : await findTask(node, winner, bounds);
@@ -20,12 +20,12 @@ export function refuseRace({ id, extras }: Task): void {
 }
 
 /** Undefined if neither the state nor the history has it. */
-export async function keptRunner(node: NodeService, id: string | undefined, bounds: TokenBounds): Promise<Task | undefined> {
+export async function keptRunner(node: TaskFinder, id: string | undefined, bounds: TokenBounds): Promise<Task | undefined> {
   return id === undefined ? undefined : (await findTask(node, id, bounds).catch(unlessUnknown))?.task;
 }
 
 /** The usage of an archived task. The record of a race lacks what its losers have reported after its end. */
-export async function archivedUsage(node: NodeService, task: Task, bounds: TokenBounds): Promise<Amounts | undefined> {
+export async function archivedUsage(node: TaskFinder, task: Task, bounds: TokenBounds): Promise<Amounts | undefined> {
   const runners = await Promise.all((task.extras?.runners ?? []).map((id) => keptRunner(node, id, bounds)));
   const sums = runners.map((each) => each && spentBy(each)).reduce(sumOf, undefined);
   const recorded = spentBy(task);

@@ -41,16 +41,33 @@ export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limi
     return end;
   }
   const cancel = Number.isFinite(timeoutMs) ? timers.after(timeoutMs, onTime) : undefined;
+  const unlisten = signal ? listenTo(signal, onAbort) : undefined;
   end = () => {
     cancel?.();
-    signal?.removeEventListener('abort', onAbort);
+    unlisten?.();
   };
-  if (signal) {
-    // Many calls may share a signal, and Node.js would warn of a leak.
-    setMaxListeners(0, signal);
-    signal.addEventListener('abort', onAbort);
-  }
   return end;
+}
+
+/** Thousands of calls may share a signal. They share one listener too, because Node.js searches all to add one. */
+const abortJobs = new WeakMap<AbortSignal, Set<() => void>>();
+
+function runAbortJobs(this: AbortSignal): void {
+  for (const job of abortJobs.get(this) ?? []) job();
+}
+
+function listenTo(signal: AbortSignal, job: () => void): () => void {
+  const jobs = abortJobs.get(signal) ?? new Set();
+  if (jobs.size === 0) {
+    abortJobs.set(signal, jobs);
+    // Calls over HTTP add listeners of their own, and Node.js would warn of a leak.
+    setMaxListeners(0, signal);
+    signal.addEventListener('abort', runAbortJobs);
+  }
+  jobs.add(job);
+  return () => {
+    if (jobs.delete(job) && jobs.size === 0) signal.removeEventListener('abort', runAbortJobs);
+  };
 }
 
 /** Resolves after `ms`, or as soon as one of the signals aborts. */

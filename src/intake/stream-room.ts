@@ -7,6 +7,8 @@ import { type ClientTurns, FairTurns } from './fair-turns.ts';
  * session in use is evicted.
  */
 const maxNewSessions = 2500;
+/** Limit on the waits for results of all streams. One sender gets half. Each takes under a kilobyte. */
+const maxResultWaits = 100_000;
 /** Limit on the requests, writes aside, that all streams together handle in one turn of the event loop: some 5 ms. */
 const maxPerTurn = 512;
 /** Limit on the msgpack values of messages and writes that all streams together decode in one turn: some 10 ms. */
@@ -72,6 +74,8 @@ export interface StreamRoom {
   readonly messages: Room<StreamSender>;
   /** Sessions opened recently. */
   readonly sessions: Room<StreamSender>;
+  /** Waits for results. They may last for days, so they take no room from other requests. */
+  readonly results: Room<StreamSender>;
   readonly turns: FairTurns;
   /** For decoding and writes, which never wait for other requests. */
   readonly values: FairTurns;
@@ -89,6 +93,7 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
   excess: new SendersRoom(Infinity, maxBytes),
   messages: new SendersRoom(Infinity, maxBytes),
   sessions: new SendersRoom(maxNewSessions, Infinity),
+  results: new SendersRoom(maxResultWaits, Infinity),
   turns: new FairTurns(timers, maxPerTurn),
   values: new FairTurns(timers, maxValuesPerTurn),
   pasts: new FairTurns(timers, maxPastsPerTurn),
@@ -96,7 +101,7 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
 });
 
 /** The part of one stream in them. */
-export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 'messages' | 'sessions', Share<StreamSender>> {
+export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 'messages' | 'sessions' | 'results', Share<StreamSender>> {
   readonly turns: ClientTurns;
   readonly values: ClientTurns;
   readonly pasts: ClientTurns;
@@ -104,7 +109,7 @@ export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 
 }
 
 export const placeIn = (
-  { requests, replies, excess, messages, sessions, turns, values, pasts, events }: StreamRoom,
+  { requests, replies, excess, messages, sessions, results, turns, values, pasts, events }: StreamRoom,
   sender: StreamSender,
 ): StreamPlace => {
   const client = typeof sender === 'string' ? sender : (sender.address ?? '');
@@ -114,6 +119,7 @@ export const placeIn = (
     excess: new Share(excess, sender, minStreamBytes),
     messages: new Share(messages, sender, minStreamBytes),
     sessions: new Share(sessions, sender),
+    results: new Share(results, sender),
     turns: turns.of(client),
     values: values.of(client),
     pasts: pasts.of(client),

@@ -504,6 +504,10 @@ export class LocalService implements NodeService {
     return find();
   }
 
+  watchTask(task: TaskId, look: (isCutOff: boolean) => void): () => void {
+    return this.#waits.watchTask(task, look);
+  }
+
   waitForRoom(request: RoomRequest): Promise<void> {
     return this.#roomWaits.until(request);
   }

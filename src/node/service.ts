@@ -440,6 +440,8 @@ export interface NodeService {
 
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */
   waitForTask(task: TaskId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<Task | undefined>;
+  /** See `Waits.watchTask`. */
+  watchTask(task: TaskId, look: (isCutOff: boolean) => void): () => void;
   /** Resolves when the queue may have room for so many tasks, or after `waitMs`. */
   waitForRoom(request: RoomRequest): Promise<void>;
   /**

@@ -60,6 +60,15 @@ export class Waits {
     await waitUntil(this.#timers, watch, waitMs, signal);
   }
 
+  /**
+   * Calls `look` whenever the task may have changed, and when this node loses its quorum, until the returned function
+   * is called. @throws QuorateError if too many requests wait.
+   */
+  watchTask(task: string, look: Look): () => void {
+    this.#wasCutOff = false;
+    return this.#watch(`task ${task}`, look);
+  }
+
   /** @param isCutOff true while this node refuses requests that need a quorum. */
   onTick(isCutOff: boolean): void {
     if (isCutOff && !this.#wasCutOff) for (const looks of this.#bySubject.values()) this.#wake(looks, true);

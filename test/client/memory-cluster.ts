@@ -298,6 +298,16 @@ export class MemoryCluster implements Surroundings {
         this.#listeners.add(hear);
         return () => this.#listeners.delete(hear);
       },
+      logTs: () => this.state.ts,
+      progressOf: () => undefined,
+      history: { lookup: () => Promise.reject(new Error('there is no history here')) },
+      watchTask: (task, look) => {
+        const hear = (events: readonly StateEvent[]): void => {
+          if (node.refusal === undefined && events.some((event) => event.kind === 'task' && event.task === task)) look(false);
+        };
+        this.#listeners.add(hear);
+        return () => this.#listeners.delete(hear);
+      },
       takeBack: (_, fences = []) => void this.takenBack.push(...fences),
       onConnectionLost: (agent) => void this.lost.push(agent),
       onMessage: (_agent, listener) => {

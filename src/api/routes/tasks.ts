@@ -29,18 +29,14 @@ import { testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxResultLength } from '../../state/bounds.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { awaitedBy } from '../../tasks/gates/after.ts';
-import { agentReasonOf, reasonsOf } from '../../tasks/gates/explain.ts';
-import { isFailure, isWaiting, ordinalOf, type Task } from '../../tasks/task.ts';
+import { ordinalOf, type Task } from '../../tasks/task.ts';
 import { lacksAssignment } from '../callers.ts';
-import { findTask } from '../find-task.ts';
-import { gapsView } from '../history-views.ts';
-import { archivedUsage } from '../races.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
 import { retryFromBase } from '../sources.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
-import { amountsView, fitting, taskView, weightOfTask } from '../views.ts';
+import { liveTaskView, taskRecord } from '../task-record.ts';
+import { fitting, weightOfTask } from '../views.ts';
 import { taskFileRoutes } from './task-files.ts';
 import { taskOutputRoute } from './task-output.ts';
 
@@ -112,10 +108,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
         await node.waitForTask(taskId(id), wait, signal, consistency);
         await read(consistency);
       }
-      const { task, isArchived, gaps } = await findTask(node, id, { signal, by });
-      if (!isArchived) return { body: wholeTaskView(node, task) };
-      const spent = await archivedUsage(node, task, { signal, by });
-      return { body: { ...taskView(node, task), spent: spent && amountsView(spent), archived: true, gaps: gapsView(gaps) } };
+      return { body: await taskRecord(node, id, { signal, by }) };
     },
   }),
   route({
@@ -259,32 +252,6 @@ const gateRoute = (gate: 'approval' | 'after', needs: 'approve' | 'submit', summ
     handle: async ({ params: { id }, body: { open, by, reason }, idempotencyKey, submit }) =>
       stateAnswer(id, await submit({ op: 'OpenGate', task: taskId(id), gate, open, who: by, reason }, idempotencyKey)),
   });
-
-/** Limit of the successors in an answer. */
-const maxBlocked = 1000;
-/** Limit of the tasks that are counted before a pending one. */
-const maxBehind = 1000;
-
-/** A task with the progress that its agent has reported. */
-function liveTaskView(node: NodeService, task: Task): Record<string, unknown> {
-  const { progress, note } = node.progressOf(task.id) ?? {};
-  return { ...taskView(node, task), progress, note };
-}
-
-/** A task with all that would take too long for a list. */
-function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
-  const [state, ts] = [node.state(), node.logTs()];
-  const failed = awaitedBy(state, task).flatMap((before) => (isFailure(before.state) ? before.id : []));
-  const blocks: string[] = [];
-  for (const edge of state.tasks.graph.after(task)) if (blocks.push(edge.task.id) === maxBlocked) break;
-  return {
-    ...liveTaskView(node, task),
-    waitsFor: isWaiting(task.state) ? [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)] : undefined,
-    blocks: blocks.length === 0 ? undefined : blocks,
-    failedBefore: failed.length === 0 ? undefined : failed,
-    behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,
-  };
-}
 
 export function stateAnswer(id: string, result: CommandResult): RouteAnswer {
   const { index, value } = resultOf(result);

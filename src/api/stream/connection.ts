@@ -15,6 +15,7 @@ import { FieldReader } from '../../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from '../callers.ts';
 import { knowAssignment, stepsPage, taskHeldBy } from '../saved-steps.ts';
+import type { TaskReader } from '../task-record.ts';
 import { streamRefusal } from './refusal.ts';
 import {
   type Arrived,
@@ -40,6 +41,7 @@ import { Arrivals } from './arrivals.ts';
 import { EventFeed } from './events.ts';
 import { Handovers } from './handovers.ts';
 import { Replies } from './replies.ts';
+import { ResultWaits } from './result-waits.ts';
 import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../../intake/stream-room.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
@@ -69,25 +71,27 @@ const waitingBytes = 512;
 const tooMuch = failure('overloaded', 'the streams of this node use too much memory; read the replies, or use another node');
 
 /** The methods of the node that a stream uses. */
-export type StreamService = Pick<
-  NodeService,
-  | 'leader'
-  | 'cells'
-  | 'status'
-  | 'submitEncoded'
-  | 'readPoint'
-  | 'atReadPoint'
-  | 'state'
-  | 'timeToLive'
-  | 'heartbeat'
-  | 'taskHeartbeat'
-  | 'claim'
-  | 'eventsAfter'
-  | 'subscribe'
-  | 'takeBack'
-  | 'onConnectionLost'
-  | 'onMessage'
->;
+export type StreamService = TaskReader &
+  Pick<
+    NodeService,
+    | 'leader'
+    | 'cells'
+    | 'status'
+    | 'submitEncoded'
+    | 'readPoint'
+    | 'atReadPoint'
+    | 'state'
+    | 'timeToLive'
+    | 'heartbeat'
+    | 'taskHeartbeat'
+    | 'claim'
+    | 'watchTask'
+    | 'eventsAfter'
+    | 'subscribe'
+    | 'takeBack'
+    | 'onConnectionLost'
+    | 'onMessage'
+  >;
 
 /** One client's stream over an open socket. */
 export class ClientConnection {
@@ -101,6 +105,8 @@ export class ClientConnection {
   /** Unanswered requests by id, with a way to end those that may wait long; writes are only counted. */
   readonly #requests = new TransientMap<number, AbortController | undefined>();
   #writes = 0;
+  /** Made on first use, because the streams of workers have none. */
+  #results: ResultWaits | undefined;
   readonly #arrivals: Arrivals;
   readonly #handovers: Handovers;
   /** The ends of the chain of messages that have arrived. A long array would be slow to shift. */
@@ -153,6 +159,7 @@ export class ClientConnection {
     this.#endPings();
     this.#replies.close();
     this.#handovers.close();
+    this.#results?.close();
     this.#oldest = this.#newest = undefined;
     for (const wait of this.#requests.values()) wait?.abort();
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
@@ -260,10 +267,11 @@ export class ClientConnection {
       return;
     }
     if (kind === 'w') return this.#write(id, args[0]);
-    if (this.#requests.has(id)) {
+    if (this.#requests.has(id) || this.#results?.has(id) === true) {
       this.#replies.send(failureReply(id, failure('invalid_argument', `request ${id} is still unanswered; use a new id for each request`)));
       return;
     }
+    if (kind === 'result') return this.#resultWaits().add(id, new FieldReader(args));
     const bytes = memoryOf(kind, args, this.#room.turns);
     if (!this.#room.requests.take(bytes)) {
       this.#replies.send(failureReply(id, tooMuch));
@@ -284,6 +292,17 @@ export class ClientConnection {
     else this.#serve(id, kind, fields, wait?.signal).then(answer, fail);
     // Each kind reads all its fields before it waits.
     fields.close();
+  }
+
+  #resultWaits(): ResultWaits {
+    return (this.#results ??= new ResultWaits({
+      node: this.#node,
+      caller: this.#caller,
+      replies: this.#replies,
+      room: this.#room,
+      timers: this.#timers,
+      logger: this.#logger,
+    }));
   }
 
   /** Reads a key. Promises would take a fifth of its time. */
@@ -414,6 +433,7 @@ export class ClientConnection {
         const request = r.int();
         check();
         this.#requests.get(request)?.abort();
+        this.#results?.cancel(request);
         this.#replies.giveUp(request);
         if (kind === 'unsub') this.#unsubscribe(request);
         return null;

@@ -2,6 +2,7 @@ import { rerunOf } from '../../contract/rerun.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
+import { isTemporary } from '../../core/retry.ts';
 import { baseStep } from '../../core/source.ts';
 import { stepLimits } from '../../core/steps.ts';
 import { maxErrorLength, maxOutputBytes, maxProgressNoteLength, maxResultLength, maxStackLength } from '../../state/bounds.ts';
@@ -226,10 +227,20 @@ async function awaitTask(
 }
 
 async function awaitEnd(via: Requester, id: string, signal: AbortSignal | undefined): Promise<TaskRecord> {
-  const path = `/v1/tasks/${inPath(id)}`;
   for (;;) {
-    const task = await via.patiently(signal, () => awaitTask(via, id, { signal, timeoutMs: patientReadMs, waitMs: via.waitMsFor(path) }));
+    const task = await via.patiently(signal, () => askForEnd(via, id, signal));
     if (isTerminal(task.state)) return task;
+  }
+}
+
+/** Waits on the stream. One long poll stands in if the node is older than 1.2.0, has no room, or opens no stream. */
+async function askForEnd(via: Requester, id: string, signal: AbortSignal | undefined): Promise<TaskRecord> {
+  const path = `/v1/tasks/${inPath(id)}`;
+  try {
+    return JSON.parse(await via.request<string>('result', [id], { signal, timeoutMs: Infinity }));
+  } catch (error) {
+    if (isTemporary(error, 'election') || failedWith(error, 'unknown_task', 'aborted')) throw error;
+    return await awaitTask(via, id, { signal, timeoutMs: patientReadMs, waitMs: via.waitMsFor(path) });
   }
 }
 

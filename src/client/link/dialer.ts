@@ -143,6 +143,13 @@ export class Dialer {
     return this.#refusal ?? (this.#trouble === undefined ? timeout : failure('unavailable', `${timeout.detail}: ${this.#trouble}`));
   }
 
+  /** Hangs up until the next `connect`. */
+  disconnect(): void {
+    const { connection } = this.#state;
+    this.#hangUp('idle');
+    connection?.close();
+  }
+
   close(): void {
     const { connection } = this.#state;
     this.#hangUp('closed');
@@ -214,6 +221,7 @@ export class Dialer {
     this.#setTimer(watchTickMs, () => this.#tick());
     if (this.#state.connection?.isReceiving === true) return;
     this.#ports.onTick();
+    if (this.#state.is === 'idle') return;
     const verdict = this.#watch.tick(this.#ports.expected(), !this.#search.isUnderWay);
     if (verdict === 'probe') this.#ports.probe();
     if (verdict === 'leave') this.reconnect(0);
@@ -249,7 +257,7 @@ export class Dialer {
     this.#setTimer(this.#search.countFailure(), () => this.#dial(this.#nodes.preferred, scoutMs));
   }
 
-  #hangUp(is: 'pausing' | 'closed'): void {
+  #hangUp(is: 'idle' | 'pausing' | 'closed'): void {
     this.#state = { is };
     this.#cancelTimer();
     this.#scouts.stop();

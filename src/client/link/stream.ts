@@ -18,12 +18,13 @@ interface PendingRequest {
   /**
    * - `due`: the node should answer at once.
    * - `waiting`: a claim, which may wait at the node for as long as the caller wants.
+   * - `listening`: a wait for a result. The node needn't answer once the caller has aborted it.
    * - `withdrawn`: a claim that the caller has aborted, and the node has yet to answer.
    * - `probe`: only asks whether the node answers.
    *
    * The last two concern one connection, and end with it.
    */
-  readonly is: 'due' | 'waiting' | 'withdrawn' | 'probe';
+  readonly is: 'due' | 'waiting' | 'listening' | 'withdrawn' | 'probe';
   /** The same bytes are sent to every node tried. */
   readonly bytes: Uint8Array;
   readonly done: (reply: SessionReply) => void;
@@ -75,6 +76,10 @@ export class ClientStream {
   /** Called with an agent when messages wait for it at the node. */
   readonly onCall = new Set<(agent: unknown, inherited: unknown) => void>();
   #nextId = 1;
+  /** A program that only awaits results need not close its client, so the stream hangs up after the last one. */
+  #usedFor: 'results' | 'anything' = 'results';
+  /** `blocked`: all nodes were tried, and no stream has ever opened, as behind some proxies. Results then use HTTP. */
+  #path: 'untried' | 'blocked' | 'proven' = 'untried';
   /** As the node's greeting has it. Releases up to 1.0.0 tell none. */
   #stateVersion: number | undefined;
 
@@ -86,12 +91,12 @@ export class ClientStream {
       cell: hooks.cell,
       expected: () => this.#expected(),
       probe: () => void this.#ask('probe', 'status', [], () => {}),
-      onTick: () => this.#sendPostponed(),
+      onTick: () => this.#onTick(),
       onConnected: () => this.#onConnected(),
       onDisconnected: () => this.#onDisconnected(),
       onReply: (reply) => this.#onReply(reply),
       onPush: (name, value, more) => this.#onPush(name, value, more),
-      onUnreached: () => hooks.onUnreached?.(),
+      onUnreached: () => this.#onUnreached(),
       onLockedOut: (why) => this.#refuseAll(why),
     });
     this.#session = new ClientSession({
@@ -121,6 +126,7 @@ export class ClientStream {
       done({ ok: false, failure: this.#dialer.isClosed ? closed : unsent });
       return;
     }
+    this.#usedFor = 'anything';
     this.#dialer.connect();
     this.#session.write(command, idempotencyKey, limits, done);
   }
@@ -148,7 +154,12 @@ export class ClientStream {
         return;
       }
       checkLimits(limits);
-      const id = this.#ask(kind === 'claim' ? 'waiting' : 'due', kind, args, settle);
+      if (kind !== 'result') this.#usedFor = 'anything';
+      else if (this.#path === 'blocked') {
+        this.#dialer.connect();
+        throw new QuorateError(unopened);
+      }
+      const id = this.#ask(kind === 'claim' ? 'waiting' : kind === 'result' ? 'listening' : 'due', kind, args, settle);
       end = limit(this.#timer, limits, (why) => this.#giveUp(id, why));
     });
   }
@@ -163,6 +174,7 @@ export class ClientStream {
       return () => {};
     }
     const id = this.#nextId++;
+    this.#usedFor = 'anything';
     this.#subscriptions.set(id, subscription);
     this.#dialer.connect();
     this.#sendSubscription(id, subscription);
@@ -218,6 +230,7 @@ export class ClientStream {
     const request = this.#requests.get(id);
     if (request === undefined) return;
     this.#dialer.doubt();
+    if (request.is === 'listening') this.#send([this.#nextId++, 'cancel', id]);
     const gaveUp: SessionReply = { ok: false, failure: why.code === 'timeout' ? this.#dialer.explain(why) : why };
     if (request.is !== 'waiting' || !this.#dialer.isOpen) {
       this.#requests.delete(id);
@@ -235,8 +248,8 @@ export class ClientStream {
 
   #expected(): Expected {
     const requests = [...this.#requests.values()];
-    const isAnswerDue = !this.#session.isIdle || requests.some(({ is }) => is !== 'waiting');
-    if (this.#subscriptions.size > 0) return { isAnswerDue, listensFor: 'events' };
+    const isAnswerDue = !this.#session.isIdle || requests.some(({ is }) => is !== 'waiting' && is !== 'listening');
+    if (this.#subscriptions.size > 0 || requests.some(({ is }) => is === 'listening')) return { isAnswerDue, listensFor: 'events' };
     return { isAnswerDue, listensFor: requests.some(({ is }) => is === 'waiting') ? 'tasks' : 'nothing' };
   }
 
@@ -256,7 +269,21 @@ export class ClientStream {
     }
   }
 
+  #onTick(): void {
+    if (this.#usedFor === 'results' && this.#requests.size === 0) this.#dialer.disconnect();
+    else this.#sendPostponed();
+  }
+
+  #onUnreached(): void {
+    this.#hooks.onUnreached?.();
+    if (this.#path === 'proven') return;
+    this.#path = 'blocked';
+    for (const [id, { is, done }] of this.#requests)
+      if (is === 'listening' && this.#requests.delete(id)) done({ ok: false, failure: unopened });
+  }
+
   #onConnected(): void {
+    this.#path = 'proven';
     for (const { bytes } of this.#requests.values()) this.#dialer.send(bytes);
     for (const [id, subscription] of this.#subscriptions) this.#sendSubscription(id, subscription);
     this.#session.onConnected();
@@ -315,4 +342,5 @@ export class ClientStream {
 }
 
 const closed = failure('unavailable', 'the client is closed');
+const unopened = failure('unavailable', 'no node has opened a stream');
 const unsent = failure('aborted', 'the caller aborted the request before it was sent');

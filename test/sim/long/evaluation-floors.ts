@@ -152,6 +152,7 @@ const floors: Readonly<Record<string, number>> = {
   'reports-are-true': 1500,
   'reservations-end-in-time': 4000,
   'results-are-their-own': 100,
+  'results-are-told': 10,
   'rewriting-is-noticed': 8,
   'rooms-are-shared': 200,
   'routed-by-the-rules': 1000,
