@@ -16,8 +16,8 @@ const execute = promisify(execFile);
 const packages = { restate: ['@restatedev/restate-server', '@restatedev/restate-sdk'], dbos: ['@dbos-inc/dbos-sdk'] };
 /** Debian and Ubuntu keep the programs of each version here, outside of `PATH`. */
 const postgresRoot = '/usr/lib/postgresql';
-/** The ids of the user `nobody`. PostgreSQL refuses to run as root. */
-const nobody = { uid: 65_534, gid: 65_534 };
+/** The ids of a user without rights. PostgreSQL refuses to run as root. */
+const unprivileged = { uid: 65_534, gid: 65_534 };
 
 /** @throws CliError if the peer is not installed. */
 export function checkPeer(peer: keyof typeof packages, peers: string): void {
@@ -66,7 +66,7 @@ export const withPostgres = <T>(peers: string, measure: Measure<T>): Promise<T> 
   withServers('SIGQUIT', async (cwd, servers) => {
     const programs = join(postgresRoot, String(Math.max(...readdirSync(postgresRoot).map(Number))), 'bin');
     const port = String(await freeRange(1));
-    const user = process.getuid?.() === 0 ? nobody : undefined;
+    const user = process.getuid?.() === 0 ? unprivileged : undefined;
     if (user !== undefined) chownSync(cwd, user.uid, user.gid);
     await execute(join(programs, 'initdb'), ['--auth=trust', '--username=bench', 'data'], { cwd, ...user });
     servers.push(spawn(join(programs, 'postgres'), ['-D', 'data', '-k', cwd, '-p', port], { cwd, ...user, stdio: 'ignore' }));

@@ -2,7 +2,7 @@ import type { NodeId } from '../core/ids.ts';
 import type { Random } from '../core/random.ts';
 import { type Budgets, prices } from '../intake/budgets.ts';
 import { type BucketHashes, bucketCount, bucketOf, differing } from './buckets.ts';
-import { bootOf, counterOf } from './dot.ts';
+import { bootOf, counterOf, type Dot } from './dot.ts';
 import type { GossipEntry } from './entry.ts';
 import { gossipLimits } from './limits.ts';
 import type { DeltaMessage, DigestMessage, OutgoingGossip, Range } from './messages.ts';
@@ -109,7 +109,8 @@ export class AntiEntropy {
     return { to, message: this.#digest(false) };
   }
 
-  onDigest(from: NodeId, { have, buckets, isAnswer }: DigestMessage, nowMs: number): OutgoingGossip[] {
+  /** The answer leaves out the writes after `skipped`, because this node's next batch brings them. */
+  onDigest(from: NodeId, { have, buckets, isAnswer }: DigestMessage, nowMs: number, skipped: Dot | undefined): OutgoingGossip[] {
     this.#budgets.charge(prices.comparison + prices.item * have.length);
     const isShared = have.every(({ node, counter }) => this.#store.streams.haveOf(node, bootOf(counter)) === counter);
     const own = isShared ? this.#store.streams.digest() : undefined;
@@ -118,7 +119,9 @@ export class AntiEntropy {
       return whole === undefined ? [] : [{ to: from, message: whole }];
     }
     const answers: OutgoingGossip[] = [];
-    const delta = this.#delta(countersOf(have), 'all');
+    const places = countersOf(have);
+    if (skipped !== undefined) places.get(skipped.node)?.set(bootOf(skipped.counter), Infinity);
+    const delta = this.#delta(places, 'all');
     if (delta !== undefined) answers.push({ to: from, message: delta });
     if (!isAnswer && have.some((dot) => this.#isMember(dot.node) && !this.#store.streams.isSeen(dot)))
       answers.push({ to: from, message: this.#digest(true) });

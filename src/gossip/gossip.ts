@@ -327,7 +327,8 @@ export class Gossip {
   }
 
   #apply(from: NodeId, header: BatchHeader, updates: readonly Update[], now: Moment): GossipVerdict {
-    const { origin, low, high } = header;
+    const { low, high } = header;
+    const origin = this.#members.interned(header.origin);
     this.#named.set(origin, Math.max(high, this.#named.get(origin) ?? 0));
     this.#clock.hear(origin, header.stamp, now.ms);
     if (!this.#clock.observe(header.stamp, now.unixMs)) this.counters.fastClocks++;
@@ -375,7 +376,8 @@ export class Gossip {
     this.#hearOwn(from, message.have, now);
     this.#store.noteDigest(from, message.have, now.ms);
     this.#reunion.onDigest(from, message.have);
-    this.#messages.push(...this.#antiEntropy.onDigest(from, message, now.ms));
+    const isNext = ({ node, counter }: Dot): boolean => node === this.#self && this.#pace.isBusy && this.#outbox.continues(counter);
+    this.#messages.push(...this.#antiEntropy.onDigest(from, message, now.ms, message.have.find(isNext)));
     return taken;
   }
 

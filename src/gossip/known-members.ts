@@ -7,7 +7,7 @@ import type { NodeId } from '../core/ids.ts';
 export class KnownMembers {
   /** The log index of the configuration. */
   epoch = 0;
-  #members: ReadonlySet<NodeId> = new Set();
+  #members: ReadonlyMap<NodeId, NodeId> = new Map();
   readonly #former = new Set<NodeId>();
   /** The epoch that each member has reported. */
   readonly #epochs = new Map<NodeId, number>();
@@ -17,14 +17,19 @@ export class KnownMembers {
   /** True for members, and for nodes that have left but may still be mentioned. */
   readonly isKnown = (node: NodeId): boolean => this.#members.has(node) || this.#former.has(node);
 
+  /** The one string for a member's id. V8 compares a decoded copy character by character, for each update. */
+  interned(node: NodeId): NodeId {
+    return this.#members.get(node) ?? node;
+  }
+
   without(self: NodeId): NodeId[] {
-    return [...this.#members].filter((member) => member !== self);
+    return [...this.#members.keys()].filter((member) => member !== self);
   }
 
   set(members: readonly NodeId[], epoch: number): void {
-    for (const node of this.#members) this.#former.add(node);
+    for (const node of this.#members.keys()) this.#former.add(node);
     for (const node of members) this.#former.delete(node);
-    this.#members = new Set(members);
+    this.#members = new Map(members.map((node) => [node, node]));
     this.epoch = epoch;
     for (const node of this.#epochs.keys()) if (!this.has(node)) this.#epochs.delete(node);
   }

@@ -32,6 +32,11 @@ export class UpdateOutbox {
     return this.#bytes;
   }
 
+  /** True if the next flush has all of this node's writes after this counter, and there are some. */
+  continues(counter: number): boolean {
+    return this.#updates.size > 0 && counter >= this.#spentTo;
+  }
+
   /** Adds an update. Returns how many older ones were dropped to make room. */
   add(update: Update): number {
     // Deleted first, so that updates stay sorted by counter.
@@ -92,8 +97,8 @@ export const batchId = (origin: NodeId, high: number): string => `${origin}/${Ma
 
 /** The longest interval. Beyond it, values would be too old when they arrive. */
 const longestMs = 50;
-/** A busy writer's interval: so many milliseconds for each 1,000 updates a second, up to a limit. */
-const [busyMsPerThousand, busiestMs] = [10, 40];
+/** A busy writer's interval: so many milliseconds for each 1,000 updates a second. */
+const busyMsPerThousand = 12.5;
 
 /**
  * Decides when this node's updates are sent. After a pause the first one is sent at once; others wait until the
@@ -114,13 +119,18 @@ export class FlushPace {
     this.#intervalMs = shortestMs;
   }
 
+  /** True while the rate of updates makes the interval longer. */
+  get isBusy(): boolean {
+    return this.#busyMs > this.#shortestMs;
+  }
+
   /** The time at which an update written now is sent. */
   nextMs(nowMs: number): number {
     return Math.max(nowMs, this.#lastMs + Math.max(this.#intervalMs, this.#busyMs));
   }
 
   onFlush(nowMs: number, updates: number): void {
-    this.#busyMs = Math.min(busiestMs, (busyMsPerThousand * updates) / Math.max(1, nowMs - this.#lastMs));
+    this.#busyMs = Math.min(longestMs, (busyMsPerThousand * updates) / Math.max(1, nowMs - this.#lastMs));
     this.#lastMs = nowMs;
   }
 

@@ -30,11 +30,11 @@ describe('gossip: when own updates leave', () => {
   it('grows with the rate of updates, and is short again after one quiet interval', () => {
     const pace = new FlushPace(10);
 
-    const intervals = [100, 100, 200, 10_000, 1].map((updates, at) => {
+    const intervals = [80, 80, 160, 10_000, 1].map((updates, at) => {
       pace.onFlush(100 * at, updates);
       return pace.nextMs(100 * at) - 100 * at;
     });
 
-    expect(intervals).to.deep.equal([10, 10, 20, 40, 10]);
+    expect(intervals).to.deep.equal([10, 10, 20, 50, 10]);
   });
 });

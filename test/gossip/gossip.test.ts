@@ -346,9 +346,25 @@ describe('gossip: tombstones', () => {
     expect(circle.node(n2).size).to.equal(0);
   });
 
+  it("leaves a busy writer's unsent updates to its next batch, and repairs them if that is lost", () => {
+    const circle = new Circle([n1, n2]);
+    for (let i = 0; i < 600; i++) circle.write(n1, `k${i}`, 'v');
+    circle.give(n2, n1, circle.batches(n1));
+
+    circle.node(n2).linkUp(n1, circle.now);
+    circle.step(n1, n2, circle.message(n2).message);
+    expect([circle.node(n2).size, circle.node(n1).takeReady()]).to.deep.equal([512, undefined]);
+    circle.nowMs += 50;
+    expect(circle.batches(n1)).to.have.length(1);
+    circle.meet(n1, n2);
+
+    expect(circle.node(n2).size).to.equal(600);
+  });
+
   it('compares a large store in parts, so that no answer holds up a node', () => {
     const circle = new Circle([n1, n2]);
     for (let i = 0; i < 6000; i++) circle.write(n1, `k${i}`, 'v');
+    circle.nowMs += 50;
     circle.give(n2, n1, circle.batches(n1));
     for (let i = 0; i < 200; i++) circle.node(n1).drop(`k${i}`);
     const sizes: number[] = [];
