@@ -130,7 +130,7 @@ export class FlushPace {
   }
 
   onFlush(nowMs: number, updates: number): void {
-    this.#busyMs = Math.min(longestMs, (busyMsPerThousand * updates) / Math.max(1, nowMs - this.#lastMs));
+    this.#busyMs = Math.min(longestMs, (busyMsPerThousand * updates) / Math.max(this.#shortestMs, nowMs - this.#lastMs));
     this.#lastMs = nowMs;
   }
 

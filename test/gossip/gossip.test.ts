@@ -128,6 +128,8 @@ describe('gossip: anti-entropy', () => {
     const circle = new Circle([n1, n2]);
     const count = 2 * gossipLimits.deltaEntries + 10;
     for (let i = 0; i < count; i++) circle.write(n1, `k${i}`, 'v');
+    circle.nowMs += 50;
+    circle.batches(n1);
 
     circle.meet(n2, n1);
 
