@@ -40,6 +40,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
       "token of `quorate token create`, or of a node's operator to act for it (env QUORATE_TOKEN, or its file in QUORATE_TOKEN_FILE)",
     )
     .option('--ca <file>', 'certificates (PEM) to trust for https endpoints (env QUORATE_CA; default: those of Node.js)')
+    .option('--no-learn-voters', 'never ask other voters when all endpoints fail (env QUORATE_LEARN_VOTERS=false)')
     .option('--timeout <duration>', 'time limit of a request (env QUORATE_TIMEOUT, default 10s)')
     .option('--consistency <level>', 'consistency of reads: linearizable, leader or local (env QUORATE_CONSISTENCY, default linearizable)')
     .option('--max-age <duration>', "read the node's own state if it is at most this old, otherwise linearizably")

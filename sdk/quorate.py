@@ -24,7 +24,9 @@ AsyncClient and AsyncWorker are the same for asyncio. Times are in seconds, unle
 from __future__ import annotations
 
 import asyncio
+import base64
 import contextlib
+import hashlib
 import heapq
 import http.client
 import inspect
@@ -133,6 +135,11 @@ _LOOK = 0.05
 _MIN_PAUSE = 3.0
 # The same for a batch.
 _BATCH_LOOK = 0.25
+# The pause between two looks at the list of voters, and the same while the cluster waits for its third machine.
+_VOTERS_LOOK, _GROWING_LOOK = 3.0, 0.5
+# A node's time to send that list, and the same for a node that was silent for the previous program.
+_LIST_ANSWER, _SILENT_ANSWER = 1.0, 0.2
+_MAX_LIST_BYTES = 4 * 1024 * 1024
 
 
 class QuorateError(Exception):
@@ -248,34 +255,76 @@ def _parameter(value: object) -> object:
     return ",".join(map(str, value)) if isinstance(value, (list, tuple, set)) else value
 
 
-def _read_file(variable: str) -> str:
-    """Reads the file that a variable names, in UTF-8 or UTF-16. Tokens and PEM are ASCII, so no code page matters."""
+def _read_file(path: str, name: str) -> str:
+    """Reads a file in UTF-8 or UTF-16. Tokens and PEM are ASCII, so no code page matters."""
     try:
-        with open(os.environ[variable], "rb") as file:
+        with open(path, "rb") as file:
             data = file.read(_MAX_FILE_BYTES + 1)
     except OSError as error:
-        error.filename = f"${variable}"  # It may hold a token by mistake.
+        error.filename = name  # The path may hold a token by mistake.
         raise
     if len(data) > _MAX_FILE_BYTES:
-        raise ValueError(f"the file of {variable} is larger than the limit of {_MAX_FILE_BYTES >> 20} MiB")
+        raise ValueError(f"the file {name} is larger than the limit of {_MAX_FILE_BYTES >> 20} MiB")
     return re.sub("\r\n?", "\n", data.decode(json.detect_encoding(data), "replace"))
 
 
-def _tls_of_environment() -> ssl.SSLContext:
-    if not os.environ.get("QUORATE_CA"):
-        return ssl.create_default_context()
+def _setting(variable: str, path: str | None) -> str | None:
+    """Reads the file that a variable names, or else the file of the context."""
+    if os.environ.get(variable):
+        return _read_file(os.environ[variable], f"${variable}")
+    return _read_file(path, path) if path else None
+
+
+def _tls_of(cluster: dict[str, Any]) -> ssl.SSLContext:
+    ca = _setting("QUORATE_CA", cluster.get("ca"))
     # `ssl` takes only ASCII, and comments may have more. With no text at all, it would trust the system's certificates.
-    return ssl.create_default_context(cadata=_read_file("QUORATE_CA").encode("ascii", "ignore").decode() + "\n")
+    tls = ssl.create_default_context(cadata=None if ca is None else ca.encode("ascii", "ignore").decode() + "\n")
+    if cert := os.environ.get("QUORATE_CLIENT_CERT") or cluster.get("cert"):
+        tls.load_cert_chain(cert, os.environ.get("QUORATE_CLIENT_KEY") or cluster.get("key"))
+    return tls
 
 
 def _pause(failures: int) -> float:
     return min(0.05 * 2 ** min(failures, 5), 1.0) * random.uniform(0.5, 1.5)
 
 
-def _token_of_environment() -> str | None:
-    if os.environ.get("QUORATE_TOKEN") or not os.environ.get("QUORATE_TOKEN_FILE"):
-        return os.environ.get("QUORATE_TOKEN")
-    return _read_file("QUORATE_TOKEN_FILE")
+# Errors of JSON that is missing, or has another form than expected.
+_UNUSABLE = (OSError, ValueError, LookupError, TypeError, AttributeError)
+
+
+def _json_in(path: str) -> Any:
+    return json.loads(_read_file(path, path))
+
+
+def _choose_cluster(context: str | None) -> dict[str, Any]:
+    """Chooses as the command line does. Returns the fields of a context, and the path of its voters as `memory`."""
+    env = os.environ.get
+    if context is None and env("QUORATE_ENDPOINTS"):
+        return {"endpoints": env("QUORATE_ENDPOINTS")}
+    settings = env("XDG_CONFIG_HOME") or env("APPDATA") or (env("HOME") and os.path.join(os.environ["HOME"], ".config"))
+    path = os.path.join(settings, "quorate", "contexts.json") if settings else ""
+    try:
+        known: Any = _json_in(path) if os.path.exists(path) else {"current": "dev", "clusters": {}}
+        name = context or env("QUORATE_CONTEXT") or known["current"]
+        if name != "dev" and name in known["clusters"]:
+            cluster = known["clusters"][name]
+            memory = os.path.join(os.path.dirname(path), "voters", quote(name, safe="!*'()") + ".json")
+            return {**cluster, "endpoints": ",".join(cluster["endpoints"]), "memory": memory}
+    except _UNUSABLE as error:
+        raise ValueError(f"{path} is not valid: {error!r}; correct or remove the file") from error
+    if name != "dev":
+        raise ValueError(f"there is no context {name}; `quorate context list` shows them")
+    with contextlib.suppress(*_UNUSABLE):
+        members, token = _json_in(".quorate/dev/genesis.json")["members"], ".quorate/dev/admin.token"
+        return {"endpoints": [each["http"] for each in members], "tokenFile": token if os.path.exists(token) else None}
+    return {"endpoints": "http://127.0.0.1:7401"}
+
+
+def _learns_voters() -> bool:
+    text = os.environ.get("QUORATE_LEARN_VOTERS", "").strip().lower() or "true"
+    if text not in ("true", "yes", "on", "1", "false", "no", "off", "0"):
+        raise ValueError(f"QUORATE_LEARN_VOTERS is {text}; set it to true or false")
+    return text in ("true", "yes", "on", "1")
 
 
 def _url_of(text: str) -> SplitResult:
@@ -290,39 +339,229 @@ def _url_of(text: str) -> SplitResult:
     raise ValueError(f"{text!r} is not a URL of a node; write it like http://127.0.0.1:7401")
 
 
+# The check of an Ed25519 signature (RFC 8032, section 5.1), which the standard library lacks. It handles no secret.
+_PRIME = 2**255 - 19
+_ORDER = 2**252 + 27742317777372353535851937790883648493
+_CURVE = -121665 * pow(121666, -1, _PRIME) % _PRIME
+_BASE58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
+
+
+def _point_in(data: bytes) -> tuple[int, ...]:
+    """Returns the extended coordinates x, y, z and t of an encoded point."""
+    sign, y = divmod(int.from_bytes(data, "little"), 2**255)
+    square = (y * y - 1) * pow(_CURVE * y * y + 1, -1, _PRIME) % _PRIME
+    root = pow(square, (_PRIME + 3) // 8, _PRIME)
+    other = root * pow(2, (_PRIME - 1) // 4, _PRIME) % _PRIME
+    for x in (root, -root % _PRIME, other, -other % _PRIME):
+        if y < _PRIME and x * x % _PRIME == square and x % 2 == sign:
+            return x, y, 1, x * y
+    raise ValueError("not a point of the curve")
+
+
+def _point_sum(p: tuple[int, ...], q: tuple[int, ...]) -> tuple[int, ...]:
+    a, b = (p[1] - p[0]) * (q[1] - q[0]), (p[1] + p[0]) * (q[1] + q[0])
+    c, d = 2 * _CURVE * p[3] * q[3], 2 * p[2] * q[2]
+    e, f, g, h = (value % _PRIME for value in (b - a, d - c, d + c, b + a))
+    return e * f % _PRIME, g * h % _PRIME, f * g % _PRIME, e * h % _PRIME
+
+
+def _multiple(factor: int, point: tuple[int, ...]) -> tuple[int, ...]:
+    result: tuple[int, ...] = (0, 1, 1, 0)
+    for bit in f"{factor:b}":
+        result = _point_sum(result, result)
+        if bit == "1":
+            result = _point_sum(result, point)
+    return result
+
+
+def _is_signed_by(node: str, message: bytes, signature: bytes) -> bool:
+    """A node's id is a prefix and its public key, in base 58. Raises ValueError for a malformed id or signature."""
+    if len(node) != 52 or len(signature) != 64:
+        return False
+    key = sum(_BASE58.index(digit) * 58**place for place, digit in enumerate(reversed(node))).to_bytes(39, "big")[-32:]
+    factor = int.from_bytes(signature[32:], "little")
+    digest = int.from_bytes(hashlib.sha512(signature[:32] + key + message).digest(), "little")
+    p = _multiple(factor, _point_in(b"\x58" + 31 * b"\x66"))
+    q = _point_sum(_point_in(signature[:32]), _multiple(digest % _ORDER, _point_in(key)))
+    return factor < _ORDER and all((p[axis] * q[2] - q[axis] * p[2]) % _PRIME == 0 for axis in (0, 1))
+
+
+def _is_signed_list(answer: dict[str, Any], nonce: str) -> bool:
+    text = partial(json.dumps, ensure_ascii=False, separators=(",", ":"))
+    members = [
+        [
+            *(member[field] for field in ("nodeId", "name", "http", "peer")),
+            sorted(member.get("labels", {}).items(), key=lambda label: label[0].encode("utf-16-be")),
+            member.get("spare", False),
+            member["voter"],
+        ]
+        for member in sorted(answer["roster"]["members"], key=lambda member: member["nodeId"])
+    ]
+    message = text(["quorate/roster/v1", answer["clusterId"], nonce, answer["roster"]["index"], text(members)])
+    return _is_signed_by(answer["by"], message.encode(), base64.b64decode(answer["signature"]))
+
+
+def _connection_to(url: SplitResult, tls: ssl.SSLContext | None, timeout: float) -> http.client.HTTPConnection:
+    if url.scheme == "https":
+        return http.client.HTTPSConnection(url.netloc, timeout=timeout, context=tls)
+    return http.client.HTTPConnection(url.netloc, timeout=timeout)
+
+
+def _is_loopback(url: SplitResult) -> bool:
+    return re.fullmatch(r"127\.[\d.]+|::1|localhost", url.hostname or "") is not None
+
+
+class _Voters:
+    """Learns the voters from the cluster's signed list. It sends no token, and has no thread, so a program may fork."""
+
+    def __init__(self, given: list[SplitResult], cluster: dict[str, Any], tls: ssl.SSLContext | None) -> None:
+        self._given, self._cluster, self._tls = given, cluster, tls
+        self._known: dict[str, Any] = {"clusterId": None, "index": 0, "voters": [], "answered": ""}
+        self._due = -math.inf
+
+    def first_node(self) -> SplitResult | None:
+        """Returns a node of a context that answers, sooner than requests would find one."""
+        order = [*self._given, *reversed(self._reserve())]
+        if "memory" not in self._cluster or len(order) == 1:
+            return None
+        last = next((at for at, url in enumerate(order) if url.geturl() == self._known["answered"]), 0)
+        limits = [_SILENT_ANSWER if at < last else _LIST_ANSWER for at in range(len(order))]
+        return next((url for url, limit in zip(order, limits) if self._look(url, limit)), None)
+
+    def refresh(self, url: SplitResult) -> None:
+        """Reads the list of a node that has just answered, if that is due."""
+        if _now() >= self._due:
+            self._due = _now() + _VOTERS_LOOK
+            self._look(url, _LIST_ANSWER)
+
+    def stand_in(self) -> SplitResult | None:
+        """Returns a voter that has just proved its key and its vote."""
+        return next((url for url in self._reserve() if self._look(url, _LIST_ANSWER)), None)
+
+    def _reserve(self) -> list[SplitResult]:
+        """The voter that answered last comes last, so that searches take the voters in turn."""
+        self._recall()
+        is_secure, is_local = any(url.scheme == "https" for url in self._given), any(map(_is_loopback, self._given))
+        urls = []
+        for voter in self._known["voters"]:
+            with contextlib.suppress(*_UNUSABLE):
+                url = _url_of(voter["url"])
+                if (url.scheme == "https" or not is_secure) and (is_local or not _is_loopback(url)):
+                    urls.append(url)
+        after = next((at + 1 for at, url in enumerate(urls) if url.geturl() == self._known["answered"]), 0)
+        return [url for url in urls[after:] + urls[:after] if url not in self._given]
+
+    def _look(self, url: SplitResult, timeout: float) -> bool:
+        """True if the node may get requests. A given one counts with any answer, because it may be a proxy."""
+        nonce = uuid.uuid4().hex
+        try:
+            with contextlib.closing(_connection_to(url, self._tls, timeout)) as connection:
+                connection.request("GET", f"{url.path.rstrip('/')}/v1/members/roster?nonce={nonce}")
+                text = connection.getresponse().read(_MAX_LIST_BYTES)
+        except (OSError, http.client.HTTPException):
+            return False
+        with contextlib.suppress(*_UNUSABLE, RecursionError):
+            answer = json.loads(text)
+            if _is_signed_list(answer, nonce) and (url in self._given or self._is_by_voter(answer)):
+                self._learn(answer, url)
+                return True
+        return url in self._given
+
+    def _is_by_voter(self, answer: dict[str, Any]) -> bool:
+        lists = (self._known["voters"], [member for member in answer["roster"]["members"] if member["voter"]])
+        is_listed = all(any(voter["nodeId"] == answer["by"] for voter in voters) for voters in lists)
+        return is_listed and answer["clusterId"] == self._known["clusterId"]
+
+    def _learn(self, answer: dict[str, Any], url: SplitResult) -> None:
+        before, index, members = self._known, answer["roster"]["index"], answer["roster"]["members"]
+        voters = [{"nodeId": each["nodeId"], "url": each["http"].rstrip("/")} for each in members if each["voter"]]
+        is_growing = len(voters) < 3 and any(each.get("labels", {}).get("voting") == "auto" for each in members)
+        self._due = _now() + (_GROWING_LOOK if is_growing else _VOTERS_LOOK)
+        if before["clusterId"] == answer["clusterId"] and before["index"] > index:
+            index, voters = before["index"], before["voters"]
+        self._known = {"clusterId": answer["clusterId"], "index": index, "voters": voters, "answered": url.geturl()}
+        # The index alone rises with every write to the cluster.
+        if "memory" in self._cluster and {**before, "index": index} != self._known:
+            self._store(self._cluster["memory"])
+
+    def _recall(self) -> None:
+        """Takes the voters that other programs have stored for the context, unless it names another cluster by now."""
+        with contextlib.suppress(*_UNUSABLE):
+            stored, genesis = _json_in(self._cluster["memory"]), self._cluster.get("genesis")
+            cluster_id = _json_in(genesis)["clusterId"] if genesis else self._known["clusterId"] or stored["clusterId"]
+            is_same = stored["given"] == self._cluster["endpoints"] and stored["clusterId"] == cluster_id
+            if is_same and isinstance(stored["voters"], list) and stored["index"] >= self._known["index"]:
+                self._known = {field: stored[field] for field in self._known}
+
+    def _store(self, path: str) -> None:
+        draft = f"{path}.{uuid.uuid4().hex}"
+        try:
+            os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
+            with open(draft, "w", encoding="utf-8") as file:
+                print(json.dumps({"given": self._cluster["endpoints"], **self._known}), file=file, flush=True)
+                os.fsync(file.fileno())
+            os.replace(draft, path)
+        except OSError:
+            # The home folder may be read-only or full.
+            with contextlib.suppress(OSError):
+                os.remove(draft)
+
+
 class _Nodes:
     """Kept connections to the nodes, for any number of threads. It stays with one node as long as that answers."""
 
-    def __init__(self, endpoints: str | Sequence[str] | None, token: str | None, tls: ssl.SSLContext | None) -> None:
-        endpoints = endpoints or os.environ.get("QUORATE_ENDPOINTS") or "http://127.0.0.1:7401"
-        texts = endpoints.split(",") if isinstance(endpoints, str) else endpoints
-        self._urls = [_url_of(text.strip()) for text in texts]
-        token = (token or _token_of_environment() or "").strip()
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None,
+        token: str | None,
+        tls: ssl.SSLContext | None,
+        context: str | None,
+        learn_voters: bool | None,
+    ) -> None:
+        if endpoints and context is not None:
+            raise ValueError("context and endpoints exclude each other; use one of them")
+        cluster: dict[str, Any] = {"endpoints": endpoints} if endpoints else _choose_cluster(context)
+        texts = cluster["endpoints"].split(",") if isinstance(cluster["endpoints"], str) else cluster["endpoints"]
+        self._urls = list(dict.fromkeys(_url_of(text.strip()) for text in texts))
+        token = token or os.environ.get("QUORATE_TOKEN") or _setting("QUORATE_TOKEN_FILE", cluster.get("tokenFile"))
+        token = (token or "").strip()
         # `http.client` would quote it in its error.
         if not re.fullmatch("[ -~]*", token):
             raise ValueError("the token must be one line of printable ASCII; check where it was copied from")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
         if tls is None and any(url.scheme == "https" for url in self._urls):
-            tls = _tls_of_environment()
+            tls = _tls_of(cluster)
         self._tls = tls
-        self._lock = threading.Lock()
-        self._at = 0
+        # An operator's token is for one node.
+        learns = (_learns_voters() if learn_voters is None else learn_voters) and not token.startswith("qo_")
+        self._voters = _Voters(self._urls, cluster, tls) if learns else None
+        self._lock, self._moving = threading.Lock(), threading.Lock()
+        # None until the first request.
+        self._at: SplitResult | None = None
+        self._failed: set[SplitResult] = set()
         self._idle: list[http.client.HTTPConnection] = []
         self._pid = os.getpid()
 
     def _notice_fork(self) -> None:
         """Processes that share a connection would read each other's answers."""
         if self._pid != os.getpid():
-            self._idle, self._lock, self._pid = [], threading.Lock(), os.getpid()
+            self._idle, self._lock, self._moving, self._pid = [], threading.Lock(), threading.Lock(), os.getpid()
 
     def ask(self, method: str, path: str, body: Any = None, timeout: float = _ANSWER, key: str | None = None) -> Record:
         """Asks one node. After a temporary error, the next request goes to another."""
         data = body if body is None or isinstance(body, bytes) else _json_body(body)
         self._notice_fork()
-        at = self._at
-        send = partial(
-            self._send, at, method, path, data, {**self._headers, **({"Idempotency-Key": key} if key else {})}
-        )
+        if self._at is None:
+            with self._moving:
+                self._at = self._at or (self._voters.first_node() if self._voters else None) or self._urls[0]
+        url, headers = self._at, {**self._headers, **({"Idempotency-Key": key} if key else {})}
+        answer = self._ask_at(url, method, partial(self._send, url, method, path, data, headers), timeout)
+        self._failed = set() if url in self._urls else set(self._urls)
+        if self._voters:
+            self._voters.refresh(url)
+        return answer
+
+    def _ask_at(self, url: SplitResult, method: str, send: Callable[..., Record], timeout: float) -> Record:
         try:
             try:
                 # This client never repeats a DELETE, so it doesn't risk a connection that the node has closed.
@@ -336,13 +575,26 @@ class _Nodes:
                 except QuorateError as again:
                     raise error if again.is_temporary else again from error.__cause__
         except QuorateError as error:
-            with self._lock:
-                is_leaving = error.is_temporary and error.status != 429 and self._at == at
-                if is_leaving:
-                    self._at = (at + 1) % len(self._urls)
-            if is_leaving:
-                self.close()
+            if error.is_temporary and error.status != 429:
+                self._leave(url)
             raise
+
+    def _leave(self, url: SplitResult) -> None:
+        """Moves to the next given node, or to another voter once all given ones have failed."""
+        with self._moving:
+            if self._at != url:
+                return
+            self._failed.add(url)
+            stand_in = self._voters.stand_in() if self._voters and self._failed.issuperset(self._urls) else None
+            # The given nodes get another turn after the voters, and at once if no voter answers.
+            if stand_in in self._failed:
+                stand_in, self._failed = None, set()
+            after = self._urls.index(url) + 1 if url in self._urls else 0
+            with self._lock:
+                self._at = stand_in or self._urls[after % len(self._urls)]
+                idle, self._idle = self._idle, []
+        for connection in idle:
+            connection.close()
 
     def close(self) -> None:
         self._notice_fork()
@@ -352,19 +604,21 @@ class _Nodes:
             connection.close()
 
     def _send(
-        self, at: int, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float, is_new: bool
+        self,
+        url: SplitResult,
+        method: str,
+        path: str,
+        data: bytes | None,
+        headers: dict[str, str],
+        timeout: float,
+        is_new: bool,
     ) -> Record:
-        url = self._urls[at]
         with self._lock:
-            connection = self._idle.pop() if self._idle and self._at == at and not is_new else None
+            connection = self._idle.pop() if self._idle and self._at == url and not is_new else None
         code = "unavailable"
         try:
             if connection is None:
-                if url.scheme == "https":
-                    connection = http.client.HTTPSConnection(url.netloc, context=self._tls)
-                else:
-                    connection = http.client.HTTPConnection(url.netloc)
-                connection.timeout = min(timeout, _ANSWER)
+                connection = _connection_to(url, self._tls, min(timeout, _ANSWER))
                 connection.connect()
             code = "unavailable" if method == "GET" else "outcome_unknown"
             connection.sock.settimeout(timeout)
@@ -376,7 +630,7 @@ class _Nodes:
                 connection.close()
             raise QuorateError(code, f"no answer from {url.geturl()}: {error}") from error
         with self._lock:
-            if self._at == at and not response.will_close and len(self._idle) < _MAX_IDLE_CONNECTIONS:
+            if self._at == url and not response.will_close and len(self._idle) < _MAX_IDLE_CONNECTIONS:
                 self._idle.append(connection)
             else:
                 connection.close()
@@ -410,7 +664,8 @@ class Client:
     """Submits tasks, and reads and writes keys. Threads may share it.
 
     A request that fails for now is repeated, at the other nodes too, for `timeout` seconds. A write takes effect once.
-    The defaults are those of the command line: QUORATE_ENDPOINTS, QUORATE_TOKEN, QUORATE_TOKEN_FILE and QUORATE_CA.
+    The defaults are those of the command line: the QUORATE_ variables, then the current context, or that of `context`.
+    If all endpoints fail, the client asks the other voters, unless `learn_voters` is False.
     """
 
     def __init__(
@@ -420,8 +675,10 @@ class Client:
         token: str | None = None,
         timeout: float = 15.0,
         tls: ssl.SSLContext | None = None,
+        context: str | None = None,
+        learn_voters: bool | None = None,
     ) -> None:
-        self._nodes = _Nodes(endpoints, token, tls)
+        self._nodes = _Nodes(endpoints, token, tls, context, learn_voters)
         self._timeout = timeout
 
     def request(self, method: str, path: str, body: Any = None, *, wait: float = 0, **query: Any) -> Record:
@@ -1661,10 +1918,12 @@ class Worker:
         token: str | None = None,
         tls: ssl.SSLContext | None = None,
         patience: float | str | timedelta = 0,
+        context: str | None = None,
+        learn_voters: bool | None = None,
         **registration: Any,
     ) -> None:
         self.name = name or f"python-{re.sub(r'[^A-Za-z0-9-]', '', socket.gethostname())[:64]}-{os.getpid()}"
-        self._nodes = _Nodes(endpoints, token, tls)
+        self._nodes = _Nodes(endpoints, token, tls, context, learn_voters)
         self._concurrency = concurrency
         # An agent with all the capabilities that it may have does without steps.
         if isinstance(capabilities, (list, tuple)) and len(capabilities) < _MAX_CAPABILITIES:

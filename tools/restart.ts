@@ -53,7 +53,7 @@ export async function benchRestart(
     await initCluster({ nodes: 1, directory, httpPort: port, peerPort: port + 1 });
     node = start();
     await until(({ ok }) => ok);
-    const client = createClient({ endpoints: [url] });
+    const client = createClient({ endpoints: [url], learnVoters: false });
     await inParallel(commands, (i) => client.kv.put(`key-${i % keys}`, String(i).padEnd(valueBytes, 'v'))).finally(() => client.close());
     for (let round = 0; round < rounds; round++) {
       node.kill('SIGKILL');

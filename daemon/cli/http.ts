@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import type { Nodes } from '../../src/client/link/nodes.ts';
+import type { VoterDirectory } from '../../src/client/link/voter-directory.ts';
 import { afterAwake } from '../../src/core/awake-timer.ts';
 import type { ServerEvent } from '../../src/client/link/http-body.ts';
 import { HttpError } from '../../src/client/link/http-error.ts';
@@ -52,6 +54,7 @@ const problemSchema = z.object({
 
 export interface HttpSettings {
   readonly endpoints: readonly string[];
+  readonly voters?: VoterDirectory | undefined;
   readonly token?: string | undefined;
   readonly tls?: HttpsOptions | undefined;
   /** Time limit of one request, without the time that the node is asked to wait. */
@@ -73,12 +76,17 @@ const cellsSchema = pickFields(cellsAnswer, 'number', 'endpoints').partial({ num
 /** The client library's HTTP, with errors for people: each has an exit code and the next step. */
 export class Http {
   readonly #settings: HttpSettings;
-  readonly #http: ClientHttp;
+  #http: ClientHttp;
+  /** Takes the place of `#http` once the command waits or follows. */
+  readonly #lasting: ClientHttp;
   #wasAnswered = false;
 
   constructor(settings: HttpSettings) {
     this.#settings = settings;
-    this.#http = clientOf(settings);
+    const { voters } = settings;
+    this.#lasting = clientOf(settings);
+    // A short command has no use for the voters, unless it can store them for the next one.
+    this.#http = voters?.hasMemory === false ? clientOf({ ...settings, voters: undefined }, voters.nodes) : this.#lasting;
   }
 
   /** Returns the JSON of the answer. @throws ApiError if the request fails; CliError if it is interrupted. */
@@ -91,6 +99,8 @@ export class Http {
       .request(method, path, { ...init, query: { cell, ...init.query, maxAge } })
       .catch((error: unknown) => fail(error, atInterrupt));
     this.#wasAnswered = true;
+    // The process may end right after this answer.
+    if (this.#settings.voters?.hasMemory === true) await this.#settings.voters.start();
     if (onMissing !== undefined && typeof answer === 'object' && answer !== null && 'missingCells' in answer)
       for (const each of missingSchema.parse(answer).missingCells) onMissing(each.cell, each.detail);
     return answer;
@@ -101,6 +111,7 @@ export class Http {
    * `outageMs`, and at most until `endMs`.
    */
   async awaited(path: string, { waitMs, ...init }: RequestOptions, endMs = Infinity): Promise<unknown> {
+    this.#http = this.#lasting;
     for (let untilMs: number | undefined; ; await pause(retryMs, this.#settings.signal)) {
       try {
         return await this.request('GET', path, untilMs === undefined ? { ...init, waitMs } : init);
@@ -116,6 +127,7 @@ export class Http {
    * request of a command fails at once.
    */
   async persistent(method: Method, path: string, init: RequestOptions, upTo: 'outage' | 'overload' = 'overload'): Promise<unknown> {
+    if (this.#wasAnswered) this.#http = this.#lasting;
     for (const untilMs = performance.now() + outageMs; ; await pause(retryMs, this.#settings.signal)) {
       try {
         return await this.request(method, path, { ...init, isRepeatable: true });
@@ -136,7 +148,7 @@ export class Http {
     if (cell >= endpoints.length) throw usageError(`there is no cell ${cell}`, `choose 0 to ${endpoints.length - 1}`);
     const isSecure = this.#settings.endpoints.every((url) => url.startsWith('https:'));
     const own = (endpoints[cell] ?? []).filter((url) => !isSecure || url.startsWith('https:'));
-    const settings = { ...this.#settings, cell: undefined, signal: anySignal(this.#settings.signal, signal) };
+    const settings = { ...this.#settings, voters: undefined, cell: undefined, signal: anySignal(this.#settings.signal, signal) };
     if (!isOperatorToken(settings.token)) return new Http({ ...settings, endpoints: own });
     return new Http(cell === number ? settings : { ...settings, endpoints: own, token: undefined });
   }
@@ -146,7 +158,8 @@ export class Http {
     const { signal, cell } = this.#settings;
     if (cell !== undefined) return await (await this.inCell(cell)).download(path, withinMs);
     const late = withinMs === undefined ? new AbortController().signal : AbortSignal.timeout(Math.min(withinMs, maxTimerMs));
-    const client = clientOf({ ...this.#settings, signal: anySignal(signal, late) });
+    const voters = this.#http === this.#lasting ? this.#settings.voters : undefined;
+    const client = clientOf({ ...this.#settings, voters, signal: anySignal(signal, late) });
     const failed = (error: unknown): never => {
       if (late.aborted) throw new ApiError('timeout', `the answer took longer than ${withinMs} ms`, 0, { cause: error });
       return signal.aborted ? fail(interrupted()) : fail(error);
@@ -157,7 +170,7 @@ export class Http {
   /** Streams server-sent events in order and without gaps. Never ends by itself. */
   async *events(path: string, query: RequestOptions['query'] = {}): AsyncGenerator<ServerEvent> {
     try {
-      yield* this.#http.events(path, query);
+      yield* this.#lasting.events(path, query);
     } catch (error) {
       fail(error);
     }
@@ -175,8 +188,8 @@ async function* pieces(body: AsyncIterable<Uint8Array>, failed: (error: unknown)
 const time = { ...systemTimers, now: () => performance.now() };
 
 /** No request times out because the machine has slept, so `--wait` lasts through the night. */
-const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp =>
-  new ClientHttp({ ...settings, surroundings: { ...time, after: (ms, job) => afterAwake(time, ms, job), fetch: secureFetch(tls) } });
+const clientOf = ({ tls, ...settings }: HttpSettings, nodes?: Nodes): ClientHttp =>
+  new ClientHttp({ ...settings, surroundings: { ...time, after: (ms, job) => afterAwake(time, ms, job), fetch: secureFetch(tls) } }, nodes);
 
 function fail(error: unknown, atInterrupt?: string): never {
   if (!(error instanceof HttpError)) throw error;

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { chooseCluster, type ClusterInUse } from '../../src/client/contexts/cluster-choice.ts';
+import { chooseCluster, type ClusterInUse, learnsVoters } from '../../src/client/contexts/cluster-choice.ts';
 import {
   contextNamed,
   contextsPath,
@@ -40,6 +40,10 @@ export function clusterInUse({ endpoints, context }: GlobalFlags, env: Environme
   if (context !== undefined) throw usageError('--context and --endpoints exclude each other', 'use one of them');
   return { endpoints: endpoints.split(','), from: '--endpoints' };
 }
+
+/** False if the user keeps commands to their endpoints. @throws CliError */
+export const mayLearnVoters = ({ learnVoters = true }: GlobalFlags, env: Environment): boolean =>
+  learnVoters && withExitCode(() => learnsVoters(env));
 
 function withExitCode<T>(read: () => T): T {
   try {

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import { certificateFiles, type ClusterInUse } from '../../src/client/contexts/cluster-choice.ts';
 import type { KnownCluster } from '../../src/client/contexts/contexts-file.ts';
+import { voterMemoryOf } from '../../src/client/contexts/voters-file.ts';
+import { directoryFor, type VoterDirectory } from '../../src/client/link/voter-directory.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { unitRemarks } from './arguments.ts';
-import { clusterInUse } from './known-clusters.ts';
+import { clusterInUse, mayLearnVoters } from './known-clusters.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import type { Context } from './context.ts';
 import { messageOf, usageError } from './errors.ts';
@@ -28,6 +30,8 @@ export interface Session {
   readonly printer: Printer;
   readonly settings: ClientSettings;
   readonly context: Context;
+  /** Undefined if the session keeps to its endpoints. */
+  readonly voters: VoterDirectory | undefined;
   readonly cluster: ClusterInUse;
   /** Path of the genesis that is stored with the context in use. */
   readonly genesis: string | undefined;
@@ -61,8 +65,8 @@ export const openContextSession = (name: string, context: Context): Session =>
  */
 export function openOperatorSession(command: Command, context: Context, isNamed = false): Session {
   const { dataDir, endpoints } = command.optsWithGlobals<GlobalFlags & { readonly dataDir?: string }>();
-  if (dataDir === undefined) return sessionOf(command.optsWithGlobals(), context);
-  return sessionOf(command.optsWithGlobals(), context, tokenIn(dataDir), isNamed || endpoints === undefined ? urlIn(dataDir) : undefined);
+  if (dataDir === undefined) return sessionOf(command.optsWithGlobals(), context, {});
+  return sessionOf(command.optsWithGlobals(), context, { ownToken: tokenIn(dataDir), only: isNamed || endpoints === undefined ? urlIn(dataDir) : undefined });
 }
 
 export const operatorFlag = [
@@ -72,7 +76,9 @@ export const operatorFlag = [
 
 const tokenFileAdvice = 'name a file that this user may read, in QUORATE_TOKEN_FILE or with `quorate context add --token-file`';
 
-function sessionOf(flags: GlobalFlags, context: Context, ownToken?: string, only?: string): Session {
+/** `operator` is set if the session means one node, for which no other voter can stand in. */
+function sessionOf(flags: GlobalFlags, context: Context, operator?: { ownToken?: string; only?: string | undefined }): Session {
+  const { ownToken, only } = operator ?? {};
   const { env, interrupt } = context;
   for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
   for (const remark of unitRemarks(env['QUORATE_TIMEOUT'] ?? '')) context.err(`QUORATE_TIMEOUT=${remark}\n`);
@@ -94,8 +100,13 @@ function sessionOf(flags: GlobalFlags, context: Context, ownToken?: string, only
     new Http({ endpoints: urls, token, tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
   const atLearner = (url: string, limitMs = timeoutMs): Http =>
     endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt });
+  const learnVoters = operator === undefined && mayLearnVoters(flags, env);
+  const memory = voterMemoryOf(cluster, env);
+  const voters = directoryFor({ endpoints, token, tls, learnVoters, memory, signal: interrupt });
   return {
+    voters,
     http: new Http({
+      voters,
       endpoints,
       token,
       tls,
@@ -108,7 +119,7 @@ function sessionOf(flags: GlobalFlags, context: Context, ownToken?: string, only
     at: isOperator ? atLearner : (url, limitMs) => ask([url], limitMs),
     atLearner,
     printer: new Printer(context, format),
-    settings: { ...given, token, tls },
+    settings: { ...given, token, tls, learnVoters, memory },
     context,
     cluster,
     genesis: cluster.genesis,

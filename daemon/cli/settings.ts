@@ -1,4 +1,5 @@
 import { endpointOf } from '../../src/client/link/endpoints.ts';
+import type { VoterMemory } from '../../src/client/link/voter-list.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import { editDistance, nearest } from '../../src/core/edit-distance.ts';
 import type { Environment } from '../../src/core/environment.ts';
@@ -18,6 +19,10 @@ export interface ClientSettings {
   readonly token: string | undefined;
   /** Certificates for `https` endpoints. */
   readonly tls?: ClientTls | undefined;
+  /** The stored voters, if a context has the endpoints. */
+  readonly memory?: VoterMemory | undefined;
+  /** False keeps clients to the endpoints. */
+  readonly learnVoters?: boolean;
   /** Time limit of one request. */
   readonly timeoutMs: number;
   /** The time limit that the user gave. Commands that wait have no other limit. */
@@ -37,6 +42,7 @@ export interface GlobalFlags {
   readonly endpoints?: string;
   readonly token?: string;
   readonly ca?: string;
+  readonly learnVoters?: boolean;
   readonly timeout?: string;
   readonly consistency?: string;
   readonly maxAge?: string;
@@ -53,7 +59,7 @@ export interface Nodes {
 export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Nodes = { endpoints: [], from: '' }): ClientSettings {
   const origins: Record<string, string> = { endpoints: nodes.from };
   const pick = (
-    flag: Exclude<keyof GlobalFlags, 'context' | 'cell' | 'endpoints' | 'ca' | 'maxAge'>,
+    flag: Exclude<keyof GlobalFlags, 'context' | 'cell' | 'endpoints' | 'ca' | 'learnVoters' | 'maxAge'>,
   ): { readonly text: string; readonly from: string } | undefined => {
     const variable = `QUORATE_${flag.toUpperCase()}`;
     const [text = '', from] = flags[flag] === undefined ? [env[variable], variable] : [flags[flag], `--${flag}`];
@@ -85,6 +91,7 @@ export const clientVariables = [
   'CA',
   'CLIENT_CERT',
   'CLIENT_KEY',
+  'LEARN_VOTERS',
   'TIMEOUT',
   'CONSISTENCY',
   'OUTPUT',

@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import type { Cell } from '../core/cell.ts';
-import { headerToken } from './arguments.ts';
 import { agentCalls } from './calls/agents.ts';
 import { batchCalls } from './calls/batches.ts';
 import { groupCalls } from './calls/groups.ts';
@@ -21,16 +20,17 @@ import { swarmCalls } from './calls/swarms.ts';
 import { taskCalls } from './calls/tasks.ts';
 import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
 import { voteCalls } from './calls/votes.ts';
+import { clientAccessOf } from './contexts/client-access.ts';
 import { ClientCells } from './link/cells.ts';
-import { endpointsOf } from './link/endpoints.ts';
 import { Http } from './link/http.ts';
+import { directoryFor } from './link/voter-directory.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
 import type { TaskDefinition } from './task-definition.ts';
 import type { CallOptions, ClientOptions, ClusterEvent, ClusterStatus, EventOptions } from './types.ts';
 import { Beats } from './worker/beats.ts';
 
 /** Creates a client, which connects on the first call. Close it when done: its connection keeps the process alive. */
-export const createClient = (options: ClientOptions): QuorateClient => new QuorateClient(options);
+export const createClient = (options: ClientOptions = {}): QuorateClient => new QuorateClient(options);
 
 /**
  * The client of a cluster. It connects by itself, switches to another node when it loses one, and executes each write
@@ -76,17 +76,19 @@ export class QuorateClient {
   /** @internal For `agent run --worktree`. */
   readonly landings: ReturnType<typeof landingCalls>;
 
-  /** @throws QuorateError if an endpoint is not a valid address, or the token is malformed. */
-  constructor(
-    { endpoints, token, tls, timeoutMs = 10_000 }: ClientOptions,
-    surroundings: Surroundings = tls === undefined ? realSurroundings : secureSurroundings(tls),
-  ) {
-    const link = { endpoints: endpointsOf(endpoints), token: headerToken(token), timeoutMs, signal: this.closed, surroundings };
+  /** @throws QuorateError if an endpoint is not a valid address, the token is malformed, or the context is unusable. */
+  constructor(options: ClientOptions = {}, simulated?: Surroundings) {
+    // A client in other surroundings reads no variables, and opens no sockets of its own.
+    const access = clientAccessOf(options, simulated === undefined ? process.env : {});
+    const voters = simulated === undefined ? directoryFor({ ...access, signal: this.closed }) : undefined;
+    const [{ endpoints, token, tls }, { timeoutMs = 10_000 }] = [access, options];
+    const surroundings = simulated ?? (tls === undefined ? realSurroundings : secureSurroundings(tls));
+    const link = { endpoints, token, timeoutMs, signal: this.closed, surroundings };
     // Every open HTTP call adds a listener.
     setMaxListeners(0, this.closed);
     this.timeoutMs = timeoutMs;
     this.surroundings = surroundings;
-    this.#cells = new ClientCells(link);
+    this.#cells = new ClientCells({ ...link, voters });
     const via = new Requester(this.#cells, surroundings, timeoutMs, this.closed);
     const oneEach = link.endpoints.map((endpoint) => new Http({ ...link, endpoints: [endpoint] }));
     this.#via = via;

@@ -1,6 +1,7 @@
 import type { optionNames } from '../state/submission.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { TaskState } from '../tasks/task.ts';
+import type { VoterMemory } from './link/voter-list.ts';
 
 // Arguments and results of the client library. The results have the form that the HTTP contract defines.
 
@@ -11,8 +12,17 @@ export interface ClientTls {
 }
 
 export interface ClientOptions {
-  /** `http://host:port` of nodes. One is enough; with several, the client survives the loss of a node. */
-  readonly endpoints: readonly string[];
+  /**
+   * `http://host:port` of nodes. Without them, the client finds its nodes, token and certificates as the command line
+   * does: in the QUORATE_ variables, the current context, or the cluster of `dev up`.
+   */
+  readonly endpoints?: readonly string[] | undefined;
+  /** Name of a stored context, in place of `endpoints`. */
+  readonly context?: string | undefined;
+  /** By default the client learns the other voters, and uses them if all endpoints fail. False keeps to the endpoints. */
+  readonly learnVoters?: boolean | undefined;
+  /** @internal For the command line, which has read the context itself. */
+  readonly memory?: VoterMemory | undefined;
   /** Token of `quorate token create`, for clusters that ask for one. */
   readonly token?: string | undefined;
   /** For `https` endpoints: certificates in PEM to trust instead of the system's, and the client's own. */

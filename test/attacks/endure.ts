@@ -45,7 +45,7 @@ const scrape = (name: string): Promise<number[]> =>
 
 const load = new Writers(32);
 const loops = new Loops();
-const clients = honest.map((node) => createClient({ endpoints: [cluster.endpoints[node - 1] ?? ''] }));
+const clients = honest.map((node) => createClient({ endpoints: [cluster.endpoints[node - 1] ?? ''], learnVoters: false }));
 
 let decided = 0;
 

@@ -73,8 +73,10 @@ const leaveMs = 3_000;
 export async function runCommands(options: CommandWorkerOptions, { interrupt: stop, stopSlowly }: Context): Promise<void> {
   const { settings, driver, worktree, rules, maySpawn, graceMs, judge, env, log } = options;
   const hurry = stopSlowly(graceMs);
-  const { endpoints, token, tls, givenTimeoutMs } = settings;
-  const client = createClient({ endpoints, token, tls, timeoutMs: givenTimeoutMs });
+  const { endpoints, memory, token, tls, givenTimeoutMs } = settings;
+  // A judge casts the ballots of one node.
+  const learnVoters = judge === undefined && settings.learnVoters;
+  const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs: givenTimeoutMs });
   // Ends the executor's work in the background, whatever has ended the worker.
   const done = new AbortController();
   try {

@@ -12,7 +12,7 @@ const maxAhead = 50;
 export async function benchBroadcast(options: ClusterBench, report: ReportFigure): Promise<void> {
   const { executable, nodes, seconds, valueBytes, interrupt } = options;
   await withOwnCluster(executable, nodes, async (endpoints) => {
-    const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint] }));
+    const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], learnVoters: false }));
     const calls = new HttpCalls(endpoints[0] ?? '');
     const body = { message: 'm'.repeat(valueBytes) };
     let [sent, delivered] = [0, 0];

@@ -143,7 +143,7 @@ export async function runLoad(url: string, options: CellsBench): Promise<void> {
   process.once('disconnect', () => process.exit());
   // From the first moment on, or an order would be lost.
   const orders = on(process, 'message', { signal: options.interrupt });
-  const client = createClient({ endpoints: [url], timeoutMs: Infinity });
+  const client = createClient({ endpoints: [url], learnVoters: false, timeoutMs: Infinity });
   const { cell = { number: 0, of: 1 } } = await client.status();
   const part = `{${drawnId('bench', cell)}}`;
   const isWritten = (key: string, value: string): Promise<boolean> => client.kv.put(part + key, value).then(Boolean, () => false);

@@ -25,7 +25,7 @@ const seated = (worker: Worker): Promise<number> =>
 /** Measures elections of groups, and what follows the leader's decision that an agent is lost. */
 export async function benchFailover({ executable, nodes, trials, interrupt }: FailoverBench, report: ReportFigure): Promise<void> {
   await withOwnCluster(executable, nodes, async (endpoints) => {
-    const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint] }));
+    const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], learnVoters: false }));
     const print = (what: string, { figures }: Latencies): void => {
       report({ what: `${what}, median`, value: figures.p50Ms, unit: 'ms', target: '10' });
       report({ what: `${what}, p99`, value: figures.p99Ms, unit: 'ms', target: '100' });

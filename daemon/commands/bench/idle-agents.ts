@@ -14,7 +14,7 @@ let drain = (): Promise<unknown> => Promise.resolve();
 
 /** Starts the workers, which share one connection for each node, and measures their registrations. */
 async function start({ endpoints, agents, outstanding }: IdleOrder): Promise<LaneFigures> {
-  const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint] }));
+  const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], learnVoters: false }));
   const workers = clients.flatMap((client, node) =>
     Array.from({ length: Math.ceil((agents - node) / endpoints.length) }, (_, i) =>
       createWorker({ client, agent: { id: `idle-${node}-${i}`, capabilities: ['idle'] } }).onTask('*', () => Promise.resolve()),

@@ -86,7 +86,7 @@ const misdeeds: Readonly<Record<string, Misdeed>> = {
     return first !== undefined && second !== undefined && first !== second ? 'a repeated request made two tasks' : undefined;
   },
   'thousands of requests on one stream that is closed': async (endpoint) => {
-    const client = createClient({ endpoints: [endpoint], timeoutMs: patienceMs });
+    const client = createClient({ endpoints: [endpoint], learnVoters: false, timeoutMs: patienceMs });
     const reads = Promise.allSettled(Array.from({ length: 5000 }, (_, i) => client.kv.get(`nobody-${i}`)));
     await pause(50);
     client.close();

@@ -68,7 +68,7 @@ export class PartitionLoad {
   #fenced = 0;
 
   constructor(endpoints: readonly string[], { agents, tasks }: LoadSize) {
-    this.#clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], timeoutMs: 2_000 }));
+    this.#clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], learnVoters: false, timeoutMs: 2_000 }));
     this.#writers = new Writers(endpoints.length);
     this.#agents = Array.from({ length: agents }, (_, i) => ({ id: `agent-${i}`, client: this.#client(i), generation: 0 }));
     this.#workers = this.#agents.slice(0, tasks);

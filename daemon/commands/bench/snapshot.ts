@@ -61,7 +61,7 @@ class SnapshotBench {
     this.#context = context;
     this.#report = report;
     this.#leader = `http://127.0.0.1:${port}`;
-    this.#client = createClient({ endpoints: [this.#leader], timeoutMs: 120_000 });
+    this.#client = createClient({ endpoints: [this.#leader], learnVoters: false, timeoutMs: 120_000 });
   }
 
   async begin(): Promise<void> {

@@ -69,7 +69,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
       (silent.length > 0 ? 'start the node, or name others with --endpoints' : 'name nodes of one cluster with --endpoints'),
   };
   const endpoints = removed === undefined ? answering : removedEndpoint(removed);
-  const [asked] = statuses;
+  const asked = statuses[0] ?? (await statusOfStandIn(session));
   if (asked === undefined) return [endpoints];
   const views = await viewsOf(asked, session, answers);
   // The members that such a node knows say nothing about the cluster.
@@ -88,6 +88,12 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...(await historyChecks(views, session)),
     ...(await cellChecks(asked, session)),
   ];
+}
+
+/** The status of a voter that was learned for the context, whose own endpoints may be gone for good. */
+async function statusOfStandIn(session: Session): Promise<Status | undefined> {
+  const standIn = await session.voters?.standIn(session.settings.endpoints);
+  return standIn === undefined ? undefined : await askStatus(standIn, session);
 }
 
 /** Says why endpoints tell no status. A node that refuses the token runs, and must not pass for one that is down. */

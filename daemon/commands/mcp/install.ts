@@ -63,7 +63,10 @@ function entryOf(client: Client, flags: InstallFlags, settings: Session['setting
   };
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
   // Not `npx quorate`: where the package isn't installed, that runs whatever the registry has, with the user's token.
-  const start = { command: process.execPath, args: [executable, 'mcp', ...given] };
+  const start = {
+    command: process.execPath,
+    args: [executable, 'mcp', ...given, ...(settings.learnVoters === false ? ['--no-learn-voters'] : [])],
+  };
   const passed = client === 'codex' ? { env_vars: bridgeVariables } : {};
   return { ...(client === 'vscode' ? { type: 'stdio' } : {}), ...start, ...passed };
 }
@@ -99,7 +102,7 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
     throw new CliError(exitCodes.error, `${named} is unchanged: ${why}`, 'add the entry above to it by hand', { cause: error });
   }
   if (flags.http !== true && areChosen(settings) && settings.endpoints.length === 1)
-    printer.note(`The bridge knows only ${settings.endpoints.join()}. To outlast the loss of that node, name several in --endpoints.`);
+    printer.note(`The bridge knows only ${settings.endpoints.join()}. To start while that node is down, name several in --endpoints.`);
   if (client === 'codex' && flags.project === true)
     printer.note('Codex reads this file only in a folder that it trusts: start it here once without `exec`, and trust the folder.');
   const handOver = client === 'vscode' && flags.http === true ? ', enter the token when it asks' : ' with QUORATE_TOKEN set';

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
+import type { VoterDirectory } from '../../../src/client/link/voter-directory.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { Http } from '../../../src/client/link/http.ts';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
@@ -54,14 +55,12 @@ function forPeople(error: unknown): never {
   throw new CliError(exitCodeOf(error.code), error.failure.detail, adviceOf(error.code), { cause: error });
 }
 
-export function clusterOf({
-  endpoints,
-  token,
-  tls,
-  timeoutMs,
-}: Pick<ClientSettings, 'endpoints' | 'token' | 'tls' | 'timeoutMs'>): McpCluster {
+export function clusterOf(
+  { endpoints, token, tls, timeoutMs }: Pick<ClientSettings, 'endpoints' | 'token' | 'tls' | 'timeoutMs'>,
+  voters?: VoterDirectory,
+): McpCluster {
   const surroundings = { ...systemTimers, fetch: secureFetch(tls), now: () => performance.now() };
-  const options = { endpoints, token, timeoutMs, surroundings };
+  const options = { endpoints, token, timeoutMs, surroundings, voters };
   const http = new Http(options);
   return {
     request: (method, path, request) => http.request(method, path, request),
@@ -90,8 +89,11 @@ async function serve(command: Command, context: Context): Promise<void> {
     import('./names.ts'),
   ]);
   const name = givenName(command, context);
+  const { settings, voters } = openSession(command, context);
+  // An agent may make its first call hours from now.
+  void voters?.start();
   const bridge = new Bridge({
-    cluster: clusterOf(openSession(command, context).settings),
+    cluster: clusterOf(settings, voters),
     tools: toolsNamed(command.opts<McpFlags>().tools ?? (context.env['QUORATE_MCP_TOOLS'] || undefined)),
     version: command.parent?.version() ?? '',
     names: { nameFor: namesOf(name), onName: rememberJoined },
@@ -125,7 +127,7 @@ async function agentWithNews(command: Command, context: Context): Promise<string
   // Claude Code runs a hook in the folder of the session's last `cd`. The bridge stays where the session began.
   const project = context.env['CLAUDE_PROJECT_DIR'];
   if (project && joinedName('claude-code') === undefined) process.chdir(project);
-  const { settings } = openSession(command, context);
+  const { settings, voters } = openSession(command, context);
   const name = givenName(command, context) ?? joinedName('claude-code') ?? keptName('claude-code');
   if (name === undefined) {
     context.err('No session of Claude Code has joined from this folder, so there is nothing to wait for. --name names another agent.\n');
@@ -135,7 +137,7 @@ async function agentWithNews(command: Command, context: Context): Promise<string
   const cancel = systemTimers.after(settings.givenTimeoutMs ?? wakeMs, () => timer.abort());
   const signal = anySignal(context.interrupt, timer.signal);
   // `--timeout` ends the wait. The nodes would share it as the timeout of a request, and fail before that.
-  const cluster = clusterOf({ ...settings, timeoutMs: usualTimeoutMs });
+  const cluster = clusterOf({ ...settings, timeoutMs: usualTimeoutMs }, voters);
   const hasNews = await awaitNews(cluster, name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
   if (!hasNews && !signal.aborted) context.err(`Agent ${name} has no session, so there is nothing to wait for.\n`);
   return hasNews ? name : undefined;

@@ -45,10 +45,11 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     method: 'GET',
     path: '/v1/members/roster',
     needs: 'nothing',
-    summary: 'The members, signed by this node together with the nonce; for nodes that have missed a change',
+    summary:
+      'The members, signed by this node together with the nonce; for nodes that have missed a change, and clients that learn the voters',
     query: rosterQuery,
     answers: { 200: rosterAnswer },
-    handle: ({ query: { nonce } }) => ({ body: node.roster(nonce) }),
+    handle: ({ query: { nonce } }) => ({ body: { ...node.roster(nonce), clusterId: node.genesis().clusterId } }),
   }),
   route({
     method: 'POST',

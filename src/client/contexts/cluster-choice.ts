@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
+import { truthIn } from '../../core/quantities.ts';
 import { contextNamed, endpointsIn, type KnownCluster, readContexts } from './contexts-file.ts';
+import { SettingsError } from './settings-file.ts';
 
 /** Default directory of `dev up`. */
 export const devDirectory = '.quorate/dev';
@@ -52,4 +54,12 @@ export function certificateFiles(cluster: Partial<KnownCluster>, env: Environmen
     key: env['QUORATE_CLIENT_KEY'] || cluster.key,
   };
   return Object.fromEntries(Object.entries(files).flatMap(([field, path]) => (path ? [[field, path]] : [])));
+}
+
+/** False if QUORATE_LEARN_VOTERS keeps clients to their endpoints. @throws SettingsError if it is no truth value. */
+export function learnsVoters(env: Environment): boolean {
+  const text = env['QUORATE_LEARN_VOTERS'] || 'true';
+  const learns = truthIn(text);
+  if (learns === undefined) throw new SettingsError('invalid_argument', `QUORATE_LEARN_VOTERS is ${text}`, 'set it to true or false');
+  return learns;
 }

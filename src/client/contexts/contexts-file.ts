@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { nearest } from '../../core/edit-distance.ts';
 import type { Environment } from '../../core/environment.ts';
 import { codeOf } from '../../core/errors.ts';
+import { isObject } from '../../core/object-of.ts';
 import { messageOf } from '../answers.ts';
 import { SettingsError, settingsText } from './settings-file.ts';
 
@@ -82,8 +83,8 @@ function checkedCluster(place: string, cluster: unknown): KnownCluster {
 }
 
 function objectAt(place: string, value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error(`${place}: expected an object`);
-  return { ...value };
+  if (!isObject(value)) throw new Error(`${place}: expected an object`);
+  return value;
 }
 
 function urlsAt(place: string, value: unknown): readonly string[] {

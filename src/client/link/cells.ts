@@ -14,10 +14,12 @@ import { Http } from './http.ts';
 import { merged } from './merge.ts';
 import { Nodes } from './nodes.ts';
 import { ClientStream } from './stream.ts';
+import type { VoterDirectory } from './voter-directory.ts';
 import type { WriteDone } from './write-calls.ts';
 
 interface CellParts extends HttpOptions {
   readonly surroundings: Surroundings;
+  readonly voters?: VoterDirectory | undefined;
 }
 
 interface CellLimits extends Limits {
@@ -57,11 +59,17 @@ export class ClientCells {
   readonly #groups = new Map<unknown, string>();
 
   constructor(parts: CellParts) {
-    const nodes = new Nodes(parts.endpoints, parts.surroundings);
+    const nodes = parts.voters?.nodes ?? new Nodes(parts.endpoints, parts.surroundings);
     this.#parts = parts;
     this.http = new Http(parts, nodes);
     this.#first = new ClientStream(nodes, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
     this.onCall = this.#first.onCall;
+    if (parts.voters !== undefined)
+      parts.voters.onSwitch = () => {
+        if (this.#first.isCutOff) this.#first.reconnect();
+      };
+    // The stream must not wait long for a node that the previous client has found silent.
+    if (parts.voters?.choosesFirstNode === true) void parts.voters.start();
   }
 
   /** Undefined if the cluster has one cell, or no node has answered yet. */
@@ -83,6 +91,10 @@ export class ClientCells {
   keepToGiven(): void {
     if (this.#homeEndpoints === 'given') return;
     this.#homeEndpoints = 'given';
+    const { voters, endpoints } = this.#parts;
+    const hasStandIn = voters !== undefined && voters.nodes.endpoints.length > endpoints.length;
+    voters?.stop();
+    if (hasStandIn) this.#first.reconnect();
     const way = this.home && this.#ways[this.home.number];
     way?.nodes.use(this.#parts.endpoints);
     way?.stream.reconnect();
@@ -201,6 +213,7 @@ export class ClientCells {
   }
 
   #onHello(hello: object): void {
+    void this.#parts.voters?.start();
     const map = 'cells' in hello ? mapIn(hello.cells) : undefined;
     if (this.#layout.is !== 'unknown') this.#learn(map);
     else if (map === undefined) this.#layout = { is: 'one cell' };
@@ -227,7 +240,7 @@ export class ClientCells {
     stream.onCall.add((...call) => {
       for (const listener of this.onCall) listener(...call);
     });
-    return { nodes, stream, http: new Http(this.#parts, nodes) };
+    return { nodes, stream, http: new Http({ ...this.#parts, voters: undefined }, nodes) };
   }
 
   /** All nodes of a cell may have been replaced. */

@@ -1,12 +1,24 @@
 import type { Surroundings } from '../surroundings.ts';
+import type { Nodes } from './nodes.ts';
 import type { HttpAnswer } from './secure-fetch.ts';
 
 export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
 /** A list repeats its parameter. */
 export type HttpQuery = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
+/** The part of `VoterDirectory` that requests use. */
+export interface StandIns {
+  readonly nodes: Nodes;
+  readonly hasReserve: boolean;
+  readonly choosesFirstNode: boolean;
+  start(): Promise<void>;
+  standIn(tried: readonly string[]): Promise<string | undefined>;
+}
+
 export interface HttpOptions {
   readonly endpoints: readonly string[];
+  /** Finds other voters if all endpoints fail. */
+  readonly voters?: StandIns | undefined;
   readonly token?: string | undefined;
   /** Timeout of one request, not counting the time that it asks the node to wait. */
   readonly timeoutMs: number;

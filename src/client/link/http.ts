@@ -55,7 +55,7 @@ export class Http {
   readonly #doubted = new Set<string>();
 
   /** `nodes`: shared with a stream. They may be others than the endpoints that the user has named. */
-  constructor(options: HttpOptions, nodes = new Nodes(options.endpoints, options.surroundings)) {
+  constructor(options: HttpOptions, nodes = options.voters?.nodes ?? new Nodes(options.endpoints, options.surroundings)) {
     this.#options = options;
     this.#nodes = nodes;
     this.#exchange = new HttpExchange(options);
@@ -77,6 +77,7 @@ export class Http {
     const lane = (init.waitMs ?? init.patienceMs ?? 0) > 0 ? this.#waits : this.#calls;
     if (!(await lane.enter(init.signal))) throw new HttpError(failure('aborted', 'the caller aborted the request'), 0);
     try {
+      if (this.#options.voters !== undefined) await this.#learnVoters(init);
       return await this.#tryNodes({
         method,
         path,
@@ -98,6 +99,7 @@ export class Http {
   async download(path: string): Promise<AsyncIterable<Uint8Array>> {
     const read = { path, accept: 'application/octet-stream', answerMs: downloadAnswerMs, silenceMs: downloadSilenceMs };
     let worst: HttpError | undefined;
+    if (this.#options.voters !== undefined) await this.#learnVoters({});
     for (const endpoint of this.#nodes.inOrder()) {
       try {
         await this.#knock(endpoint);
@@ -118,6 +120,7 @@ export class Http {
    */
   async *events(path: string, query: HttpQuery): AsyncGenerator<ServerEvent> {
     const { signal, surroundings, timeoutMs } = this.#options;
+    if (this.#options.voters !== undefined) await this.#learnVoters({});
     const answerMs = this.#hasChoice ? this.#lookMs / this.#shares : timeoutMs;
     const watch = this.#hasChoice ? this.#watch : undefined;
     const read = { path, query, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs, watch };
@@ -146,18 +149,30 @@ export class Http {
     }
   }
 
+  /** Waits for the first look at the voters only if that look chooses the node, and within the request's limits. */
+  async #learnVoters({ signal, timeoutMs = this.#options.timeoutMs }: RequestOptions): Promise<void> {
+    const { voters, surroundings } = this.#options;
+    const looked = voters?.start();
+    if (voters?.choosesFirstNode !== true) return;
+    const over = new AbortController();
+    await Promise.race([looked, pause(surroundings, timeoutMs / 2, over.signal, signal)]);
+    over.abort();
+  }
+
   async #tryNodes(call: Call): Promise<unknown> {
-    const { surroundings, timeoutMs, signal } = this.#options;
+    const { surroundings, timeoutMs, signal, voters } = this.#options;
     const { init, waitEndsMs } = call;
-    const order = this.#nodes.inOrder();
+    const order = [...this.#nodes.inOrder()];
     const endMs = waitEndsMs + (init.patienceMs ?? 0) + (init.timeoutMs ?? timeoutMs);
     let hasLeft = false;
     // A wait that the watch has ended goes on for the rest of its time: all nodes may lack a majority for a moment.
     for (let at = 0; at < order.length || (hasLeft && surroundings.now() < waitEndsMs); at++) {
       if (at >= order.length) await pause(surroundings, resumeMs, init.signal, signal);
-      const endpoint = order[at % order.length] ?? '';
+      const listed = order[at % order.length] ?? '';
+      // A stand-in that has failed meanwhile must prove itself again before it gets the token.
+      const endpoint = voters === undefined || this.#nodes.endpoints.includes(listed) ? listed : this.#nodes.preferred;
       try {
-        return await this.#tryNode(call, endpoint, at === order.length - 1);
+        return await this.#tryNode(call, endpoint, at === order.length - 1 && voters?.hasReserve !== true);
       } catch (error) {
         if (!(error instanceof HttpError)) throw error;
         this.#onFailure(call, endpoint, error);
@@ -165,6 +180,10 @@ export class Http {
       }
       // The shares of so many add up to more than the timeout. The next request begins where this one has ended.
       if (order.length > maxShares && surroundings.now() >= endMs) break;
+      if (voters === undefined || at >= order.length || surroundings.now() >= endMs) continue;
+      // A stand-in is in use because the given endpoints have failed, so the next stand-in comes before them.
+      const standIn = at === order.length - 1 || !this.#options.endpoints.includes(endpoint) ? await voters.standIn(order) : undefined;
+      if (standIn !== undefined) order.splice(at + 1, 0, standIn);
     }
     throw call.worst ?? new HttpError(failure('unavailable', 'no endpoint is known'), 0);
   }
@@ -176,7 +195,7 @@ export class Http {
     // A node that hung has used up the wait; the next one answers without waiting.
     const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - this.#options.surroundings.now()));
     const patienceMs = waitMs ?? init.patienceMs ?? 0;
-    const share = (init.timeoutMs ?? this.#options.timeoutMs) / (isRepeatable ? this.#shares : 1);
+    const share = (init.timeoutMs ?? this.#options.timeoutMs) / (isRepeatable ? this.#requestShares : 1);
     const timeoutMs = patienceMs + Math.ceil(share);
     // If another node has answered, the links aren't slow.
     const mayLeave = isRepeatable && (!isLast || (worst?.status ?? 0) > 0);
@@ -242,12 +261,19 @@ export class Http {
     return Math.min(this.#options.timeoutMs, maxLookMs * this.#shares);
   }
 
+  /** Voters in reserve take nothing from the time of a request. The watch ends a request at a silent node. */
+  get #requestShares(): number {
+    const { voters, endpoints } = this.#options;
+    return voters === undefined ? this.#shares : Math.min(endpoints.length, maxShares);
+  }
+
   get #shares(): number {
-    return Math.min(this.#nodes.endpoints.length, maxShares);
+    const { voters, endpoints } = this.#options;
+    return Math.min(voters?.hasReserve === true ? endpoints.length + 1 : this.#nodes.endpoints.length, maxShares);
   }
 
   get #hasChoice(): boolean {
-    return this.#nodes.endpoints.length > 1;
+    return this.#shares > 1;
   }
 }
 

@@ -16,6 +16,8 @@ export type NodeFault = 'silent' | 'shunned';
 export class Nodes {
   /** Called with each endpoint that is found silent. */
   readonly onSilent = new Set<(endpoint: string) => void>();
+  /** Called after each failure of any kind. */
+  onFault: ((endpoint: string) => void) | undefined;
   readonly #clock: Pick<Surroundings, 'now'>;
   #endpoints: readonly string[];
   #preferred: string;
@@ -58,6 +60,7 @@ export class Nodes {
     this.#faults.set(endpoint, { is: fault, untilMs: this.#clock.now() + shunMs });
     if (endpoint === this.#preferred) this.#preferred = this.inOrder().find((other) => other !== endpoint) ?? endpoint;
     if (fault === 'silent') for (const listener of this.onSilent) listener(endpoint);
+    this.onFault?.(endpoint);
   }
 
   prefer(endpoint: string): void {

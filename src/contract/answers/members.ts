@@ -19,9 +19,9 @@ export const memberAnswer = named(
 export const membersAnswer = listOf(memberAnswer);
 export const tokenAnswer = z.object({ token: text, ttlMs: ms });
 const roster = z.object({ index, members: z.array(memberAnswer) });
-export const rosterAnswer = z.object({ roster, by: text, signature: text });
+export const rosterAnswer = z.object({ roster, by: text, signature: text, clusterId: text });
 
-export const joinedAnswer = rosterAnswer.extend({
+export const joinedAnswer = rosterAnswer.omit({ clusterId: true }).extend({
   genesis: z.looseObject({ version: z.literal(1), clusterId: text }),
   cells: z
     .array(z.object({ clusterId: text, voters: z.array(z.object({ nodeId: text, http: text, first: text.optional() })) }))

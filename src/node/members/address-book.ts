@@ -1,11 +1,11 @@
 import { honestPart } from '../../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
+import { textOfMembers } from '../../crypto/roster-text.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Configuration } from '../../raft/messages.ts';
 import type { MemberInfo, MemberTable } from '../../state/members.ts';
 import type { CurrentMember, Roster } from './genesis.ts';
-import { textOfMembers } from './signed-roster.ts';
 
 /** The membership by this node's own log, as far as it is applied. */
 export interface OwnView {

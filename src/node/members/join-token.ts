@@ -1,12 +1,12 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { NodeId } from '../../core/ids.ts';
 import { signingKey, verifySignature } from '../../crypto/node.ts';
+import { fieldsOf, sortedEntries } from '../../crypto/roster-text.ts';
 import { isSignedBy, labelledText } from '../../crypto/signed-text.ts';
 import type { MemberInfo } from '../../state/members.ts';
 import type { Identity } from '../../transport/identity.ts';
 import type { CellRecord } from './cell-book.ts';
 import type { Genesis } from './genesis.ts';
-import { fieldsOf, sortedEntries } from './signed-roster.ts';
 
 /**
  * A token with which one node may join: `qrt1.PIN.SEED`. PIN has hashes of the genesis, of the other cells and of each

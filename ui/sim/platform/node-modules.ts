@@ -94,20 +94,29 @@ export const uptime = (): number => 0;
 export const inspect = String;
 
 // Sockets, files and true randomness, and what only they lead to.
+export const closeSync = absent('closeSync');
 export const createCipheriv = absent('createCipheriv');
 export const createDecipheriv = absent('createDecipheriv');
 export const createServer = absent('createServer');
 export const diffieHellman = absent('diffieHellman');
+export const dirname = absent('dirname');
 export const existsSync = absent('existsSync');
 export const generateKeyPairSync = absent('generateKeyPairSync');
+export const isUtf8 = absent('isUtf8');
 export const join = absent('join');
+export const mkdirSync = absent('mkdirSync');
+export const openSync = absent('openSync');
 export const randomBytes = absent('randomBytes');
 export const randomFillSync = absent('randomFillSync');
 export const randomUUID = absent('randomUUID');
+export const readSync = absent('readSync');
+export const renameSync = absent('renameSync');
+export const rm = absent('rm');
 export const text = absent('text');
 export const timingSafeEqual = absent('timingSafeEqual');
 export const TLSSocket = absent('TLSSocket');
 export const WebSocket = absent('WebSocket');
+export const writeFileSync = absent('writeFileSync');
 
 /** Only `ws` would use it, and a browser doesn't load that. */
 export const createRequire = (): undefined => undefined;

@@ -126,7 +126,11 @@ describe('daemon: security of a cluster', () => {
   });
 
   it('names open ports, machines that count twice, and voters that lost their votes', () => {
-    const twice = encrypted({ 'node-2': { mayVote: false } }).map((view) => ({ ...view, http: view.http.replace('node-3', 'node-1'), peer: view.name === 'node-3' ? 'node-1:7502' : view.peer }));
+    const twice = encrypted({ 'node-2': { mayVote: false } }).map((view) => ({
+      ...view,
+      http: view.http.replace('node-3', 'node-1'),
+      peer: view.name === 'node-3' ? 'node-1:7502' : view.peer,
+    }));
 
     const details = securityChecks(twice, ['node-2'])
       .slice(1)

@@ -1,0 +1,195 @@
+import { randomBytes } from 'node:crypto';
+import { isLoopback } from '../../core/loopback.ts';
+import { backgroundTime, backgroundTimers } from '../../core/system-time.ts';
+import { isOperatorToken } from '../../state/tokens.ts';
+import { pause } from '../timers.ts';
+import type { ClientTls } from '../types.ts';
+import { firstAnswer } from './first-answer.ts';
+import { HttpError } from './http-error.ts';
+import { HttpExchange } from './http-exchange.ts';
+import { Nodes } from './nodes.ts';
+import { secureFetch } from './secure-fetch.ts';
+import type { LearnedVoters, SignedVoters, VoterMemory } from './voter-list.ts';
+
+/** The pause between two looks at the list. A cluster that is growing may lose its first machine right afterwards. */
+const [usualPauseMs, growingPauseMs] = [3000, 1000];
+const answerMs = 5000;
+/** How long a node is asked alone: one in use, one of a new client, and one that was silent for the previous client. */
+const headStartsMs = { inUse: 2000, untried: 1000, silent: 100 };
+const maxListBytes = 4 * 2 ** 20;
+
+interface DirectoryOptions {
+  /** The endpoints that the user has given. */
+  readonly endpoints: readonly string[];
+  readonly tls?: ClientTls | undefined;
+  /** Set for a context. */
+  readonly memory?: VoterMemory | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Returns undefined for a client that must keep to its endpoints. An operator's token is for one node. */
+export const directoryFor = (options: DirectoryOptions & { readonly learnVoters: boolean; readonly token?: string | undefined }) =>
+  options.learnVoters && !isOperatorToken(options.token) ? new VoterDirectory(options) : undefined;
+
+/**
+ * Learns a cluster's voters from its signed list (docs/decisions/0079-clients-learn-voters.md). If all given endpoints
+ * fail, it adds one voter to `nodes`: the stand-in. A stand-in has just proved its key and its vote at its address.
+ * The directory never sends a token, and its timers keep no process alive.
+ */
+export class VoterDirectory {
+  readonly nodes: Nodes;
+  /** Called when the directory has made the client prefer another node. */
+  onSwitch = (): void => {};
+  readonly #options: DirectoryOptions;
+  readonly #exchange: HttpExchange;
+  #isStopped = false;
+  #learned: LearnedVoters | undefined;
+  #pauseMs = growingPauseMs;
+  #firstLook: Promise<void> | undefined;
+  #search: Promise<string | undefined> | undefined;
+
+  constructor(options: DirectoryOptions) {
+    const { endpoints, tls, memory, signal } = options;
+    const surroundings = { ...backgroundTimers, ...backgroundTime, fetch: secureFetch({ ...tls, maxTextBytes: maxListBytes }) };
+    this.#options = options;
+    this.#exchange = new HttpExchange({ endpoints, timeoutMs: answerMs, signal, surroundings });
+    this.#learned = memory?.read();
+    this.nodes = new Nodes(endpoints, surroundings);
+    this.nodes.onFault = (endpoint) => this.#onFault(endpoint);
+  }
+
+  /** True if a voter is known that could stand in. */
+  get hasReserve(): boolean {
+    return this.#reserve.length > 0;
+  }
+
+  /** True if later processes can use what this one learns. */
+  get hasMemory(): boolean {
+    return this.#options.memory !== undefined;
+  }
+
+  /** True if requests should wait for `start`, which finds a node that answers sooner than they would. */
+  get choosesFirstNode(): boolean {
+    return this.hasMemory && (this.hasReserve || this.#options.endpoints.length > 1);
+  }
+
+  /** Begins to learn, unless it has begun. Resolves after the first look, and never rejects. */
+  start(): Promise<void> {
+    if (this.#firstLook === undefined) {
+      this.#firstLook = this.#lookFirst();
+      void this.#keepLooking();
+    }
+    return this.#firstLook;
+  }
+
+  /** From now on, the client keeps to the given endpoints. */
+  stop(): void {
+    this.#isStopped = true;
+    this.nodes.use(this.#options.endpoints);
+  }
+
+  /** Finds a stand-in that is not among these endpoints. Callers at the same time share one search. */
+  async standIn(tried: readonly string[]): Promise<string | undefined> {
+    const untried = (endpoint: string): boolean => !tried.includes(endpoint);
+    const current = this.nodes.endpoints.find(untried);
+    if (current !== undefined) return current;
+    this.#search ??= this.#look(this.#reserve.filter(untried), () => headStartsMs.silent).finally(() => (this.#search = undefined));
+    const found = await this.#search;
+    return found !== undefined && untried(found) ? found : undefined;
+  }
+
+  get #isOver(): boolean {
+    return this.#isStopped || this.#options.signal.aborted;
+  }
+
+  #isGiven(endpoint: string): boolean {
+    return this.#options.endpoints.includes(endpoint);
+  }
+
+  /** The voters that may stand in. The one that answered last comes last, so that searches take them in turn. */
+  get #reserve(): readonly string[] {
+    if (this.#learned === undefined || this.#isOver) return [];
+    const [{ endpoints }, { voters, answered }] = [this.#options, this.#learned];
+    const scheme = endpoints.some((url) => url.startsWith('https:')) ? /^https:/ : /^https?:/;
+    const isLocal = (url: string): boolean => isLoopback(new URL(url).hostname);
+    const urls = voters.map(({ url }) => url).filter((url) => !this.#isGiven(url) && scheme.test(url));
+    const usable = urls.filter((url) => !isLocal(url) || endpoints.some(isLocal));
+    const next = usable.indexOf(answered) + 1;
+    return [...usable.slice(next), ...usable.slice(0, next)];
+  }
+
+  async #lookFirst(): Promise<void> {
+    const order = [...this.#options.endpoints, ...this.#reserve.toReversed()];
+    const silent = order.slice(0, Math.max(0, order.indexOf(this.#learned?.answered ?? '')));
+    const found = await this.#look(order, (endpoint) => (silent.includes(endpoint) ? headStartsMs.silent : headStartsMs.untried));
+    if (found !== undefined && this.choosesFirstNode) this.#switchTo(found);
+  }
+
+  async #keepLooking(): Promise<void> {
+    await this.#firstLook;
+    for (;;) {
+      await pause(backgroundTimers, this.#pauseMs);
+      if (this.#isOver) return;
+      await this.#look([...new Set([...this.nodes.inOrder(), ...this.#reserve])], () => headStartsMs.inUse);
+    }
+  }
+
+  /** Returns the first endpoint that answers, and learns its list. If it is not a given one, it becomes the stand-in. */
+  async #look(order: readonly string[], headStartMs: (endpoint: string) => number): Promise<string | undefined> {
+    const found = await firstAnswer(order, (endpoint, signal) => this.#ask(endpoint, signal), headStartMs, backgroundTimers);
+    if (found === undefined || this.#isOver) return undefined;
+    const { endpoint, list } = found;
+    this.#pauseMs = list?.isGrowing === true ? growingPauseMs : usualPauseMs;
+    if (list !== undefined) this.#learn(list, endpoint);
+    if (!this.nodes.endpoints.includes(endpoint)) {
+      this.nodes.use([...this.#options.endpoints, endpoint]);
+      this.#switchTo(endpoint);
+    }
+    return endpoint;
+  }
+
+  /** A given endpoint counts with any answer: it may be a proxy, or a node of an earlier release. */
+  async #ask(endpoint: string, signal: AbortSignal): Promise<{ endpoint: string; list: SignedVoters | undefined } | undefined> {
+    const nonce = randomBytes(24).toString('base64url');
+    const answer = await this.#exchange
+      .request(endpoint, 'GET', '/v1/members/roster', { query: { nonce }, timeoutMs: answerMs, signal })
+      .catch((error: unknown) => error);
+    // Loaded here, because it would delay the start of every command.
+    const list = (await import('./signed-voters.ts')).signedVotersIn(answer, nonce);
+    if (this.#isGiven(endpoint)) return answer instanceof HttpError && answer.status === 0 ? undefined : { endpoint, list };
+    if (list !== undefined && this.#isByVoter(list)) return { endpoint, list };
+    this.#dismiss(endpoint);
+    return undefined;
+  }
+
+  #isByVoter({ clusterId, by, voters }: SignedVoters): boolean {
+    const known = this.#learned;
+    return clusterId === known?.clusterId && [known.voters, voters].every((all) => all.some(({ nodeId }) => nodeId === by));
+  }
+
+  #learn(list: SignedVoters, answered: string): void {
+    const before = this.#learned;
+    const { clusterId, index, voters } = before?.clusterId === list.clusterId && before.index > list.index ? before : list;
+    this.#learned = { clusterId, index, voters, answered };
+    // The index alone rises with every write to the cluster.
+    if (JSON.stringify({ ...before, index }) !== JSON.stringify(this.#learned)) this.#options.memory?.write(this.#learned);
+  }
+
+  #switchTo(endpoint: string): void {
+    if (this.nodes.preferred === endpoint) return;
+    this.nodes.prefer(endpoint);
+    this.onSwitch();
+  }
+
+  /** Another program may get the address of a stand-in that has failed, so it must prove itself again. */
+  #dismiss(standIn: string): void {
+    if (this.nodes.endpoints.includes(standIn)) this.nodes.use(this.#options.endpoints);
+  }
+
+  #onFault(endpoint: string): void {
+    const { endpoints } = this.#options;
+    if (!this.#isGiven(endpoint)) this.#dismiss(endpoint);
+    else if (endpoints.some((given) => this.nodes.faultOf(given) === undefined)) return;
+    void this.standIn(endpoints);
+  }
+}

@@ -1,0 +1,138 @@
+import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect } from 'chai';
+import { writeClusters } from '../../../daemon/cli/known-clusters.ts';
+import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
+import { clientAccessOf } from '../../../src/client/contexts/client-access.ts';
+import { nodeId } from '../../../src/core/ids.ts';
+import { signingKey } from '../../../src/crypto/node.ts';
+import type { CurrentMember } from '../../../src/node/members/genesis.ts';
+import { signRoster } from '../../../src/node/members/signed-roster.ts';
+import { runWith } from '../../daemon/run.ts';
+
+/** A server that signs lists as a node does, and answers all other requests with its URL. */
+class Lister {
+  key = signingKey(randomBytes(32));
+  id = nodeId(peerIdOf(this.key.publicKey));
+  clusterId = 'c';
+  members: readonly CurrentMember[] = [];
+  nonce: string | undefined;
+  state: 'up' | 'broken' | 'silent' = 'up';
+  readonly tokens = new Set<string>();
+  readonly server = createServer(({ url = '', headers, socket }, response) => {
+    if (headers.authorization !== undefined) this.tokens.add(headers.authorization);
+    if (this.state === 'broken') socket.destroy();
+    if (this.state !== 'up') return;
+    const { clusterId, members, key, id } = this;
+    const nonce = new URL(url, this.url).searchParams.get('nonce');
+    const list = nonce && signRoster((text) => key.sign(text), id, clusterId, this.nonce ?? nonce, { index: 1, members });
+    response.end(JSON.stringify(list ? { ...list, clusterId } : { key: 'k', value: this.url, version: 1 }));
+  }).listen(0, '127.0.0.1');
+
+  get url(): string {
+    return `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
+  }
+
+  listed(voter = true): CurrentMember {
+    return { nodeId: this.id, name: 'n', http: this.url, peer: 'h:1', labels: { zone: 'Zürich "1"', machine: 'm' }, voter };
+  }
+}
+
+type Env = Record<string, string>;
+const sdk = fileURLToPath(new URL('../../../../sdk', import.meta.url));
+
+/** One request without the repeats of `Client`, which would only wait. */
+const program = 'import quorate; print(quorate.Client()._nodes.ask("GET", "/k").value)';
+
+/** Each returns the URL of the server that has answered, or nothing. */
+const clients: Readonly<Record<string, (env: Env) => Promise<string>>> = {
+  'a command': async (env) => (await runWith({ env }, 'kv', 'get', 'k')).out.trim(),
+  'a Python program': (env) =>
+    promisify(execFile)(process.env['PYTHON'] ?? 'python3', ['-SBc', program], {
+      env: { ...env, PATH: process.env['PATH'], PYTHONPATH: sdk },
+    }).then(
+      ({ stdout }) => stdout.trim(),
+      (error: unknown) => (String(error).includes('QuorateError') ? '' : String(error)),
+    ),
+};
+
+describe('client: a context and its voters @slow', () => {
+  let [home, env] = ['', {} as Env];
+  let given: Lister;
+  let other: Lister;
+  const store = (...endpoints: string[]): Promise<void> =>
+    writeClusters(env, { current: 'home', clusters: { home: { endpoints, tokenFile: join(home, 'token') } } });
+
+  beforeEach(async () => {
+    home = mkdtempSync(join(tmpdir(), 'quorate-voters-'));
+    env = { HOME: home };
+    [given, other] = [new Lister(), new Lister()];
+    await Promise.all([given, other].map(({ server }) => once(server, 'listening')));
+    given.members = other.members = [given.listed(), other.listed()];
+    writeFileSync(join(home, 'token'), '\uFEFFsecret\r\n');
+    await store(given.url);
+  });
+  afterEach(() => {
+    for (const { server } of [given, other]) server.close().closeAllConnections();
+    rmSync(home, { recursive: true });
+  });
+
+  it('give a program their token, unless it names other endpoints', () => {
+    expect(clientAccessOf({}, env)).to.deep.include({ endpoints: [given.url], token: 'secret' });
+    expect(clientAccessOf({}, { ...env, QUORATE_TOKEN: 'own' }).token).to.equal('own');
+    expect(clientAccessOf({ endpoints: [other.url] }, env).token).to.equal(undefined);
+    expect(clientAccessOf({}, { ...env, QUORATE_ENDPOINTS: other.url }).token).to.equal(undefined);
+    expect(() => clientAccessOf({ context: 'hom' }, env)).to.throw('did you mean home?');
+  });
+
+  const doubts: Readonly<Record<string, () => unknown>> = {
+    'a forged signature': () => (other.key = given.key),
+    'a replayed answer': () => (other.nonce = 'an earlier nonce'),
+    'another cluster': () => (other.clusterId = 'd'),
+    'a node that has lost its vote': () => (other.members = [given.listed(), other.listed(false)]),
+    'a stranger that lists itself': () => {
+      other.key = signingKey(randomBytes(32));
+      other.id = nodeId(peerIdOf(other.key.publicKey));
+      other.members = [other.listed()];
+    },
+    'a context that has other endpoints by now': () => store(given.url.replace('127.0.0.1', 'localhost')),
+    'a user who has turned it off': () => (env['QUORATE_LEARN_VOTERS'] = 'false'),
+  };
+
+  for (const [name, ask] of Object.entries(clients)) {
+    it(`let ${name} store a voter, at which later clients go on while the endpoint is silent`, async () => {
+      expect(await ask(env)).to.equal(given.url);
+      expect([...other.tokens]).to.deep.equal([]);
+
+      given.state = 'silent';
+
+      for (const later of Object.values(clients)) expect(await later(env)).to.equal(other.url);
+      expect([...other.tokens]).to.deep.equal(['Bearer secret']);
+    });
+  }
+
+  async function expectNoStandIn(change: () => unknown): Promise<void> {
+    expect((await runWith({ env }, 'kv', 'get', 'k')).out.trim()).to.equal(given.url);
+    given.state = 'broken';
+    await change();
+
+    expect(await Promise.all(Object.values(clients).map((ask) => ask(env)))).to.deep.equal(['', '']);
+    expect([...other.tokens]).to.deep.equal([]);
+  }
+
+  for (const [doubt, change] of Object.entries(doubts)) it(`keep the token back in the case of ${doubt}`, () => expectNoStandIn(change));
+
+  it('never lead from https to http', async () => {
+    await store(given.url, given.url.replace('http', 'https'));
+
+    await expectNoStandIn(() => {});
+  });
+});
