@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { chooseCluster, type ClusterInUse, learnsVoters } from '../../src/client/contexts/cluster-choice.ts';
 import {
@@ -8,6 +9,7 @@ import {
   readContexts,
 } from '../../src/client/contexts/contexts-file.ts';
 import { SettingsError } from '../../src/client/contexts/settings-file.ts';
+import { votersPath } from '../../src/client/contexts/voters-file.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { writeDurably } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
@@ -32,6 +34,12 @@ export async function writeClusters(env: Environment, clusters: KnownClusters): 
   } catch (error) {
     throw new CliError(exitCodes.error, `${path} can't be written: ${messageOf(error)}`, 'let this user write this file', { cause: error });
   }
+}
+
+/** Removes the voters that clients have learned for a context. */
+export async function forgetVoters(name: string, env: Environment): Promise<void> {
+  const path = votersPath(name, env);
+  if (path !== undefined) await rm(path, { force: true });
 }
 
 /** Chooses the cluster to ask: that of `--endpoints`, else the library's choice. @throws CliError */

@@ -1,12 +1,10 @@
-import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { devName, endpointsIn, type KnownCluster } from '../../src/client/contexts/contexts-file.ts';
-import { votersPath } from '../../src/client/contexts/voters-file.ts';
 import type { Context } from '../cli/context.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { clusterNamed, readClusters, writeClusters } from '../cli/known-clusters.ts';
+import { clusterNamed, readClusters, writeClusters, forgetVoters } from '../cli/known-clusters.ts';
 import { printerOf } from '../cli/session.ts';
 import { checkedEndpoint, type GlobalFlags } from '../cli/settings.ts';
 
@@ -39,7 +37,7 @@ export function addContextCommands(program: Command, context: Context): void {
       const known = readClusters(env);
       const cluster = clusterOf(command.optsWithGlobals<AddFlags>());
       await writeClusters(env, { ...known, clusters: { ...known.clusters, [name]: cluster } });
-      await forgetVoters(name, context);
+      await forgetVoters(name, env);
       printerOf(command, context).value(
         { name, ...cluster },
         () => `${name} is stored; \`quorate context use ${name}\` makes it the default`,
@@ -86,14 +84,9 @@ export function addContextCommands(program: Command, context: Context): void {
       if (clusterNamed(name, known) === undefined) throw usageError(`${devName} can't be removed`);
       const { [name]: _removed, ...clusters } = known.clusters;
       await writeClusters(env, { current: known.current === name ? devName : known.current, clusters });
-      await forgetVoters(name, context);
+      await forgetVoters(name, env);
       printerOf(command, context).value({ removed: name }, () => `${name} is removed`);
     });
-}
-
-async function forgetVoters(name: string, { env }: Context): Promise<void> {
-  const path = votersPath(name, env);
-  if (path !== undefined) await rm(path, { force: true });
 }
 
 /** @throws CliError if the flags name no nodes. */

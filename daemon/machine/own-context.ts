@@ -1,6 +1,6 @@
 import { devName, type KnownClusters } from '../../src/client/contexts/contexts-file.ts';
 import type { Environment } from '../../src/core/environment.ts';
-import { readClusters, writeClusters } from '../cli/known-clusters.ts';
+import { readClusters, writeClusters, forgetVoters } from '../cli/known-clusters.ts';
 import { clusterFiles } from './home.ts';
 
 /** The name of the context of this machine's cluster. Its token file identifies it. */
@@ -27,6 +27,7 @@ export async function removeOwnContext(env: Environment): Promise<void> {
   if (name === undefined) return;
   const { [name]: _removed, ...clusters } = known.clusters;
   await writeClusters(env, { current: known.current === name ? devName : known.current, clusters });
+  await forgetVoters(name, env);
 }
 
 function unusedName({ clusters }: KnownClusters): string {

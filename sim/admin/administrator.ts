@@ -16,7 +16,7 @@ export function hireAdministrator(world: World, plan: Plan): Archivist | undefin
   let batchOwner: BatchOwner | undefined;
   world.onChore = (chore, nodes, forMs) => {
     const machines = nodes.map((node) => world.machine(node));
-    if (chore.kind === 'join') joinByToken(world, machines, forMs, chore.afterMs);
+    if (chore.kind === 'join') joinByToken(world, machines, forMs, chore.afterMs, plan.machines);
     else if (chore.kind === 'archive') archivist?.begin(machines, forMs);
     else if (chore.kind === 'batch') (batchOwner ??= new BatchOwner(world)).begin(machines, forMs);
     else if (chore.kind === 'erase') for (const machine of machines) eraseSecret(world, machine);

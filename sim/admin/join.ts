@@ -22,9 +22,10 @@ const repeatMs = 3000;
 
 /**
  * Makes one token, with which all these machines ask drawn voters to join, `afterMs` later. Each repeats its request
- * once after the answer, by when it may have been removed again.
+ * once after the answer, by when it may have been removed again. With the `names` of all machines, they ask for the
+ * role `auto`.
  */
-export function joinByToken(world: World, machines: readonly Machine[], ttlMs: number, afterMs: number): void {
+export function joinByToken(world: World, machines: readonly Machine[], ttlMs: number, afterMs: number, names?: readonly string[]): void {
   for (const { index } of machines) world.trace.event('token', index);
   const random = new SeededRandom(world.stream(streams.joins).below(2 ** 31) + world.trace.count);
   const anyVoter = (): Machine | undefined => {
@@ -33,7 +34,7 @@ export function joinByToken(world: World, machines: readonly Machine[], ttlMs: n
   };
   const join = async (machine: Machine, { token, invariant }: Issued, pauseMs: number): Promise<void> => {
     await pause(world, pauseMs);
-    const body = requestOf(machine, token);
+    const body = requestOf(machine, token, names?.[machine.index]);
     const answer = await persist(world, anyVoter, (service) => {
       world.trouble(0);
       return ask(service, body);
@@ -65,9 +66,10 @@ async function issue(world: World, service: NodeService, seed: Uint8Array, ttlMs
   return ok ? { token: defined(readJoinToken(token), 'a new token can be read'), invariant } : undefined;
 }
 
-function requestOf({ id, index }: Machine, token: JoinToken): string {
+function requestOf({ id, index }: Machine, token: JoinToken, machine: string | undefined): string {
   const name = `n${index + 1}`;
-  const where = { name, http: urlOf(index), peer: `${name}:7400`, role: 'voter' };
+  const role = machine === undefined ? { role: 'voter' } : { role: 'auto', labels: { machine } };
+  const where = { name, http: urlOf(index), peer: `${name}:7400`, ...role };
   return JSON.stringify(joinRequest(token, { nodeId: id, privateKey: { raw: seedOf(index) } }, where));
 }
 

@@ -34,6 +34,8 @@ export function checkPlan(plan: Plan): void {
     throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
   if (plan.hasGates === true && !mayHaveGates(plan))
     throw new ScenarioError('with own connections only join adds nodes: leave out members, deciders, regions and cells');
+  if (plan.machines !== undefined && (plan.machines.length < plan.nodes || !mayHaveGates(plan)))
+    throw new ScenarioError('machines needs a name for each node, and a world without members, deciders, regions and cells');
   checkPeople(plan);
   checkRivals(plan);
   if ((plan.clients.tenants ?? 0) > 0 && plan.stateVersion === 1)

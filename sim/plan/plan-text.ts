@@ -119,6 +119,7 @@ export function formatPlan(plan: Plan): string {
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
     ...(plan.drillSteps === undefined ? [] : [`drill ${plan.drillSteps}`]),
+    ...(plan.machines === undefined ? [] : [`machines ${plan.machines.join(' ')}`]),
     ...(plan.hasGates === true ? ['own connections'] : []),
     ...(plan.isExact === true ? ['exact faults'] : []),
     ...(plan.calmMs === undefined ? [] : [`calm ${plan.calmMs / 1000}s`]),
@@ -339,6 +340,11 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
   }
   if (word === 'drill') return { drillSteps: r.whole(1, 10_000) };
+  if (word === 'machines') {
+    const machines = [r.word()];
+    while (!r.isAtEnd) machines.push(r.word());
+    return { machines };
+  }
   if (word === 'own') {
     r.expect('connections');
     return { hasGates: true };

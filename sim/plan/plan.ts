@@ -348,6 +348,8 @@ export interface Plan {
   readonly endsQuietly?: boolean;
   /** The genesis has only the founders, and nodes connect only to those that they know (`GatedWorld`). */
   readonly hasGates?: boolean;
+  /** The setting `machine` of each node. With it, all nodes have the role `auto`. */
+  readonly machines?: readonly string[];
   readonly expectations?: readonly Expectation[];
   /** `off`: nodes neither watch their links nor gossip. Both calm elections, and so may hide bugs of Raft. */
   readonly watch?: 'on' | 'off';

@@ -51,6 +51,7 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly work: WorkCosts;
   readonly isUnwatched: boolean;
   readonly hasGates: boolean;
+  readonly machine?: string | undefined;
   readonly cell: Plan['cell'];
 }
 
@@ -84,6 +85,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, ha
     hasVotes: clients.deciders > 0,
     isUnwatched: plan.watch === 'off',
     hasGates: plan.hasGates === true,
+    machine: plan.machines?.[index],
     cell: plan.cell,
     ...sizes,
     ...(plan.timeouts ?? defaultTimeouts),
@@ -155,6 +157,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     },
     name: nameOf(index),
     version: 'simulated',
+    labels: settings.machine === undefined ? undefined : { machine: settings.machine, voting: 'auto' },
     genesis: {
       version: 1,
       clusterId: 'simulated',

@@ -2,6 +2,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import { BatchesAreWhole } from '../invariants/batches.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import { LogTimeIsSound } from '../invariants/log.ts';
+import { MachinesAddStrength } from '../invariants/machines.ts';
 import { regionInvariants } from '../invariants/regions.ts';
 import { type ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { ServingModels } from '../invariants/serving/all.ts';
@@ -27,6 +28,7 @@ export function planInvariants(
     ...(hasGuests
       ? []
       : [new ServingModels(plan.limits), new SnapshotsAreWhole(), new LogTimeIsSound(unixMs), new LinksAreKnown(world, plan)]),
+    ...(plan.machines === undefined ? [] : [new MachinesAddStrength((node) => plan.machines?.[ids.indexOf(node)])]),
     ...treatment(ports),
     ...regionInvariants(plan, ids, ports.nowUs),
   ];

@@ -52,6 +52,8 @@ describe('end to end: one pasted line for each machine', function () {
     await attic.must('quorate join -', `${third}\r\n`);
 
     await shows(desk, 'quorate machine list', /laptop +voter.*\nbox +worker.*\ndesk +voter.*\nattic +voter/);
+    // The worker learns the voters by itself: no other client runs on its machine.
+    await shows(box, 'cat .config/quorate/voters/home.json', /10\.77\.0\.4/);
   });
 
   it("starts no command again when the worker's link drops for 60 s", async () => {

@@ -57,9 +57,10 @@ async function serveOnLoopback(page: string, open: boolean, session: Session): P
 }
 
 /** The first endpoint that serves the dashboard. @throws ApiError of a node that refuses, or else of the last one. */
-async function serving({ settings: { endpoints, timeoutMs }, at }: Session): Promise<string> {
+async function serving({ settings: { endpoints, timeoutMs }, at, voters }: Session): Promise<string> {
   const errors: ApiError[] = [];
-  for (const url of endpoints) {
+  if (voters?.hasMemory === true) await voters.start();
+  for (const url of voters?.nodes.inOrder() ?? endpoints) {
     try {
       await buffer(await at(url).download('/ui/', timeoutMs));
       return url;

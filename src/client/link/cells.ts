@@ -213,7 +213,7 @@ export class ClientCells {
   }
 
   #onHello(hello: object): void {
-    void this.#parts.voters?.start();
+    if (this.#layout.is !== 'cells') this.#parts.voters?.onConnected();
     const map = 'cells' in hello ? mapIn(hello.cells) : undefined;
     if (this.#layout.is !== 'unknown') this.#learn(map);
     else if (map === undefined) this.#layout = { is: 'one cell' };

@@ -82,6 +82,11 @@ export class VoterDirectory {
     return this.#firstLook;
   }
 
+  /** A connection has opened. If it ends an outage, the voters may have changed meanwhile. */
+  onConnected(): void {
+    if (!this.#isOver) void (this.#firstLook === undefined ? this.start() : this.#lookAgain());
+  }
+
   /** From now on, the client keeps to the given endpoints. */
   stop(): void {
     this.#isStopped = true;
@@ -130,8 +135,12 @@ export class VoterDirectory {
     for (;;) {
       await pause(backgroundTimers, this.#pauseMs);
       if (this.#isOver) return;
-      await this.#look([...new Set([...this.nodes.inOrder(), ...this.#reserve])], () => headStartsMs.inUse);
+      await this.#lookAgain();
     }
+  }
+
+  async #lookAgain(): Promise<void> {
+    await this.#look([...new Set([...this.nodes.inOrder(), ...this.#reserve])], () => headStartsMs.inUse);
   }
 
   /** Returns the first endpoint that answers, and learns its list. If it is not a given one, it becomes the stand-in. */
