@@ -1,6 +1,7 @@
 import type { Status } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { clusterInUse } from '../../cli/known-clusters.ts';
+import { openContextSession } from '../../cli/session.ts';
 import { clusterFiles, type Membership } from '../../machine/home.ts';
 import { storeOwnContext } from '../../machine/own-context.ts';
 import { OwnNode } from '../../machine/own-node.ts';
@@ -22,6 +23,8 @@ export async function connectMachine(
   const node = new OwnNode(context);
   const endpoint = status === undefined ? via : await node.url();
   const stored = await storeOwnContext(endpoint, env);
+  // The endpoint may be gone by the time of this machine's next command.
+  await openContextSession(stored, context).voters?.start();
   const inUse = clusterInUse({}, env);
   const remarks =
     inUse.context === stored ? [] : [`Commands here ask another cluster (${inUse.from}). For this one, add --context ${stored}.`];
