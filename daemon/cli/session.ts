@@ -66,7 +66,10 @@ export const openContextSession = (name: string, context: Context): Session =>
 export function openOperatorSession(command: Command, context: Context, isNamed = false): Session {
   const { dataDir, endpoints } = command.optsWithGlobals<GlobalFlags & { readonly dataDir?: string }>();
   if (dataDir === undefined) return sessionOf(command.optsWithGlobals(), context, {});
-  return sessionOf(command.optsWithGlobals(), context, { ownToken: tokenIn(dataDir), only: isNamed || endpoints === undefined ? urlIn(dataDir) : undefined });
+  return sessionOf(command.optsWithGlobals(), context, {
+    ownToken: tokenIn(dataDir),
+    only: isNamed || endpoints === undefined ? urlIn(dataDir) : undefined,
+  });
 }
 
 export const operatorFlag = [
@@ -119,7 +122,7 @@ function sessionOf(flags: GlobalFlags, context: Context, operator?: { ownToken?:
     at: isOperator ? atLearner : (url, limitMs) => ask([url], limitMs),
     atLearner,
     printer: new Printer(context, format),
-    settings: { ...given, token, tls, learnVoters, memory },
+    settings: { ...given, token, tls, learnVoters, context: cluster.context, memory },
     context,
     cluster,
     genesis: cluster.genesis,

@@ -19,7 +19,8 @@ export interface ClientSettings {
   readonly token: string | undefined;
   /** Certificates for `https` endpoints. */
   readonly tls?: ClientTls | undefined;
-  /** The stored voters, if a context has the endpoints. */
+  /** The name of the context that has the endpoints, and its stored voters. */
+  readonly context?: string | undefined;
   readonly memory?: VoterMemory | undefined;
   /** False keeps clients to the endpoints. */
   readonly learnVoters?: boolean;

@@ -19,7 +19,7 @@ export interface ClientOptions {
   readonly endpoints?: readonly string[] | undefined;
   /** Name of a stored context, in place of `endpoints`. */
   readonly context?: string | undefined;
-  /** By default the client learns the other voters, and uses them if all endpoints fail. False keeps to the endpoints. */
+  /** By default the client learns the other voters, and uses them if all endpoints fail. False turns that off. */
   readonly learnVoters?: boolean | undefined;
   /** @internal For the command line, which has read the context itself. */
   readonly memory?: VoterMemory | undefined;

@@ -145,13 +145,16 @@ async function serve(
 }
 
 /** Gives the watchdog each registration of a patient agent, so that its tasks don't wait after a crash. */
-function armingWatchdog({ settings: { endpoints, token, tls }, agent }: CommandWorkerOptions): WorkerOptions['onRegistered'] {
+function armingWatchdog({ settings, agent }: CommandWorkerOptions): WorkerOptions['onRegistered'] {
+  const { endpoints, context, token, tls, learnVoters } = settings;
+  // By its context, the watchdog finds the voters that this worker has learned.
+  const client = { ...(context === undefined ? { endpoints } : { context }), token, tls, learnVoters };
   const generations = new Map<number | undefined, number>();
   return (registered) => {
     if (registered.holdMs === undefined) return;
     generations.set(registered.cell, registered.generation);
     const registrations = [...generations].map(([cell, generation]) => ({ cell, generation }));
-    watchdog.setNotice({ client: { endpoints, token, tls }, agent: agent.id, registrations });
+    watchdog.setNotice({ client, agent: agent.id, registrations });
   };
 }
 

@@ -10,7 +10,7 @@ const isListed = (value: unknown): value is ListedMember =>
   typeof value['voter'] === 'boolean' &&
   value['labels'] !== null;
 
-/** Reads an answer of `/v1/members/roster`. Returns undefined unless the node that it names signed it for this nonce. */
+/** Reads an answer of `/v1/members/roster`. Undefined unless the node that it names signed it for this nonce. */
 export function signedVotersIn(answer: unknown, nonce: string): SignedVoters | undefined {
   const { clusterId, roster, by, signature } = isObject(answer) ? answer : {};
   const { index, members } = isObject(roster) ? roster : {};

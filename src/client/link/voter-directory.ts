@@ -143,7 +143,7 @@ export class VoterDirectory {
     await this.#look([...new Set([...this.nodes.inOrder(), ...this.#reserve])], () => headStartsMs.inUse);
   }
 
-  /** Returns the first endpoint that answers, and learns its list. If it is not a given one, it becomes the stand-in. */
+  /** Returns the first endpoint that answers, and learns its list. A voter from the reserve becomes the stand-in. */
   async #look(order: readonly string[], headStartMs: (endpoint: string) => number): Promise<string | undefined> {
     const found = await firstAnswer(order, (endpoint, signal) => this.#ask(endpoint, signal), headStartMs, backgroundTimers);
     if (found === undefined || this.#isOver) return undefined;

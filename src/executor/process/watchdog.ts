@@ -5,7 +5,7 @@ import type { ProcessFamily } from './process-family.ts';
 
 /** All that the reaper needs to tell the cluster that a worker has died. */
 export interface CrashNotice {
-  readonly client: Pick<ClientOptions, 'endpoints' | 'token' | 'tls'>;
+  readonly client: Pick<ClientOptions, 'endpoints' | 'context' | 'token' | 'tls' | 'learnVoters'>;
   readonly agent: string;
   readonly registrations: readonly { readonly generation: number; readonly cell: number | undefined }[];
 }

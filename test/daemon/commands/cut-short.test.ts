@@ -36,7 +36,7 @@ async function against(answer: (asked: string, before: number, url: string, targ
   const address = server.address();
   const url = `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
   const input = args[0] === 'flow' ? '[{ id: named, type: t }, { type: t }]' : '{"type":"t"}';
-  const ended = await runWith({ interrupt: stop.signal, readStdin: async () => input }, ...args, '--endpoints', url);
+  const ended = await runWith({ interrupt: stop.signal, readStdin: async () => input }, '--no-learn-voters', ...args, '--endpoints', url);
   server.closeAllConnections();
   server.close();
   return ended;

@@ -16,8 +16,9 @@ describe('daemon: events of a node', () => {
   let at: readonly string[] = [];
   before((done) => {
     server = createServer(({ url = '' }, response) => {
-      // The command asks first whether the cluster has cells.
-      if (url === '/v1/status') return void response.writeHead(200, { 'content-type': 'application/json' }).end('{}');
+      // The command asks first whether the cluster has cells, and who its voters are.
+      if (url === '/v1/status' || url.startsWith('/v1/members/roster'))
+        return void response.writeHead(200, { 'content-type': 'application/json' }).end('{}');
       asked.push(url);
       response.writeHead(200, { 'content-type': 'text/event-stream' });
       for (const event of events) response.write(`id: ${event.index}\ndata: ${JSON.stringify(event)}\n\n`);
