@@ -386,8 +386,11 @@ export class PeerTransport {
   #accept(stream: Stream, connection: Connection): void {
     const peer = nodeId(connection.remotePeer.toString());
     const link = this.#isImpaired(peer) ? undefined : this.#links.get(peer);
-    if (link === undefined) stream.abort(new Error('not a member'));
-    else link.accept(stream, connection);
+    if (link === undefined) return stream.abort(new Error('not a member'));
+    // No reset comes from an address that the peer has left, so this node's own frames would keep going there.
+    const stale = link.hasMovedTo(connection) ? this.#connections(peer).filter((other) => other !== connection) : [];
+    for (const old of stale) old.abort(new Error('the peer has moved'));
+    return link.accept(stream, connection);
   }
 
   #onConnection(connection: Connection): void {

@@ -86,6 +86,14 @@ export class PeerLink {
     return this.#acceptedOn === connection;
   }
 
+  /** True if the peer's previous stream came from another host than that of this connection. */
+  hasMovedTo(connection: Connection): boolean {
+    const hostOf = ({ remoteAddr }: Connection): string | undefined =>
+      remoteAddr.getComponents().find(({ name }) => name.startsWith('ip'))?.value;
+    const [before, now] = [this.#acceptedOn && hostOf(this.#acceptedOn), hostOf(connection)];
+    return before !== undefined && now !== undefined && before !== now;
+  }
+
   /** Dials until the link is up, now and after each loss. */
   start(): void {
     if (!this.up) this.#redial.start();

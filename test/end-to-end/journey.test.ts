@@ -76,6 +76,8 @@ describe('end to end: one pasted line for each machine', function () {
   });
 
   it('takes back a host that returns with a new address', async () => {
+    // As after a power cut, the other machine gets no reset for its connections.
+    attic.setLink(false);
     await attic.powerOff();
     await attic.boot('10.77.0.44');
     await attic.must('quorate up');

@@ -32,17 +32,20 @@ export async function openPorts(views: readonly MemberView[], { settings, contex
   return open.filter((view) => usesTokens || !isLocal(view)).map(({ name }) => name);
 }
 
-const tokensSchema = pageWith(pickFields(itemOf(clientTokensAnswer), 'id', 'creator', 'expires'));
+const tokensSchema = pageWith(pickFields(itemOf(clientTokensAnswer), 'id', 'creator', 'expires', 'machine'));
 
 /** Checks that tokens expire, but for that of `cluster init`. No check for a client that may not list them. */
 export async function tokenChecks(http: Http): Promise<readonly Check[]> {
   const answer = await http.request('GET', '/v1/tokens', { query: { consistency: 'local' } }).catch(() => undefined);
   const found = tokensSchema.safeParse(answer);
   if (!found.success) return [];
-  const lasting = found.data.items.filter(({ expires }) => expires === undefined);
+  // A machine's token ends with `machine revoke` or `leave`.
+  const items = found.data.items.filter(({ machine }) => machine === undefined);
+  const lasting = items.filter(({ expires }) => expires === undefined);
+  const besides = items.length < found.data.items.length ? 'apart from the tokens of machines, ' : '';
   const later = lasting.filter(({ id, creator }) => id !== 'admin' || creator !== undefined).map(({ id }) => id);
   const good = lasting.length === 0 ? 'all tokens expire' : "only the cluster's first token, admin, never expires";
-  const detail = later.length === 0 ? good : `these never expire: ${later.join(', ')}`;
+  const detail = later.length === 0 ? besides + good : `these never expire: ${later.join(', ')}`;
   return [{ name: 'tokens', ok: later.length === 0, detail, next: 'create others with `quorate token create --ttl`, and revoke these' }];
 }
 

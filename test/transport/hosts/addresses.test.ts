@@ -12,9 +12,9 @@ class Relay {
   readonly #server: Server;
   readonly #sockets: Socket[] = [];
 
-  constructor(to: TestNode) {
+  constructor(to: TestNode, localAddress = '127.0.0.1') {
     this.#server = createServer((near) => {
-      const far = connect(to.member.port, to.member.host);
+      const far = connect({ port: to.member.port, host: to.member.host, localAddress });
       for (const socket of [near, far]) this.#sockets.push(socket.on('error', () => {}));
       near.pipe(far).pipe(near);
     });
@@ -29,6 +29,11 @@ class Relay {
     const port = await freePorts(1);
     await once(this.#server.listen(port, '127.0.0.1'), 'listening');
     return port;
+  }
+
+  /** Its connections stay open, and pass nothing on. */
+  fallSilent(): void {
+    for (const socket of this.#sockets) socket.unpipe();
   }
 
   close(): void {
@@ -92,6 +97,28 @@ describe('The addresses of members', () => {
     const moved = await cluster.start({ ...b, member }, [a.member]);
 
     await eventually(() => allLinked([a, moved]), 'the link is back', 2000).finally(() => dial.destroy());
+  });
+
+  it('need not be known for a node that has vanished without closing its connections, and dials from another host', async function () {
+    // Other systems have only one loopback address.
+    if (process.platform !== 'linux') this.skip();
+    const seats = await newSeats(2);
+    const [first, second] = [defined(seats[0], 'a seat'), defined(seats[1], 'a seat')];
+    const a = await cluster.start(first, [{ ...second.member, port: 1 }]);
+    const oldHost = new Relay(a, '127.0.0.2');
+    const b = await cluster.start(second, [{ ...first.member, port: await oldHost.listen() }]);
+    const reaches = (from: TestNode, to: TestNode) => (): boolean => {
+      from.transport.send(to.id, Uint8Array.of(1));
+      return to.transport.stats.framesReceived > 0;
+    };
+    await eventually(reaches(b, a), 'the first link');
+    await eventually(reaches(a, b), 'its other direction');
+    oldHost.fallSilent();
+    await b.transport.stop();
+
+    const moved = await cluster.start(second, [first.member]);
+
+    await eventually(reaches(a, moved), 'a frame for the node that has moved');
   });
 
   it('lead a direct connection to a node that has moved and has dialled first', async () => {
