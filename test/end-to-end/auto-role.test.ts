@@ -5,7 +5,7 @@ import { createClient, type QuorateClient } from '../../src/client/index.ts';
 import { Daemons } from './daemons.ts';
 import { freePorts, inProcess, servedCommand, steady, untilSlowly } from './dev-cluster.ts';
 
-describe('end to end: nodes with the role auto', function () {
+describe('end to end: nodes with the role auto @soak', function () {
   this.timeout(120_000);
   let daemons: Daemons;
   let client: QuorateClient;

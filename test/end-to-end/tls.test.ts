@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { exitCodes } from '../../daemon/cli/errors.ts';
 import { createClient } from '../../src/client/index.ts';
+import { runWith } from '../daemon/run.ts';
 import { executable, freePorts, inProcess, until, untilSlowly } from './dev-cluster.ts';
 
 describe('end to end: TLS at the client port', function () {
@@ -51,8 +52,6 @@ describe('end to end: TLS at the client port', function () {
     port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     await inProcess('cluster', 'init', '--nodes', '1', '--dir', join(directory, 'cluster'), ...ports);
-    const genesis = join(directory, 'cluster', 'genesis.json');
-    writeFileSync(genesis, readFileSync(genesis, 'utf8').replace('http://', 'https://'));
     start();
     const args = ['kv', 'put', 'k', 'v', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert];
     await untilSlowly('a write over https', async () => ((await inProcess(...args)).code === 0 ? true : undefined));
@@ -77,6 +76,26 @@ describe('end to end: TLS at the client port', function () {
     expect(stranger.code).to.equal(4);
     expect(stranger.stderr).to.include('--ca');
     expect(plain.stderr).to.include('https://');
+  });
+
+  it('announces https in place of the http of its genesis', async () => {
+    const url = `https://127.0.0.1:${port}`;
+
+    await untilSlowly(
+      'the new URL',
+      async () => (await inProcess('member', 'list', '--endpoints', url, '--ca', cert)).stdout.includes(url) || undefined,
+    );
+  });
+
+  it("passes the check of its systemd unit, which has only the node's settings", async () => {
+    const env = {
+      QUORATE_DATA_DIR: dataDir,
+      QUORATE_HTTP_TLS_CERT: cert,
+      QUORATE_HTTP_TLS_KEY: key,
+      QUORATE_ENDPOINTS: `http://127.0.0.1:${port}`,
+    };
+
+    expect(await runWith({ env }, 'status', '--check', 'live')).to.include({ code: 0, out: `https://127.0.0.1:${port} is live\n` });
   });
 
   it('shows a renewed certificate after SIGHUP, without a restart', async () => {
