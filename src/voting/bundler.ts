@@ -34,7 +34,7 @@ interface BundlerParts {
 export class Bundler {
   readonly #parts: BundlerParts;
   readonly #waiting = new Map<string, Waiting[]>();
-  /** The number of undecided proposals. */
+  /** The number of undecided proposals, including those that are still being saved. */
   #underWay = 0;
 
   constructor(parts: BundlerParts) {
@@ -69,17 +69,18 @@ export class Bundler {
     const waiting = this.#waiting.get(terms);
     if (waiting === undefined || (only !== undefined && waiting !== only)) return;
     this.#waiting.delete(terms);
+    this.#underWay++;
     this.#parts.newVotes.openBundle(
       waiting.map(({ request }) => request),
       (answer) => {
-        if (!answer.ok) for (const { done } of waiting) done(answer);
-        else this.#onOpened(answer.value, waiting);
+        if (answer.ok) return this.#onOpened(answer.value, waiting);
+        this.#underWay--;
+        return waiting.forEach(({ done }) => done(answer));
       },
     );
   }
 
   #onOpened(proposal: ProposalId, requests: readonly Waiting[]): void {
-    this.#underWay++;
     for (const [item, { done }] of requests.entries())
       done({ ok: true, value: { id: voteName(proposal, item, requests.length), proposal, item } });
     this.#parts.certificates.watch(proposal, () => {

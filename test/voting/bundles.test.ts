@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { isAnnouncement } from '../../src/byzantine/channel/key-announcement.ts';
 import type { Answer } from '../../src/core/errors.ts';
+import { Bundler } from '../../src/voting/bundler.ts';
 import type { OpenedVote, VoteRequest } from '../../src/voting/vote-views.ts';
 import { adding, asked } from './changes.ts';
 import { ordinaryRequest, VoteNetwork } from './vote-network.ts';
@@ -145,6 +146,24 @@ describe('node: bundles of votes @slow', () => {
     const changes = openAll(network, [asked(adding(5)), asked(adding(5))]);
 
     expect(new Set(changes.map(({ proposal }) => proposal)).size).to.equal(2);
+  });
+
+  it('gather while an earlier one is being saved, but not after it has failed', () => {
+    const timers: { job: () => void; ms: number }[] = [];
+    const saves: ((answer: object) => void)[] = [];
+    const bundler = new Bundler({
+      opinions: { isLeftToMachines: () => true },
+      newVotes: { refusal: () => undefined, openBundle: (_: unknown, done: () => void) => saves.push(done) },
+      defer: (job: () => void, ms: number) => timers.push({ job, ms }),
+    } as never);
+
+    bundler.add(request, () => {});
+    timers[0]?.job();
+    bundler.add(request, () => {});
+    saves[0]?.({ ok: false });
+    bundler.add({ ...request, kind: 'other' }, () => {});
+
+    expect(timers.map(({ ms }) => ms)).to.deep.equal([0, 50, 0]);
   });
 
   it('gather who comes one by one while an earlier one is being decided', () => {

@@ -11,6 +11,8 @@ import type { EndedVote, VoteTerms } from './vote-types.ts';
 
 /** How long a request waits for its certificates. A vote that takes longer holds up the others only for this time. */
 const firstWaitMs = 2000;
+/** How long votes wait for others while a request is unanswered. Each request gets a copy of its certificate. */
+const gatherMs = 25;
 /** Limits of a request. A character takes up to 6 bytes of JSON. */
 const requestLimits = { votes: 1000, length: 128 * 1024 };
 
@@ -38,8 +40,9 @@ const bodyOf = ({ vote }: Call): object => merged(vote, { wait: firstWaitMs });
  */
 export class VoteRequests {
   readonly #via: Requester;
-  /** The requests of this turn that still have room, by kind. */
+  /** The unsent requests that still have room, by kind. */
   readonly #gathering = new Map<string, { readonly calls: Call[]; length: number }>();
+  #unanswered = 0;
 
   constructor(via: Requester) {
     this.#via = via;
@@ -58,11 +61,14 @@ export class VoteRequests {
     const { kind, subject, payload } = call.vote;
     const request = this.#gathering.get(kind) ?? { calls: [], length: 0 };
     request.length += subject.length + payload.length;
-    if (request.calls.push(call) === 1)
-      this.#via.surroundings.defer(() => {
+    if (request.calls.push(call) === 1) {
+      const close = (): void => {
         if (this.#gathering.get(kind) === request) this.#gathering.delete(kind);
         void this.#send(request.calls);
-      });
+      };
+      if (this.#unanswered === 0) this.#via.surroundings.defer(close);
+      else this.#via.surroundings.after(gatherMs, close);
+    }
     if (request.calls.length < requestLimits.votes && request.length < requestLimits.length) this.#gathering.set(kind, request);
     else this.#gathering.delete(kind);
   }
@@ -83,7 +89,9 @@ export class VoteRequests {
   }
 
   async #post<Answer>(body: object): Promise<Answer> {
-    return (await this.#via.cells.http.request('POST', '/v1/votes', { body, patienceMs: firstWaitMs })) as Answer;
+    this.#unanswered++;
+    const answer = this.#via.cells.http.request('POST', '/v1/votes', { body, patienceMs: firstWaitMs });
+    return (await answer.finally(() => this.#unanswered--)) as Answer;
   }
 
   #onOpened(calls: readonly Call[], { items, certificates }: OpenedMany): void {
