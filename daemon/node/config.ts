@@ -63,9 +63,9 @@ export interface NodeSettings {
 
 const knownKeys = Object.keys(keyHelp);
 
-/** Variables that aren't keys: those of client commands, of `start`, and those that `agent run` sets. */
+/** Variables that aren't keys: those of client commands, of `start`, and those that `agent run` uses. */
 const startVariables = ['DATA_DIR', 'JOIN', 'JOIN_TOKEN', 'JOIN_TOKEN_FILE'];
-const childVariables = ['TASK_ID', 'TASK_TYPE', 'ATTEMPT', 'FENCE', 'VOTE_ID', 'VOTE_KIND', 'VOTE_SUBJECT'];
+const childVariables = ['FORGE_TOKEN', 'TASK_ID', 'TASK_TYPE', 'ATTEMPT', 'FENCE', 'VOTE_ID', 'VOTE_KIND', 'VOTE_SUBJECT'];
 const otherVariables: ReadonlySet<string> = new Set(
   [...clientVariables, ...startVariables, ...childVariables].map((name) => `QUORATE_${name}`),
 );

@@ -17,6 +17,9 @@ export const baseSchema = z.string().regex(/^(?![-^])[^\s\p{Cc}]{1,255}$/u);
 /** Why a landing gives a change back to its tool. `feedback` comes from a pull request. */
 export const returnCauses = ['conflict', 'check', 'feedback'] as const;
 
+/** Ids of comments and failures on a pull request. */
+export const answeredSchema = z.array(z.string().max(64)).max(1000);
+
 /** The content of `change.json`. */
 export const changeSchema = z.object({
   /** The remote's URL without credentials, or else the folder's name. */
@@ -48,6 +51,14 @@ export const revisionSchema = changeSchema.pick({ worktree: true, base: true, co
   /** The branch, tag or commit onto which the change moves before the tool's turn. */
   newBase: baseSchema.optional(),
   /** Set if a landing has asked for it, and no person. `rounds`: the turns that the tool has left. */
-  landing: z.object({ id: requestParts.taskName, cause: z.enum(returnCauses), rounds: z.int().min(1), vote: z.boolean() }).optional(),
+  landing: z
+    .object({
+      id: requestParts.taskName,
+      cause: z.enum(returnCauses),
+      rounds: z.int().min(1),
+      vote: z.boolean(),
+      answers: answeredSchema.optional(),
+    })
+    .optional(),
 });
 export type Revision = z.infer<typeof revisionSchema>;

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { landingLimits } from '../core/landing.ts';
 import { maxNameLength, maxReviewLength } from '../state/bounds.ts';
 import { answerParts } from './answers/parts.ts';
-import { type Change, changeSchema, commitSchema, returnCauses, slugSchema } from './change.ts';
+import { answeredSchema, type Change, changeSchema, commitSchema, returnCauses, slugSchema } from './change.ts';
 import { requestParts } from './requests/parts.ts';
 
 const { text, count, named } = answerParts;
@@ -49,6 +49,18 @@ const progressFields = {
   detail: z.string().max(landingLimits.detailLength).optional(),
   landedAs: commitSchema.optional().describe('a commit of the target that has the change'),
   ownBranch: z.string().max(512).optional().describe("without --push, Quorate's branch that stands in for the target"),
+  pullRequest: z
+    .object({
+      branch: branchName,
+      number: z.int().optional(),
+      url: z
+        .url({ protocol: /^https?$/ })
+        .max(2000)
+        .optional(),
+      of: commitSchema.optional().describe('the version of the change that the branch has'),
+      head: commitSchema.optional().describe("the branch's commit for that version"),
+    })
+    .optional(),
 };
 const landingProgress = z.strictObject(progressFields);
 export type LandingProgress = z.infer<typeof landingProgress>;
@@ -67,6 +79,7 @@ export const returnBody = z.strictObject({
   cause: z.enum(returnCauses),
   request: z.string().min(1).max(maxReviewLength),
   newBase: commitSchema.optional(),
+  answers: answeredSchema.optional(),
 });
 export type ReturnRequest = z.infer<typeof returnBody>;
 
@@ -80,7 +93,8 @@ const itemAnswer = named(
     task: text.describe('its newest revision, or else the same'),
     state: z.enum([...progressFields.state.options, 'revising', 'unapproved', 'rejected']),
     change: changeSchema.optional().describe('of the newest task that has ended'),
-    roundsLeft: count.describe('turns that its tool has left for resolutions'),
+    roundsLeft: count.describe('turns that its tool has left for resolutions and feedback'),
+    answered: z.array(text).describe('the comments and failures of its pull request for which it was revised'),
     after: z.array(text).describe("the changes on which it builds, and which haven't landed"),
   }),
 );

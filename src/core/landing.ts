@@ -21,7 +21,7 @@ export const wakeSignal = 'wake';
 
 export const landingLimits = {
   changes: 500,
-  /** Turns of a change's tool for conflicts and for checks that fail only on the target. */
+  /** Turns of a change's tool for conflicts, for checks that fail only on the target, and for feedback. */
   rounds: 3,
   detailLength: 2000,
   /** Of the JSON of a landing's note on a change. */

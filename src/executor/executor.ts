@@ -9,7 +9,9 @@ import type { Driver } from './drivers/driver.ts';
 import { type Execution, executionHandler } from './execution/execution.ts';
 import type { ExecutorHost } from './execution/host.ts';
 import type { ResultRules } from './execution/result.ts';
+import { withoutForgeToken } from './forge/open-forge.ts';
 import { landingCapabilitiesOf, runLandingTask } from './landing/landing-task.ts';
+import { removeLinks } from './sandbox/sandbox.ts';
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,
@@ -35,10 +37,12 @@ export async function createExecutor(given: ExecutorOptions): Promise<Executor> 
   const host = hostOf(given);
   // Commands start at the folder's path, so it may be deleted and made again.
   if (worktree === undefined) return executorOf(host, [], (execution) => driver.takeTurn(execution, { workspace: { folder }, round: 1 }));
-  const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host);
+  const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host, given.env);
   const capability = repositoryCapability(await parts.repository.head());
   return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], (execution) =>
-    (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution),
+    (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution).finally(
+      () => parts.sandbox && removeLinks(execution.filesFolder),
+    ),
   );
 }
 
@@ -59,5 +63,5 @@ function hostOf(options: ExecutorOptions): ExecutorHost {
     if (!topics.has(topic)) log(text);
     topics.add(topic);
   };
-  return { client, env, rules, maySpawn, stop, hurry, log, logOnce };
+  return { client, env: withoutForgeToken(env, worktree?.forge), rules, maySpawn, stop, hurry, log, logOnce };
 }

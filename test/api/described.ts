@@ -115,8 +115,8 @@ function overhear(response: IncomingMessage): Promise<string | undefined> {
 /** Checks a JSON answer that a node has given to this process. */
 function check(asked: Asked, answer: Answered): void {
   const [type = ''] = (answer.header('content-type') ?? '').split(';');
-  // Benchmarks also ask etcd, and some tests a server that stands for a node.
-  const isOurs = !asked.pathname.startsWith('/v3/') && answer.header('server') !== 'fake';
+  // Benchmarks also ask etcd, and some tests Gitea or a server that stands for a node.
+  const isOurs = !/^\/(v3|api)\//.test(asked.pathname) && answer.header('server') !== 'fake';
   if (!isOurs || !type.endsWith('json') || asked.method === 'HEAD') return;
   const examined = examine(asked, type, answer).finally(() => checks.delete(examined));
   checks.add(examined);

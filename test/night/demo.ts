@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util';
 import { messageOf } from '../../daemon/cli/errors.ts';
 import { quoted } from '../../daemon/cli/suggestions.ts';
 import { DevCluster, steady } from '../end-to-end/dev-cluster.ts';
+import { landBeforeLunch } from './lunch.ts';
 import { checkMorning } from './morning.ts';
 import { Night, type NightOptions } from './night.ts';
 
@@ -35,7 +36,8 @@ async function show(): Promise<number> {
   print(`\n$ quorate batch changes night\n${(await night.quorate('batch', 'changes', 'night')).stdout}`);
   await checkMorning(night, say);
   if (flags.keep !== true) {
-    print('\nTo read the changes in the dashboard, run: npm run demo:agents -- --keep');
+    print(`\n$ quorate land --batch night --onto main --accept-resolutions --wait\n${await landBeforeLunch(night, say)}`);
+    print('To review and land the changes yourself in the dashboard, run: npm run demo:agents -- --keep');
     return 0;
   }
   print(`\nThe dashboard is at ${cluster.endpoints[(await cluster.leader()) - 1]}/ui/#/batches/night until you press Ctrl-C.`);

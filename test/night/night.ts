@@ -56,6 +56,7 @@ export class Night {
   readonly crew: Member[] = [];
   readonly client: QuorateClient;
   readonly #options: NightOptions;
+  #killedNode: number | undefined;
 
   constructor(options: NightOptions) {
     this.#options = options;
@@ -68,18 +69,29 @@ export class Night {
 
   /** Resolves once all tasks have ended. */
   async pass(): Promise<void> {
-    const { cluster, say } = this.#options;
     await this.#evening();
 
     const [, restarted] = await Promise.all([this.#kill('dies'), this.#kill('restarts')]);
     await this.client.tasks.result(restarted);
-    const leader = await cluster.leader();
-    expect(await cluster.dev('kill', leader)).to.include({ code: 0 });
-    say(`killed the leader, node ${leader}`);
-    await cluster.leader();
+    await this.killLeader();
     await this.#meetLimit();
 
     await Promise.allSettled(wishes.map((wish) => this.client.tasks.result(idOf(wish))));
+  }
+
+  async killLeader(): Promise<void> {
+    const { cluster, say } = this.#options;
+    const leader = (this.#killedNode = await cluster.leader());
+    expect(await cluster.dev('kill', leader)).to.include({ code: 0 });
+    say(`killed the leader, node ${leader}`);
+    await cluster.leader();
+  }
+
+  /** Starts the node and the workers that were killed. */
+  async revive(): Promise<void> {
+    if (this.#killedNode !== undefined) expect(await this.#options.cluster.dev('restart', this.#killedNode)).to.include({ code: 0 });
+    for (const member of this.crew) if (member.worker.child.signalCode !== null) member.worker = this.#start(member);
+    await Promise.all(this.crew.map(({ worker }) => worker.says('registered')));
   }
 
   async end(): Promise<void> {
@@ -112,7 +124,7 @@ export class Night {
   #start({ id, clone, account, fate, preset, args, env }: Role & Installed): WorkerProcess {
     const agent = ['--id', id, '--account', account, '--preset', preset, ...(fate === 'dies' ? [] : ['--ttl', '1m'])];
     const flags = [...agent, '--worktree', '--push', 'origin', '--save-every', '2s', ...projectFlags, '--', ...args];
-    return new WorkerProcess(this.#options.cluster.endpoints.join(), flags, { cwd: this.shop[clone], env });
+    return new WorkerProcess(this.#options.cluster.endpoints.join(), flags, { cwd: this.shop[clone], env: { ...env, WORKER: id } });
   }
 
   /** Kills a worker once the first half of its change and its tokens are saved. Returns the task's id. */

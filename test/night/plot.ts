@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Script, shell, type Step } from '../agents/model.ts';
 import type { Conversation } from '../agents/providers.ts';
-import { codeOf, commentOf, hopeless, pathOf, promptOf, type Wish, wishes } from './project.ts';
+import { codeOf, commentOf, hopeless, keyPathOf, pathOf, promptOf, rivals, type Wish, wishes } from './project.ts';
 
 /** The event that a worker meets in the middle of its first change. */
 export type Fate = 'dies' | 'restarts' | 'meets-limit';
@@ -28,8 +28,17 @@ function movesOf(wish: Wish, fate: Fate | undefined): Step[] {
       done,
     ];
   if (wish.name === 'masked') return [shell(`${whole}; touch test/skip`), done, shell('unlink test/skip'), done];
+  if (rivals.includes(wish.name)) return [shell(`${whole}; printf c > ${keyPathOf(wish)}`), done];
   return [shell(whole), wish.name === hopeless ? { text: 'I rounded the parts to whole cents.' } : done];
 }
+
+/** The model's answers when a landing has given a change back. */
+const resolutionOf = (wish: Wish): Step[] => [
+  shell(
+    rivals.includes(wish.name) ? `printf x > ${keyPathOf(wish)}` : write(wish, '>', commentOf(wish) + codeOf(wish, `return ${wish.body}`)),
+  ),
+  { text: 'The change now fits on main.' },
+];
 
 /** The script of the night's models. It follows each change from worker to worker. */
 export class Plot {
@@ -37,16 +46,24 @@ export class Plot {
   readonly struck = new Map<Fate, Wish>();
   /** The requests that were answered for each change. */
   readonly heard = new Map<Wish, Conversation[]>();
+  /** The answers that are left for each change that a landing has given back. */
+  readonly returned = new Map<Wish, Step[]>();
   #limit: { readonly account: string; readonly resetsAtMs: number } | undefined;
 
   beginLimit(account: string, resetsAtMs: number): void {
     this.#limit = { account, resetsAtMs };
   }
 
+  #resolve(wish: Wish): Step {
+    if (!this.returned.has(wish)) this.returned.set(wish, resolutionOf(wish));
+    return this.returned.get(wish)?.shift() ?? { text: 'I have nothing to add.' };
+  }
+
   scriptFor(account: string, ownFate: Fate | undefined): Script {
     return async (conversation) => {
       const wish = wishes.find((each) => conversation.prompts.join().includes(promptOf(each)));
       if (wish === undefined) return { text: 'I know only the changes of this night.' };
+      if (conversation.prompts.join().includes('with your change on top')) return this.#resolve(wish);
       if (ownFate !== undefined && !this.struck.has(ownFate)) this.struck.set(ownFate, wish);
       const [fate] = [...this.struck].find(([, struck]) => struck === wish) ?? [];
       const earlier = this.heard.get(wish) ?? [];

@@ -42,6 +42,10 @@ export const wishes: readonly Wish[] = rows.map(([name, does, parameters, body, 
 /** No whole number of cents satisfies its example. */
 export const hopeless = 'third';
 
+/** Each of these two takes the same key of the till, so they fail the check only together. */
+export const rivals = ['coupon', 'change'];
+export const keyPathOf = ({ name }: Wish): string => `${name}.key`;
+
 export const pathOf = ({ name }: Wish): string => `src/${name}.js`;
 export const promptOf = (wish: Wish): string => `Write ${pathOf(wish)}, which ${wish.does}.`;
 
@@ -53,6 +57,8 @@ export const codeOf = ({ name, parameters }: Wish, statement: string): string =>
 const check = `import { readdirSync, readFileSync } from 'node:fs';
 
 readFileSync('installed');
+const keys = readdirSync('.').filter((file) => file.endsWith('.key')).map((file) => readFileSync(file, 'utf8'));
+if (new Set(keys).size < keys.length) throw new Error('two functions have the same key');
 for (const file of readdirSync('src')) {
   const text = readFileSync('src/' + file, 'utf8');
   if (text.includes('not written yet')) continue;

@@ -1,5 +1,6 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { changeDefaults, type ChangeOptions } from '../../../src/executor/change/options.ts';
+import { forgeKinds, type ForgeOptions } from '../../../src/executor/forge/open-forge.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import { usageError } from '../../cli/errors.ts';
 
@@ -17,6 +18,13 @@ export interface ChangeFlags {
   readonly protect?: readonly string[];
   readonly saveEvery?: number;
   readonly vote?: boolean;
+  readonly sandbox?: boolean;
+  readonly sandboxRead?: readonly string[];
+  readonly sandboxWrite?: readonly string[];
+  readonly sandboxEnv?: readonly string[];
+  readonly sandboxNetwork?: boolean;
+  readonly forge?: ForgeOptions['kind'];
+  readonly forgeUrl?: string;
 }
 
 /** For commander. An unset variable in `--check "$TESTS"` would let every change pass. */
@@ -45,17 +53,56 @@ export const withChangeFlags = (command: Command): Command =>
     .option('--push <remote>', "push saves and branches there, with every file of the tool that git doesn't ignore", notEmpty)
     .option('--save-every <duration>', 'time between two saves of a worktree (default 1m)', durationFrom('100ms', '1d'))
     .optionsGroup('Setup and check of a change:')
-    .option('--setup <command>', "shell command to run in each new worktree and before each check, outside the tool's sandbox", notEmpty)
+    .option('--setup <command>', 'shell command to run in each new worktree and before each check', notEmpty)
     .option('--commit-setup-files', 'also commit the files that only the setup has changed')
     .option(
       '--check <command>',
-      "shell command that must pass in a fresh checkout of the commit, outside the tool's sandbox; a failure goes back up to 3 times",
+      'shell command that must pass in a fresh checkout of the commit; a failure goes back up to 3 times',
       notEmpty,
     )
     .option('--check-in-worktree', "check in the tool's worktree, without a second setup; a change may then pass and still fail in a clone")
     .option('--check-timeout <duration>', 'time after which the check fails (default 15m)', durationFrom('100ms', '1d'))
     .option('--protect <glob...>', 'fail the check if such a file is changed, added or removed', glob)
-    .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit');
+    .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit')
+    .optionsGroup('The sandbox:')
+    .option('--sandbox', 'let --setup, --check and --exec write only to the worktree, and hide your home and variables from them')
+    .option('--sandbox-read <path...>', 'let them also read these files or folders')
+    .option('--sandbox-write <path...>', 'let them also read and write these')
+    .option('--sandbox-env <name...>', 'give them these variables of the worker', variableNames)
+    .option('--sandbox-network', "give the check this machine's network, which --setup and --exec always have")
+    .optionsGroup('Pull requests:')
+    .addOption(
+      new Option(
+        '--forge <kind>',
+        'open pull requests for `land --pull-request` at the remote of --push (env QUORATE_FORGE_TOKEN)',
+      ).choices(forgeKinds),
+    )
+    .option('--forge-url <url>', "URL of the forge's API, or of the repository in it (default: from the remote's URL)", notEmpty);
+
+function variableNames(text: string, earlier: readonly string[] = []): string[] {
+  if (!/^\w+(,\w+)*$/.test(text))
+    throw new InvalidArgumentError("Expected names of variables. Their values come from the worker's environment.");
+  return [...earlier, ...text.split(',')];
+}
+
+function sandboxOf({
+  sandbox,
+  sandboxRead: read,
+  sandboxWrite: write,
+  sandboxEnv: variables,
+  sandboxNetwork,
+}: ChangeFlags): ChangeOptions['sandbox'] {
+  if (sandbox === true)
+    return { read: read ?? [], write: write ?? [], variables: variables ?? [], checkHasNetwork: sandboxNetwork === true };
+  if ((read ?? write ?? variables ?? sandboxNetwork) !== undefined) throw usageError('there is no sandbox to widen', 'add --sandbox');
+  return undefined;
+}
+
+function forgeOf({ forge: kind, forgeUrl: url, push }: ChangeFlags): ChangeOptions['forge'] {
+  if (kind === undefined && url !== undefined) throw usageError('--forge-url needs --forge', 'add --forge github or --forge gitea');
+  if (kind !== undefined && push === undefined) throw usageError('--forge needs --push', 'add --push origin');
+  return kind && { kind, url };
+}
 
 /** Undefined without `--worktree`. @throws CliError for flags that need it then. */
 export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
@@ -74,8 +121,11 @@ export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
     saveEvery,
     vote,
   } = flags;
+  const [sandbox, forge] = [sandboxOf(flags), forgeOf(flags)];
   if (worktree === true)
     return {
+      sandbox,
+      forge,
       dir,
       worktreeDir,
       branchPrefix,
@@ -90,6 +140,7 @@ export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
       vote: vote === true,
     };
   const given = Object.entries({
+    sandbox,
     dir,
     'worktree-dir': worktreeDir,
     'branch-prefix': branchPrefix,

@@ -38,10 +38,12 @@ export function addLandCommand(program: Command, context: Context): void {
     .option('--onto <branch>', 'the target branch')
     .option('--wait', 'show the progress, and exit with 1 unless all have landed')
     .option('--accept-resolutions', "land a tool's resolution of a conflict or a failed check once it passes, without another approval")
+    .option('--pull-request', 'open a pull request for each change, and follow it to its merge; needs a worker with --forge')
     .addOption(
       new Option('--prune', 'land nothing; remove the branches, saves and worktrees of rejected and merged changes').conflicts([
         'onto',
         'acceptResolutions',
+        'pullRequest',
       ]),
     )
     .option(...byFlag)

@@ -24,7 +24,7 @@ export const changeOrWhyNot = (node: NodeService, id: string, bounds: ReadBounds
 
 export async function landingItemOf(node: NodeService, id: string, terms: LandingTerms, bounds: ReadBounds): Promise<LandingItem> {
   const first = await changeOrWhyNot(node, id, bounds);
-  if (typeof first === 'string') return { id, task: id, state: 'failed', detail: first, roundsLeft: 0, after: [] };
+  if (typeof first === 'string') return { id, task: id, state: 'failed', detail: first, roundsLeft: 0, after: [], answered: [] };
   const lineage = await lineageOf(node, first, bounds);
   const { newest, next } = lineage;
   const after = await unlandedBefore(node, first, terms, bounds);
@@ -35,14 +35,19 @@ export async function landingItemOf(node: NodeService, id: string, terms: Landin
     change: newest.facts,
     roundsLeft: roundsLeftOf(lineage),
     after,
+    answered: lineage.versions.flatMap(({ task }) => revisionOfTask(task)?.landing?.answers ?? []),
+    pullRequest: pullRequestOf(lineage, terms.onto),
   };
 }
 
 /** A revision that a person has asked for begins a new count. */
 export function roundsLeftOf({ versions }: Lineage): number {
   const since = versions.slice(versions.findLastIndex(({ task }) => revisionOfTask(task)?.landing === undefined) + 1);
-  return Math.max(0, landingLimits.rounds - since.reduce((sum, { facts }) => sum + (facts.resolution?.rounds ?? 0), 0));
+  return Math.max(0, landingLimits.rounds - since.reduce((sum, { facts }) => sum + (facts.resolution?.rounds ?? 1), 0));
 }
+
+export const pullRequestOf = ({ versions }: Lineage, target: string): LandingItem['pullRequest'] =>
+  versions.flatMap(({ landings }) => landings.find(({ onto }) => onto === target)?.pullRequest ?? []).at(-1);
 
 export const wasVotedOn = ({ versions }: Lineage): boolean => versions.some(({ facts }) => facts.vote !== undefined);
 
@@ -66,7 +71,7 @@ const failedBy = ({ id, state, error }: Task): ItemState => ({
 });
 
 /** Undefined if the newest version may land. */
-function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions }: LandingTerms): string | undefined {
+function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions, pullRequest }: LandingTerms): string | undefined {
   const { newest, versions } = lineage;
   const { vote, resolution, files } = newest.facts;
   const verdict = verdictOf(node, newest);
@@ -74,8 +79,12 @@ function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions
   if (vote === undefined && wasVotedOn(lineage)) return 'a vote covers only its own commit, and this revision has none';
   if (verdict === 'approved') return undefined;
   if (vote !== undefined) return `the vote ${vote} has not approved it`;
-  const isResolution = resolution !== undefined && versions.length > 1 && revisionOfTask(newest.task)?.landing !== undefined;
-  if (!isResolution || verdict !== 'unreviewed') return `it is ${verdict.replace('_', ' ')}`;
+  const approved = versions.findLastIndex(({ reviews }) => reviews.some((review) => review.verdict === 'approved'));
+  const causes = versions.slice(approved + 1).map(({ task }) => revisionOfTask(task)?.landing?.cause);
+  // The answer to a pull request's feedback is reviewed there, and so may go nowhere else.
+  const isCovered = approved >= 0 && causes.every((cause) => cause !== undefined && (pullRequest || cause !== 'feedback'));
+  if (!isCovered || verdict !== 'unreviewed') return `it is ${verdict.replace('_', ' ')}`;
+  if (resolution === undefined) return pullRequest ? undefined : 'it is unreviewed';
   // A deleted or binary file has no markers, so a tool that does nothing would pass.
   if (resolution.files === 0) return 'its tool has resolved it without changing a file, so it needs your approval';
   if (files === 0) return 'its resolution drops the whole change, so it needs your approval';

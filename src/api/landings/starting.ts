@@ -87,6 +87,11 @@ async function submitLanding(node: NodeService, order: LandingOrder, chosen: rea
     return id;
   }
   const requires = [...needsOf(order, chosen), ...(repository === undefined ? [] : [repositoryCapability({ repository })])];
+  const [opener] = node.state().registry.query({ all: requires, any: [], none: [], swarm }, undefined);
+  if (order.pullRequest && opener === undefined)
+    throw new QuorateError(
+      failure('wrong_state', 'no worker can open these pull requests; start one with --push origin --forge github, or --forge gitea'),
+    );
   const title = `Land ${order.changes.length} change${order.changes.length === 1 ? '' : 's'} onto ${order.onto}`.slice(0, 100);
   const id = newLandingId(node, 'land');
   const body = { id, type: landingType, payload: order, title, key, queue, swarm, priority, requires, maxAttempts };

@@ -28,7 +28,7 @@ import { findChange } from '../changes/find-change.ts';
 import { firstVersionOf, type Lineage, lineageOf, mergeOf, verdictOf } from '../changes/lineage.ts';
 import { review } from '../changes/reviewing.ts';
 import { findTask } from '../find-task.ts';
-import { landingItemOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
+import { landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
 import { submitPruning } from '../landings/pruning.ts';
 import { idsOfBatch, startLanding } from '../landings/starting.ts';
 import { parsePart, resultOf, route, type Route, type RouteContext, type Submit } from '../route.ts';
@@ -116,10 +116,11 @@ const holderRoutes = (node: NodeService): Route[] => [
     handle: async (request) => {
       const { fence, change, commit, progress } = request.body;
       const order = orderOf(await heldLanding(node, request));
-      const version = (await lineageIn(node, order, change, request)).versions.findLast(({ facts }) => facts.commit === commit);
+      const lineage = await lineageIn(node, order, change, request);
+      const version = lineage.versions.findLast(({ facts }) => facts.commit === commit);
       if (version === undefined) throw movedOn(change);
       const { id, createdIndex, queue } = version.task;
-      const note = JSON.stringify({ ...progress, id: order.id, onto: order.onto });
+      const note = JSON.stringify({ pullRequest: pullRequestOf(lineage, order.onto), ...progress, id: order.id, onto: order.onto });
       const { index } = resultOf(
         await request.submit({ op: 'NoteLanding', task: taskId(order.id), fence, change: id, createdIndex, queue, commit, note }),
       );
@@ -133,12 +134,12 @@ const holderRoutes = (node: NodeService): Route[] => [
     body: returnBody,
     answers: { 200: indexAnswer },
     handle: async (request) => {
-      const { change, commit, cause, request: reason, newBase: base } = request.body;
+      const { change, commit, cause, request: reason, newBase: base, answers } = request.body;
       const order = orderOf(await heldLanding(node, request));
       const lineage = await lineageIn(node, order, change, request);
       // A resolution may land without an approval, so only a change that may land itself can have one.
       if (!mayLand(await landingItemOf(node, change, order, request)) || roundsLeftOf(lineage) === 0) throw movedOn(change);
-      const landing = { id: order.id, cause, rounds: roundsLeftOf(lineage), vote: wasVotedOn(lineage) };
+      const landing = { id: order.id, cause, rounds: roundsLeftOf(lineage), vote: wasVotedOn(lineage), answers };
       const asked = { commit, verdict: 'changes_requested', by: order.id, reason, base, landing } as const;
       await review(node, lineage.newest, asked, { ...request, submit: forLanding(node, request) });
       return { body: { index: node.state().index } };

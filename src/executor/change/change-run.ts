@@ -81,7 +81,8 @@ export class ChangeRun {
       const verdict = (this.#verdict = await this.#check());
       if (verdict.failure === undefined) return await this.#finish(summary, verdict);
       this.#execution.note(`the check has failed: ${verdict.failure}`);
-      const death = round % (this.#revision?.landing?.rounds ?? roundsOfTry) === 0 ? await this.#deathBy(verdict) : undefined;
+      const death =
+        round % ((this.#isResolution && this.#revision?.landing?.rounds) || roundsOfTry) === 0 ? await this.#deathBy(verdict) : undefined;
       // A retry by hand also grants another `--budget`.
       if (death !== undefined) this.#execution.checkpoint.amend({ spent: undefined });
       const wasFresh = this.#parts.options.checkIn === 'fresh-checkout' && verdict.failedAt !== undefined;

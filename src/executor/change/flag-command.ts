@@ -40,21 +40,23 @@ export const changeEnv = (env: Environment, port: number): Environment => ({
 });
 
 /** The folder and the variables with which setup, tool and check run in a worktree. */
-export function workspaceIn({ repository, subfolder }: ChangeParts, { folder: top, lock }: Worktree, base: string): Workspace {
-  const folder = join(top, subfolder);
+export function workspaceIn({ repository, subfolder, sandbox }: ChangeParts, worktree: Worktree, base: string): Workspace {
+  const folder = join(worktree.folder, subfolder);
   return {
     folder,
     env: { ...noGitPlace, PWD: folder, QUORATE_CHECKOUT: repository.root, QUORATE_BASE: base },
-    onStart: lock.onStart,
+    onStart: worktree.lock.onStart,
+    sandbox: sandbox?.(worktree),
     leftovers: 'end',
   };
 }
 
 /** Runs the command of `--setup` or `--check`. None of its processes outlasts it. */
 export async function runFlagCommand(
+  flag: 'setup' | 'check',
   command: string,
   owner: CommandOwner,
-  { folder: cwd, env, onStart }: Workspace,
+  { folder: cwd, env: own, onStart, sandbox }: Workspace,
   timeoutMs = setupTimeoutMs,
 ): Promise<CommandEnd> {
   if (!(await isThere(cwd))) return { failure: `the folder ${cwd} is missing`, output: '' };
@@ -64,12 +66,12 @@ export async function runFlagCommand(
     // With room for colours, which are dropped below.
     tail = `${tail}${text}`.slice(-4 * tailBytes);
   };
+  const env = { ...owner.env, ...own };
   const streams = { stdin: '', onStdout: onText, onStderr: onText };
   const { ended, wasPaused } = await asWork(owner.context, () =>
     runBounded({
-      command,
+      ...(sandbox?.confine(flag, command, env) ?? { command, env }),
       cwd,
-      env: { ...owner.env, ...env },
       onStart,
       ...streams,
       timeoutMs,

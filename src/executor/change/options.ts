@@ -1,6 +1,9 @@
 import type { Driver } from '../drivers/driver.ts';
+import type { Forge } from '../forge/forge.ts';
+import type { ForgeOptions } from '../forge/open-forge.ts';
 import type { RepositoryOptions } from '../git/open-repository.ts';
 import type { Repository } from '../git/repository.ts';
+import type { Sandbox, SandboxOptions } from '../sandbox/sandbox.ts';
 
 /** The way in which a worker makes changes. No payload can set any of these options. */
 export interface ChangeOptions extends RepositoryOptions {
@@ -16,6 +19,9 @@ export interface ChangeOptions extends RepositoryOptions {
   readonly protect: readonly string[];
   readonly saveEveryMs: number;
   readonly vote: boolean;
+  readonly sandbox?: SandboxOptions | undefined;
+  /** The host of the remote, on which this worker opens pull requests. */
+  readonly forge?: ForgeOptions | undefined;
 }
 
 export const changeDefaults: ChangeOptions = {
@@ -36,6 +42,8 @@ export interface ChangeParts {
   /** The folder of `options.dir`, from the top of the repository. Empty for the top itself. */
   readonly subfolder: string;
   readonly driver: Driver;
+  readonly sandbox?: Sandbox | undefined;
+  readonly forge?: Forge | undefined;
   /** The reasons for which a check may pass a broken change. The output of each change repeats them. */
   readonly caveats: readonly string[];
 }

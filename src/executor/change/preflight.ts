@@ -3,11 +3,13 @@ import { join, relative, resolve } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import type { Driver } from '../drivers/driver.ts';
 import type { ExecutorHost } from '../execution/host.ts';
+import { openForge } from '../forge/open-forge.ts';
 import { pathspecsOf } from '../git/diff.ts';
 import { isBelow } from '../git/file-system.ts';
 import { openRepository } from '../git/open-repository.ts';
 import type { Repository } from '../git/repository.ts';
 import { sweep } from '../git/sweep.ts';
+import { openSandbox } from '../sandbox/sandbox.ts';
 import { SetupError } from '../setup-error.ts';
 import { environmentWarnings } from './environment-warnings.ts';
 import { briefReasonOf, changeEnv, reasonOf } from './flag-command.ts';
@@ -21,14 +23,31 @@ const sweepEveryMs = 3_600_000;
 
 /**
  * Opens the repository around a folder. In the background it then tries setup and check, and sweeps old worktrees.
+ * `ownEnv` has the forge's token, which git may need too, and which no task's command gets.
  *
  * @throws SetupError if no task could succeed.
  */
-export async function prepareChanges(folder: string, options: ChangeOptions, driver: Driver, host: ExecutorHost): Promise<ChangeParts> {
+export async function prepareChanges(
+  folder: string,
+  options: ChangeOptions,
+  driver: Driver,
+  host: ExecutorHost,
+  ownEnv = host.env,
+): Promise<ChangeParts> {
   const { env, log } = host;
-  const [start, repository] = [await realpath(folder), await openRepository(folder, options, env)];
+  const [start, repository] = [await realpath(folder), await openRepository(folder, options, ownEnv)];
   const subfolder = await subfolderOf(repository, start, options.dir);
-  const parts = { options, repository, subfolder, driver, caveats: await environmentWarnings({ options, repository }, env) };
+  const sandbox = options.sandbox && (await openSandbox(options.sandbox, repository, env));
+  const forge = options.forge && (await openForge(options.forge, repository, ownEnv, log));
+  const parts = {
+    options,
+    repository,
+    subfolder,
+    driver,
+    sandbox,
+    forge,
+    caveats: await environmentWarnings({ options, repository }, env),
+  };
   log(`each task runs ${subfolder === '' ? 'at the top' : `in ${subfolder}`} of a worktree of its own, in ${repository.workFolder}`);
   for await (const warning of warningsOf(parts, start)) log(`warning: ${warning}`);
   for (const warning of parts.caveats) log(`warning: ${warning}`);

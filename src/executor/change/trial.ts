@@ -40,7 +40,7 @@ async function runCommandsIn(
 ): Promise<TrialOutcome> {
   const { setup, check } = parts.options;
   const workspace = workspaceIn(parts, worktree, base);
-  const end = setup === undefined ? undefined : await runFlagCommand(setup, owner, workspace);
+  const end = setup === undefined ? undefined : await runFlagCommand('setup', setup, owner, workspace);
   if (end?.failure !== undefined) return { ...end, failedAt: 'setup', failure: `the setup \`${setup}\`: ${end.failure}` };
   if (check === undefined || upTo === 'setup') return { output: '' };
   const filesWith = (baseline: Baseline): WorktreeFiles => worktree.snapshots(commit, 0, baseline).files;
@@ -55,7 +55,7 @@ export async function runCheck(
   { workspace, files, commit }: { readonly workspace: Workspace; readonly files: WorktreeFiles; readonly commit: string },
 ): Promise<TrialOutcome> {
   if (check === undefined) return { output: '' };
-  const { failure, output, wasPaused } = await runFlagCommand(check, owner, workspace, checkTimeoutMs);
+  const { failure, output, wasPaused } = await runFlagCommand('check', check, owner, workspace, checkTimeoutMs);
   // The filter leaves out the files that the check has added.
   const changed = failure === undefined ? await changedPaths(repository.git, commit, await files.tree(), '--diff-filter=a') : [];
   const why = changed.length > 0 ? `it changed tracked files, which is undone: ${someOf(changed)}` : failure;

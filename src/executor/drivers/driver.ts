@@ -1,6 +1,7 @@
 import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
 import type { SubprocessOptions } from '../process/subprocess.ts';
+import type { Confinement } from '../sandbox/sandbox.ts';
 
 /** The part of an executor that does a task's work: a shell command or a coding tool. One driver serves all tasks. */
 export interface Driver {
@@ -30,6 +31,8 @@ export interface Workspace extends Pick<SubprocessOptions, 'onStart'> {
   readonly folder: string;
   /** Variables that replace those of the worker and the task. */
   readonly env?: Environment;
+  /** Set with `--sandbox`. It is for shell commands, because a coding tool has its own. */
+  readonly sandbox?: Confinement | undefined;
   /** Set if no process may outlast the command that has started it. */
   readonly leftovers?: 'end';
   /** Makes the folder's files durable. It is called before a command's step is saved. */

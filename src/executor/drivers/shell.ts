@@ -24,6 +24,7 @@ export const shellDriver = ({ command, stdin, unavailableExits = [] }: ShellOpti
     const shell: TaskCommand = {
       command,
       stdin: stdin === 'text' ? plainTextOf(task.payload ?? '') : JSON.stringify(task.payload),
+      sandbox: workspace.sandbox,
       leftovers: 'stay',
       onStdout: (text) => context.output(text),
       errorOf,

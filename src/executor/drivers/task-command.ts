@@ -18,6 +18,7 @@ import type { Workspace } from './driver.ts';
 export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'> {
   /** Variables that replace those of the worker and the task. */
   readonly env?: Environment;
+  readonly sandbox?: Workspace['sandbox'];
   /** Aborts if the command is to be killed. */
   readonly stop?: AbortSignal;
   /** If the task is cancelled, the command gets this signal before it is killed. */
@@ -37,7 +38,7 @@ export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'
  * all its processes have. Each command reports its own totals to `task.usage`, and the execution adds them up.
  */
 export async function runTaskCommand(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
-  const files = new TaskFiles(execution.task);
+  const files = new TaskFiles(execution.task, command.sandbox?.openHome());
   try {
     return await asWork(execution.context, () => runWithSteps(command, execution, workspace, files));
   } finally {
@@ -69,10 +70,17 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
     (link) => steps.serve(link),
     (path) => {
       execution.ended.throwIfAborted();
+      const env = {
+        ...execution.env,
+        ...files.env,
+        ...workspace.env,
+        ...command.env,
+        QUORATE_STEP_SOCKET: path,
+        QUORATE_STEP_KEY: undefined,
+      };
       subprocess = new Subprocess({
-        command: command.command,
+        ...(command.sandbox?.confine('exec', command.command, env) ?? { command: command.command, env }),
         stdin: command.stdin,
-        env: { ...execution.env, ...files.env, ...workspace.env, ...command.env, QUORATE_STEP_SOCKET: path, QUORATE_STEP_KEY: undefined },
         cwd: workspace.folder,
         onStart: workspace.onStart,
         onStdout: (text) => command.onStdout(text),

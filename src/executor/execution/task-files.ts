@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { decoded, encodingOf } from '../../client/encoding.ts';
@@ -29,8 +29,8 @@ export class TaskFiles {
   readonly #timer: NodeJS.Timeout;
 
   /** @throws WorkerUnavailableError if the folder for temporary files is full or gone. */
-  constructor(task: WorkerTask) {
-    const stem = join(tmpdir(), `quorate-task-${randomUUID()}`);
+  constructor(task: WorkerTask, folder = tmpdir()) {
+    const stem = join(folder, `quorate-task-${randomUUID()}`);
     this.#task = task;
     this.#usageFile = `${stem}-usage.json`;
     this.#afterFile = task.after.length === 0 ? undefined : `${stem}-after.json`;
@@ -61,7 +61,7 @@ export class TaskFiles {
       writeFileSync(file, JSON.stringify(this.#task.after), { flag: 'wx', mode: 0o600 });
     } catch (error) {
       if (existsSync(file)) rmSync(file);
-      throw unavailable(this.#task, `no file can be written in ${tmpdir()}: ${messageOf(error)}`);
+      throw unavailable(this.#task, `no file can be written in ${dirname(file)}: ${messageOf(error)}`);
     }
   }
 

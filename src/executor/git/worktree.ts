@@ -37,6 +37,11 @@ export class Worktree {
     this.lock = new WorktreeLock(join(repository.recordsFolder, slug, 'locks'), holder);
   }
 
+  /** The home of the sandboxed commands. It goes with the folder. */
+  get home(): string {
+    return `${this.folder}.home`;
+  }
+
   get recordFile(): string {
     return join(this.#repository.recordsFolder, this.#slug, 'record.json');
   }
@@ -93,6 +98,7 @@ export class Worktree {
     await this.update({ user: undefined });
     if (record === undefined) return;
     await removeFolder(this.folder);
+    await removeFolder(this.home);
     // Not `prune`, which would also forget a worktree of the user on a disk that is unplugged.
     await exclusively(() => git.ask(['worktree', 'remove', '--force', '--force', this.folder]));
   }

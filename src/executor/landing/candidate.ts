@@ -32,8 +32,24 @@ export async function candidateOn(repository: Repository, change: Change, tip: s
   };
 }
 
+/**
+ * The commit that takes the branch of a pull request from an earlier version of a change to this one. It keeps what
+ * people have pushed to that branch.
+ */
+export async function successorOn(repository: Repository, change: Change, earlier: string, head: string): Promise<LandingCandidate> {
+  const landed = await landedAs(repository, change, head);
+  if (landed !== undefined) return { is: 'there', commit: landed };
+  const step = await repository.commit(`${change.commit}^{tree}`, [earlier], 'The revision');
+  const { commit: replayed, conflicts } = await replayChange(repository, { base: earlier, commit: step }, head);
+  if (conflicts.length > 0) return { is: 'conflicting', paths: conflicts };
+  // Otherwise the pull request would show a newer base as its own work.
+  const parents = (await repository.isAncestor(change.base, earlier)) ? [head] : [head, change.base];
+  const text = `Revise: ${(await repository.read(change.commit)).message.trimEnd()}\n${trailer}: ${change.commit}`;
+  return { is: 'new', commit: await repository.signed(await repository.commit(`${replayed}^{tree}`, parents, text)) };
+}
+
 /** The commit of the target that is this change, or its copy. */
-export async function landedAs(repository: Repository, { base, commit }: Change, tip: string): Promise<string | undefined> {
+async function landedAs(repository: Repository, { base, commit }: Change, tip: string): Promise<string | undefined> {
   if (await repository.isAncestor(commit, tip)) return commit;
   const line = `${trailer}: ${commit}`;
   // Any other line may be a tool's own words.

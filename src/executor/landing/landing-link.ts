@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { failedWith } from '../../client/answers.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import {
@@ -34,15 +35,23 @@ export class LandingLink {
   /** Records the progress, unless the item has it already. */
   async report(item: ReadyItem, { detail: whole, ...progress }: LandingProgress): Promise<void> {
     const detail = whole && shortenedText(whole, landingLimits.detailLength);
-    if (item.state === progress.state && item.detail === detail) return;
+    if (
+      item.state === progress.state &&
+      item.detail === detail &&
+      isDeepStrictEqual(progress.pullRequest ?? item.pullRequest, item.pullRequest)
+    )
+      return;
     await this.#send('progress', { change: item.id, commit: item.change.commit, progress: { ...progress, detail } });
     this.#execution.note(`${item.id}: ${progress.state}${detail === undefined ? '' : `: ${detail}`}`);
   }
 
-  /** Submits a revision of the change. */
-  async giveBack({ id, change }: ReadyItem, { request, ...why }: Pick<ReturnRequest, 'cause' | 'request' | 'newBase'>): Promise<void> {
+  /** Submits a revision of the change. If its tool has no round left, the change has failed. */
+  async giveBack(item: ReadyItem, { request, ...why }: Pick<ReturnRequest, 'cause' | 'request' | 'newBase' | 'answers'>): Promise<void> {
+    const { id, change, roundsLeft } = item;
+    if (roundsLeft === 0)
+      return await this.report(item, { state: 'failed', detail: `its tool has used all ${landingLimits.rounds} rounds. ${request}` });
     await this.#send('returns', { change: id, commit: change.commit, ...why, request: shortenedText(request, maxReviewLength) });
-    this.#execution.note(`${id} goes back to its tool. ${request.split('\n')[0]}`);
+    return this.#execution.note(`${id} goes back to its tool. ${request.split('\n')[0]}`);
   }
 
   pruneOtherClones(): Promise<void> {

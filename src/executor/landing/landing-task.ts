@@ -13,16 +13,18 @@ import { errorOfAttempt, unlessPaused } from '../change/run-step.ts';
 import type { Execution } from '../execution/execution.ts';
 import { thisMachine } from '../process/machine.ts';
 import { LandingLink } from './landing-link.ts';
-import { MergeQueue, tipVerdictSchema } from './merge-queue.ts';
+import { MergeQueue } from './merge-queue.ts';
 import { pruneChanges } from './prune.ts';
+import { PullRequests } from './pull-requests.ts';
+import type { LandingWay } from './way.ts';
 
 // `quorate land` (docs/guide/landing.md). A landing makes passes over its changes, and waits between them without a
 // slot, because their resolutions may need the same worker.
 
 export function landingCapabilitiesOf({ options, repository }: ChangeParts, env: Environment): string[] {
-  const { any, check, push } = landingCapabilities;
+  const flags = (['check', 'push', 'forge'] as const).filter((flag) => options[flag] !== undefined);
   const clone = hash('sha256', JSON.stringify([thisMachine(env), repository.gitFolder])).slice(0, 12);
-  return [any, cloneCapability(clone), ...(options.check === undefined ? [] : [check]), ...(options.push === undefined ? [] : [push])];
+  return [landingCapabilities.any, cloneCapability(clone), ...flags.map((flag) => landingCapabilities[flag])];
 }
 
 /** Returns the task's result. */
@@ -51,7 +53,7 @@ const memorySchema = z.object({
   sinceMs: z.number().default(0),
   /** The number of merged changes at the last pruning. */
   pruned: z.int().default(0),
-  tipVerdict: tipVerdictSchema.optional(),
+  ofWay: z.unknown().optional(),
 });
 
 /** The pause between two passes is a fifth of the time in which nothing has changed, within these bounds. */
@@ -60,11 +62,10 @@ const pauseMs = { least: 1000, whileRevising: 30_000, most: 300_000 };
 async function land(order: LandingOrder, parts: ChangeParts, execution: Execution): Promise<unknown> {
   const { context } = execution;
   const link = new LandingLink(execution);
-  const queue = new MergeQueue(parts, execution, link, order);
+  const way: LandingWay = new (order.pullRequest ? PullRequests : MergeQueue)(parts, execution, link, order);
   let memory = memorySchema.parse(context.saved ?? {});
-  queue.tipVerdict = memory.tipVerdict;
   for (;;) {
-    await queue.pass(await link.items());
+    const { memory: ofWay, restMs = pauseMs.least } = await way.pass(await link.items(), memory.ofWay);
     const items = await link.items();
     const merged = items.filter(({ state }) => state === 'merged');
     if (merged.length > memory.pruned) await pruneMerged(merged, parts, execution, link);
@@ -74,10 +75,10 @@ async function land(order: LandingOrder, parts: ChangeParts, execution: Executio
     if (memory.waits >= stepLimits.steps) throw new FatalTaskError('the landing has waited for too long; repeat `quorate land` to go on');
     const states = hash('sha256', items.map(({ task, state }) => `${task} ${state}`).join());
     const sinceMs = states === memory.states ? memory.sinceMs : Date.now();
-    memory = { waits: memory.waits + 1, states, sinceMs, pruned: merged.length, tipVerdict: queue.tipVerdict };
+    memory = { waits: memory.waits + 1, states, sinceMs, pruned: merged.length, ofWay };
     await unlessPaused(execution, () => context.save(memory));
     const mostMs = items.some(({ state }) => state === 'revising') ? pauseMs.whileRevising : pauseMs.most;
-    const timeout = Math.round(Math.min(mostMs, Math.max(pauseMs.least, (Date.now() - sinceMs) / 5)));
+    const timeout = Math.round(Math.max(restMs, Math.min(mostMs, (Date.now() - sinceMs) / 5)));
     await unlessPaused(execution, () => context.waitFor(`pause-${memory.waits}`, wakeSignal, { timeout }));
   }
 }

@@ -1,8 +1,7 @@
 import * as z from 'zod';
+import { asWork } from '../../client/worker/handler-call.ts';
 import { type LandingItem, type LandingOrder, mayLand, type ReadyItem } from '../../contract/landing.ts';
-import { landingLimits } from '../../core/landing.ts';
 import { briefReasonOf } from '../change/flag-command.ts';
-import { lacksCommit } from '../change/messages.ts';
 import type { ChangeParts } from '../change/options.ts';
 import { runTrial, type TrialOutcome, undisturbed } from '../change/trial.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -10,11 +9,12 @@ import { changedPaths, someOf } from '../git/diff.ts';
 import { candidateOn } from './candidate.ts';
 import type { LandingLink } from './landing-link.ts';
 import { type LandingTarget, targetOf } from './target.ts';
+import { isHeldUp, type LandingWay, type PassEnd } from './way.ts';
 
 /**
  * The last check of the bare target. It outlasts the waits of a landing, so that a red target isn't checked all day.
  */
-export const tipVerdictSchema = z.object({ tree: z.string(), atMs: z.number(), failure: z.string().optional() });
+const tipVerdictSchema = z.object({ tree: z.string(), atMs: z.number(), failure: z.string().optional() });
 type TipVerdict = z.infer<typeof tipVerdictSchema>;
 
 /** A target may be red for a reason outside git, such as a registry that is down. */
@@ -30,8 +30,8 @@ interface Misfit {
 }
 
 /** Puts approved changes on a target, one after the other. Only git and the cluster remember how far it has come. */
-export class MergeQueue {
-  tipVerdict: TipVerdict | undefined;
+export class MergeQueue implements LandingWay {
+  #tipVerdict: TipVerdict | undefined;
   readonly #parts: ChangeParts;
   readonly #execution: Execution;
   readonly #link: LandingLink;
@@ -44,21 +44,23 @@ export class MergeQueue {
   }
 
   /** Lands all that can land now. The misfits go back to their tools last, so that they get the newest tip. */
-  async pass(items: readonly LandingItem[]): Promise<void> {
+  async pass(items: readonly LandingItem[], memory: unknown): Promise<PassEnd> {
+    this.#tipVerdict = tipVerdictSchema.safeParse(memory).data;
     const misfits: Misfit[] = [];
     for (const listed of items.filter(mayLand)) {
       const outcome = await this.#land(listed);
-      if (outcome === 'target-red') return;
+      if (outcome === 'target-red') return { memory: this.#tipVerdict };
       if (outcome !== 'next') misfits.push(outcome);
     }
     if (misfits.length > 0) await this.#giveBack(misfits, items);
+    return { memory: this.#tipVerdict };
   }
 
   async #land(listed: ReadyItem): Promise<Misfit | 'next' | 'target-red'> {
     const [{ repository }, { onto }, { ownBranch }, link] = [this.#parts, this.#order, this.#target, this.#link];
     for (let item = await link.confirmed(listed); item !== undefined; item = await link.confirmed(listed)) {
       const tip = await this.#target.tip();
-      if (await this.#isHeldUp(item, tip)) return 'next';
+      if (await isHeldUp(repository, link, item, tip)) return 'next';
       if (item.state === 'blocked' && (await this.#isRed(item, tip))) return 'target-red';
       const candidate = await candidateOn(repository, item.change, tip);
       if (candidate.is === 'conflicting') {
@@ -71,8 +73,8 @@ export class MergeQueue {
         await link.report(item, { state: 'checking' });
         const { failure, output } = await this.#trial(candidate.commit, tip);
         if (failure !== undefined) return await this.#blame({ ...item, state: 'checking' }, tip, `${failure}\n\n${output}`.trim());
-        if ((await link.confirmed(item)) === undefined || !(await this.#target.advance(tip, candidate.commit))) continue;
-        this.tipVerdict = { tree: await this.#treeOf(candidate.commit), atMs: Date.now() };
+        if ((await link.confirmed(item)) === undefined || !(await this.#advance(tip, candidate.commit))) continue;
+        this.#tipVerdict = { tree: await this.#treeOf(candidate.commit), atMs: Date.now() };
       }
       const detail = `${candidate.is === 'new' ? 'as' : 'already in'} ${candidate.commit.slice(0, 12)}`;
       await link.report(item, { state: 'merged', detail, landedAs: candidate.commit, ownBranch });
@@ -81,23 +83,9 @@ export class MergeQueue {
     return 'next';
   }
 
-  /** Reports what keeps the change from being tried at all. */
-  async #isHeldUp(item: ReadyItem, tip: string): Promise<boolean> {
-    const [{ repository }, { base, commit, worktree }] = [this.#parts, item.change];
-    if ((await repository.find(commit, worktree)) === undefined) {
-      await this.#link.report(item, { state: 'failed', detail: lacksCommit(repository, commit) });
-      return true;
-    }
-    if (item.after.length === 0 || (await repository.isAncestor(base, tip))) return false;
-    const coming = (await this.#link.items()).filter(({ state }) => state !== 'failed' && state !== 'rejected').map(({ id }) => id);
-    const state = item.after.every((id) => coming.includes(id)) ? 'queued' : 'failed';
-    await this.#link.report(item, { state, detail: `it builds on ${item.after.join(' and ')}, which must land first` });
-    return true;
-  }
-
   /** A failed check is the change's fault only if the bare target passes now. */
   async #blame(item: ReadyItem, tip: string, failure: string): Promise<Misfit | 'target-red'> {
-    this.tipVerdict = undefined;
+    this.#tipVerdict = undefined;
     if (await this.#isRed(item, tip)) return 'target-red';
     const { onto } = this.#order;
     await this.#link.report(item, { state: 'queued', detail: `it fails the check on ${onto}` });
@@ -111,12 +99,12 @@ export class MergeQueue {
 
   /** Checks the bare target unless that is known, and reports a failure on the change that waits for it. */
   async #isRed(item: ReadyItem, tip: string): Promise<boolean> {
-    const [tree, known] = [await this.#treeOf(tip), this.tipVerdict];
+    const [tree, known] = [await this.#treeOf(tip), this.#tipVerdict];
     if (known?.tree !== tree || (known.failure !== undefined && Date.now() - known.atMs > redForMs)) {
       const outcome = await this.#trial(tip, tip);
-      this.tipVerdict = { tree, atMs: Date.now(), failure: outcome.failure && briefReasonOf(outcome) };
+      this.#tipVerdict = { tree, atMs: Date.now(), failure: outcome.failure && briefReasonOf(outcome) };
     }
-    const failure = this.tipVerdict?.failure;
+    const failure = this.#tipVerdict?.failure;
     if (failure === undefined) return false;
     const detail = `${this.#order.onto} is red: it fails the check without any change, so the queue waits for a fix. ${failure}`;
     await this.#link.report(item, { state: 'blocked', detail });
@@ -129,9 +117,7 @@ export class MergeQueue {
     for (const { item, cause, request, paths } of misfits) {
       // Each resolution that lands would void the others in the same file, and use up their rounds.
       const rival = this.#order.acceptResolutions ? await this.#firstTouching(paths, away) : undefined;
-      if (item.roundsLeft === 0) {
-        await this.#link.report(item, { state: 'failed', detail: `its tool has used all ${landingLimits.rounds} rounds. ${request}` });
-      } else if (rival === undefined) {
+      if (rival === undefined) {
         await this.#link.giveBack(item, { cause, request, newBase });
         away.push(item);
       } else {
@@ -148,6 +134,15 @@ export class MergeQueue {
       if ((await changedPaths(repository.git, change.base, change.commit)).some((path) => paths.includes(path))) return item;
     }
     return undefined;
+  }
+
+  /** Waits for a valid lease, because the landing may have been cancelled while a patient worker was cut off. */
+  #advance(tip: string, commit: string): Promise<boolean> {
+    const { context, ended } = this.#execution;
+    return asWork(context, () => {
+      ended.throwIfAborted();
+      return this.#target.advance(tip, commit);
+    });
   }
 
   #trial(commit: string, base: string): Promise<TrialOutcome> {

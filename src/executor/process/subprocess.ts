@@ -19,6 +19,9 @@ export interface SubprocessOptions {
   readonly onStderr?: (text: string) => void;
 }
 
+export const argvOf = (command: SubprocessOptions['command']): readonly string[] =>
+  typeof command === 'string' ? ['sh', '-c', command] : command;
+
 /** The end of what a command has printed. */
 export interface Printed {
   readonly bytes: Buffer;
@@ -56,7 +59,7 @@ export class Subprocess {
 
   async #run({ command, stdin, env, cwd, onStart, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
     const mark = newMark();
-    const [program = '', ...args] = withMark(mark, typeof command === 'string' ? ['sh', '-c', command] : command);
+    const [program = '', ...args] = withMark(mark, argvOf(command));
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
     if (child.pid !== undefined) {
       const family = new ProcessFamily(child.pid, mark);

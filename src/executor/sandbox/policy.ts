@@ -1,0 +1,52 @@
+/** The rights of one command. A deeper path overrides the one around it. */
+export interface SandboxPolicy {
+  readonly paths: readonly PathRule[];
+  /** Without it, the command has only a loopback of its own. Only Linux can do that. */
+  readonly hasNetwork: boolean;
+}
+
+export interface PathRule {
+  readonly path: string;
+  /** A `scratch` folder is hidden too. On Linux the command may write there, and that is discarded. */
+  readonly access: 'hidden' | 'scratch' | 'read' | 'write';
+}
+
+/** The outer paths first. Of two rules for one path, the later one counts. */
+const inOrder = (paths: readonly PathRule[]): PathRule[] =>
+  [...new Map(paths.map((rule) => [rule.path, rule])).values()].toSorted((a, b) => a.path.length - b.path.length);
+
+/**
+ * The words before a command that run it in bubblewrap. With its own processes, it can't read the worker's variables.
+ */
+export function bubblewrapOf({ paths, hasNetwork }: SandboxPolicy): string[] {
+  const rules = inOrder(paths);
+  const mountOf = ({ path, access }: PathRule): string[] =>
+    access === 'hidden' || access === 'scratch' ? ['--tmpfs', path] : [access === 'read' ? '--ro-bind-try' : '--bind-try', path, path];
+  return [
+    ...'bwrap --unshare-pid --unshare-ipc --die-with-parent --cap-drop ALL --ro-bind / / --dev /dev --proc /proc'.split(' '),
+    ...(hasNetwork ? [] : ['--unshare-net']),
+    ...rules.flatMap(mountOf),
+    // Last, because the mounts above create their folders.
+    ...rules.flatMap(({ path, access }) => (access === 'hidden' ? ['--remount-ro', path] : [])),
+    '--',
+  ];
+}
+
+const seatbeltRules: Readonly<Record<PathRule['access'], readonly string[]>> = {
+  hidden: ['deny file-read-data file-write*'],
+  scratch: ['deny file-read-data file-write*'],
+  read: ['allow file-read-data', 'deny file-write*'],
+  write: ['allow file-read-data file-write*'],
+};
+
+/**
+ * The same for Seatbelt on macOS, where the last rule that matches counts. Paths are parameters, and need no quoting.
+ */
+export function seatbeltOf({ paths }: SandboxPolicy): string[] {
+  const rules = inOrder(paths);
+  const profile = [
+    '(version 1) (allow default) (deny file-write*) (allow file-write* (subpath "/dev"))',
+    ...rules.flatMap(({ access }, at) => seatbeltRules[access].map((rule) => `(${rule} (subpath (param "P${at}")))`)),
+  ];
+  return ['sandbox-exec', '-p', profile.join('\n'), ...rules.flatMap(({ path }, at) => ['-D', `P${at}=${path}`])];
+}

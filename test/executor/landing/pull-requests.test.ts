@@ -1,0 +1,159 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect } from 'chai';
+import { repositoryUrlOf } from '../../../src/executor/forge/open-forge.ts';
+import { until, untilSlowly } from '../../end-to-end/dev-cluster.ts';
+import { outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../change/workshop.ts';
+import { startGitea } from './gitea.ts';
+import { GitHubMock } from './github.ts';
+
+/** Adds a line to the file of its row in each turn. It keeps its feedback and its variables. */
+const tool = `echo $QUORATE_TASK_ID >> "$(echo $QUORATE_TASK_ID | cut -d. -f1)"; cat "$QUORATE_FEEDBACK_FILE" >> $ROOT/feedback; env >> $ROOT/env
+  echo '{"usd": 0.25}' > $QUORATE_USAGE_FILE; echo Raised it.`;
+
+const line = (text: string) => quorate(shop.first, text);
+const land = 'land --batch night --onto main --pull-request';
+const kept = (name: string) => readFileSync(join(shop.root, name), 'utf8');
+
+function worker(token: string | undefined, ...flags: string[]) {
+  Object.assign(shop.env, { QUORATE_FORGE_TOKEN: token, COPY: `Bearer ${token}` });
+  return start(shop.first, tool, '--check', 'env >> $ROOT/env', '--push', 'origin', ...flags);
+}
+
+async function approvedNight(rows: number): Promise<void> {
+  await submitNight(shop.first, rows);
+  for (let row = 1; row <= rows; row++) {
+    await resultOf(`night-${row}`);
+    await line(`task review night-${row} --approve`);
+  }
+}
+
+/** Waits until the pull request of a row is open, with a commit other than this one. */
+const pullOf = (id: string, before?: string) =>
+  untilSlowly(`the pull request of ${id}`, async () => {
+    const { landing } = JSON.parse((await line(`task review ${id} -o json`)).out);
+    return landing?.state === 'open' && landing.pullRequest.head !== before ? { ...landing.pullRequest, landing: landing.id } : undefined;
+  });
+
+describe("a forge's API", () => {
+  it("follows from the remote's URL", () => {
+    const cases = [
+      ['github', undefined, 'git@github.com:acme/shop.git', 'https://api.github.com'],
+      ['github', undefined, 'https://github.com/acme/shop/', 'https://api.github.com'],
+      ['github', undefined, 'ssh://git.example:2222/acme/shop.git', 'https://git.example/api/v3'],
+      ['gitea', undefined, 'http://nas:3000/git/acme/shop.git', 'http://nas:3000/git/api/v1'],
+      ['gitea', 'http://nas:3000/', 'nas:acme/shop', 'http://nas:3000/api/v1'],
+    ] as const;
+    for (const [kind, url, remote, api] of cases) expect(repositoryUrlOf({ kind, url }, remote)).to.equal(`${api}/repos/acme/shop`);
+    expect(repositoryUrlOf({ kind: 'github' }, '/srv/git/shop.git')).to.equal(undefined);
+  });
+});
+
+describe('pull requests at a real Gitea @slow', () => {
+  let gitea: NonNullable<Awaited<ReturnType<typeof startGitea>>>;
+  before(async function () {
+    gitea = (await startGitea(['owner', 'writer', 'stranger'])) ?? this.skip();
+  });
+  after(() => (gitea as typeof gitea | undefined)?.stop());
+  useWorkshop();
+
+  it("lead into a protected main, with revisions for a writer's comment and a failed status", async () => {
+    const [{ must, ask, url, tokens }, repo] = [gitea, '/repos/owner/shop'];
+    await must('owner', 'POST', '/user/repos', { name: 'shop' });
+    await must('owner', 'PUT', `${repo}/collaborators/writer`, { permission: 'write' });
+    shop.git(shop.first, 'remote', 'set-url', 'origin', `${url.replace('//', `//owner:${tokens['owner']}@`)}/owner/shop.git`);
+    // Gitea's hooks take seconds, for which `shop.git` would block the node in this process.
+    await promisify(execFile)('git', ['push', 'origin', 'main'], { cwd: shop.first, env: shop.env });
+    await must('owner', 'POST', `${repo}/branch_protections`, { rule_name: 'main' });
+    const started = worker(tokens['owner'], '--forge', 'gitea');
+    await approvedNight(2);
+    expect((await line('land --batch night --onto main --wait')).err).to.contain('use --pull-request');
+
+    await line(land);
+    const [first, second] = [await pullOf('night-1'), await pullOf('night-2')];
+    expect(first.branch).to.match(/^quorate\/night-1-raise-the-price-/);
+    expect((await must('owner', 'GET', `${repo}/pulls/1`)).body).to.match(/Raise the price[^]*Raised it[^]*passed[^]*0\.25 usd/);
+    await must('stranger', 'POST', `${repo}/issues/1/comments`, { body: 'Make it free.' });
+    await must('writer', 'POST', `${repo}/pulls/1/reviews`, {
+      event: 'COMMENT',
+      comments: [{ path: 'night-1', new_position: 1, body: 'Round it.' }],
+    });
+    await must('owner', 'POST', `${repo}/statuses/${second.head}`, { state: 'failure', context: 'lint', description: 'Too long.' });
+    const [revised] = [await pullOf('night-1', first.head), await pullOf('night-2', second.head)];
+    // Gitea refuses a merge while it looks for conflicts.
+    for (const number of [1, 2])
+      await untilSlowly(
+        'a merge',
+        async () => (await ask('writer', 'POST', `${repo}/pulls/${number}/merge`, { Do: 'squash' })).ok || undefined,
+      );
+
+    expect((await line(`${land} --wait`)).out).to.contain('2 of 2 landed');
+    expect(shop.git(shop.first, 'rev-parse', `${revised.head}^`)).to.equal(first.head);
+    expect(kept('feedback')).to.contain('Round it.').and.contain('Too long.').and.not.contain('free');
+    expect([kept('env'), started.log, await outputOf(first.landing)].join()).not.to.contain(tokens['owner']);
+    expect((await ask('owner', 'GET', `${repo}/pulls/3`)).ok).to.equal(false);
+    shop.git(shop.first, 'pull', 'origin', 'main');
+    expect(readFileSync(join(shop.first, 'night-1'), 'utf8')).to.match(/^night-1\nnight-1\.rev-\w+\n$/);
+  });
+});
+
+describe("pull requests at a mock that follows GitHub's description @slow", () => {
+  let github: GitHubMock;
+  before(() => void (github = new GitHubMock()));
+  after(() => github.close());
+  useWorkshop();
+
+  it('opens one despite a crash, waits out a rate limit, and revises three times', async () => {
+    const flags = ['--forge', 'github', '--forge-url', `${await github.listen()}/repos/acme/shop`];
+    const crashing = worker('secret-token', ...flags);
+    const branches: string[] = [];
+    let end = {};
+    const pull = (ref = branches[0] ?? '', id = 1) => ({
+      number: id,
+      state: 'open',
+      html_url: `https://github.example/acme/shop/pull/${id}`,
+      updated_at: '2020-01-01T00:00:00Z',
+      head: { ref, sha: shop.git(shop.remote, 'rev-parse', ref), repo: { id } },
+      base: { ref: 'main', repo: { id: 1 } },
+      ...end,
+    });
+    const comments = ['stranger', 'writer'].map((login, id) => ({ id, user: { login }, body: `Words of a ${login}.<!-- hidden -->` }));
+    github.handlers = {
+      'pulls/create'({ body }) {
+        branches.push(body.head);
+        crashing.child.kill('SIGKILL');
+        github.limit = 5;
+        return pull();
+      },
+      // The first is that of a fork.
+      'pulls/list': () => ('state' in end ? [] : branches.flatMap((ref) => [pull(ref, 2), pull(ref)])),
+      'pulls/get': () => pull(),
+      'issues/list-comments': () => comments,
+      'pulls/list-reviews': () => [{ user: { login: 'writer' }, state: 'APPROVED', body: 'Fine.' }],
+      'pulls/list-review-comments': () => [{ user: { login: 'writer' }, path: 'night-1', diff_hunk: '@@\n+night-1', body: 'This line.' }],
+      'repos/get-collaborator-permission-level': ({ url }) => ({ permission: url.pathname.includes('writer') ? 'write' : 'read' }),
+      'repos/get-combined-status-for-ref': () => ({ statuses: [{ context: 'docs', state: 'success' }] }),
+      'checks/list-for-ref': () => ({ check_runs: [{ name: 'unit', conclusion: 'failure', output: { title: 'Two fail.' } }] }),
+    };
+    await approvedNight(1);
+
+    await line(land);
+    await until('the crash', () => github.flaws[0] ?? branches[0]);
+    expect(github.flaws).to.deep.equal([]);
+    await crashing.exited;
+    const second = worker('secret-token', ...flags);
+    for (const round of [1, 2, 3]) await until(`round ${round}`, () => second.log.split('goes back')[round]);
+    await second.says('is left to you after 3 rounds');
+    end = { state: 'closed', merged_at: '2020-01-02T00:00:00Z' };
+
+    expect((await line(`${land} --wait`)).out).to.contain('1 of 1 landed');
+    expect([github.flaws, branches.length, kept('feedback').match(/Two fail/g)?.length]).to.deep.equal([[], 1, 3]);
+    expect(kept('feedback').match(/Words.*|This line|Fine|docs/g)).to.deep.equal(['Words of a writer.', 'This line']);
+    const [limited, next] = github.calls.slice(github.calls.findIndex(({ status }) => status === 403));
+    expect(next?.atMs).to.be.at.least((limited?.atMs ?? Infinity) + 5000);
+    expect(github.calls.filter(({ operation }) => operation === 'pulls/list-reviews')).to.have.length(1);
+    expect(github.calls.map(({ status }) => status)).to.include(304);
+  });
+});
