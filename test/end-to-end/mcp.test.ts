@@ -79,7 +79,7 @@ describe('end to end: MCP', function () {
     await use('finish', { work: 'again', outcome: 'done' });
   });
 
-  it('shares 200 pieces of work between clients of both eras while leaders are killed: none twice, none lost', async () => {
+  it('shares 200 pieces of work between clients of both eras while leaders are killed: none twice, none lost @soak', async () => {
     const modern = new Client({ name: 'new', version: '1' }, modernOnly);
     clients.push(modern);
     await modern.connect(new StdioClientTransport(bridge('--name', 'new')));
