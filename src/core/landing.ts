@@ -27,3 +27,6 @@ export const landingLimits = {
   /** Of the JSON of a landing's note on a change. */
   noteLength: 32_768,
 } as const;
+
+/** The time that a node gets beyond the usual for a list of changes, each of which it looks up in the history. */
+export const lookupsMs = 60_000;

@@ -1,6 +1,7 @@
 import { rowAnswer, rowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { lookupsMs } from '../../../src/core/landing.ts';
 import { batchPath } from '../../cli/answers/batches.ts';
 import { checkText, sizeText, verdictText } from '../../cli/answers/changes.ts';
 import type { PageFlags } from '../../cli/arguments.ts';
@@ -13,7 +14,10 @@ const pageSchema = pickFields(rowsAnswer, 'cursor').extend({ items: rowSchema.ar
 
 /** `batch changes`. */
 export async function listChanges(batch: string, page: PageFlags, { http, printer, settings: { consistency } }: Session): Promise<void> {
-  const answer = await http.request('GET', batchPath(batch, '/rows'), { query: { ...page, changes: 'true', consistency } });
+  const answer = await http.request('GET', batchPath(batch, '/rows'), {
+    query: { ...page, changes: 'true', consistency },
+    patienceMs: lookupsMs,
+  });
   const { items, cursor } = pageSchema.parse(answer);
   const head = ['TASK', 'STATE', 'SIZE', 'CHECK', 'COST', 'VERDICT', 'REVISION', 'BRANCH OR ERROR'];
   printer.rows(answer, items, head, ({ row, id = `row ${row}`, state, error = '-', usage, change }) => [
@@ -37,7 +41,9 @@ export async function noteUnchanged(batch: string, { http, printer }: Session): 
   const unchanged: string[] = [];
   let cursor: string | undefined;
   do {
-    const page = pageSchema.parse(await http.request('GET', batchPath(batch, '/rows'), { query: { cursor, changes: 'true' } }));
+    const page = pageSchema.parse(
+      await http.request('GET', batchPath(batch, '/rows'), { query: { cursor, changes: 'true' }, patienceMs: lookupsMs }),
+    );
     for (const { id = '', state, change } of page.items) if (state === 'succeeded' && change?.files === 0) unchanged.push(id);
     cursor = page.items.some(({ change }) => change !== undefined) ? page.cursor : undefined;
   } while (cursor !== undefined);

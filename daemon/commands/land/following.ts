@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { lookupsMs } from '../../../src/core/landing.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { shortError } from '../../cli/facts.ts';
@@ -27,10 +28,10 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
     shown.set(topic, line);
   };
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
-  for (let claimedMs = performance.now(); !context.interrupt.aborted; await pause(pollMs + 10 * started.items.length, context.interrupt)) {
+  for (let claimedMs = performance.now(); !context.interrupt.aborted; await pause(pollMs + 50 * started.items.length, context.interrupt)) {
     // The task first, so that the items of a task that has ended are final.
     const { state, error } = taskSchema.parse(await http.persistent('GET', taskPath(id), {}));
-    const { items } = landingAnswer.parse(await http.persistent('GET', `${taskPath(id)}/landing`, {}));
+    const { items } = landingAnswer.parse(await http.persistent('GET', `${taskPath(id)}/landing`, { patienceMs: lookupsMs }));
     for (const item of items) say(item.id, lineOf(item));
     if (state !== 'pending' || items.some((item) => item.state === 'revising')) claimedMs = performance.now();
     if (performance.now() - claimedMs > unclaimedMs)

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
 import { pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { lookupsMs } from '../../../src/core/landing.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
@@ -62,7 +63,9 @@ async function land(choice: Choice, { onto, wait, acceptResolutions, pullRequest
   if (onto === undefined) throw usageError('no target is named', 'add --onto main, or another branch');
   const body = { ...choice, onto, acceptResolutions, pullRequest, by: personOf(by, context.env) };
   const headers = sourceHeaders(await sourceOfCommand(context));
-  const started = startedLandingAnswer.parse(await http.request('POST', '/v1/landings', { body, headers, isRepeatable: true }));
+  const started = startedLandingAnswer.parse(
+    await http.request('POST', '/v1/landings', { body, headers, patienceMs: lookupsMs, isRepeatable: true }),
+  );
   const { id, items, skipped } = started;
   for (const why of new Set(skipped.map((row) => row.why)))
     printer.note(`Left out (${why}): ${few(skipped.flatMap((row) => (row.why === why ? row.id : [])))}`);

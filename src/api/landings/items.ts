@@ -25,8 +25,18 @@ export const changeOrWhyNot = (node: NodeService, id: string, bounds: ReadBounds
 export async function landingItemOf(node: NodeService, id: string, terms: LandingTerms, bounds: ReadBounds): Promise<LandingItem> {
   const first = await changeOrWhyNot(node, id, bounds);
   if (typeof first === 'string') return { id, task: id, state: 'failed', detail: first, roundsLeft: 0, after: [], answered: [] };
-  const lineage = await lineageOf(node, first, bounds);
+  return await itemOfLineage(node, id, await lineageOf(node, first, bounds), terms, bounds);
+}
+
+export async function itemOfLineage(
+  node: NodeService,
+  id: string,
+  lineage: Lineage,
+  terms: LandingTerms,
+  bounds: ReadBounds,
+): Promise<LandingItem> {
   const { newest, next } = lineage;
+  const [first = newest] = lineage.versions;
   const after = await unlandedBefore(node, first, terms, bounds);
   return {
     id,

@@ -18,15 +18,16 @@ import type { Task } from '../../tasks/task.ts';
 import { batchNamed } from '../batches/batch-view.ts';
 import { readRows } from '../batches/read-rows.ts';
 import { findChange, type FoundChange } from '../changes/find-change.ts';
-import { firstVersionOf, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
+import { firstVersionOf, type Lineage, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sourceOfRequest } from '../sources.ts';
 import { sha256, submissionFor } from '../submitting.ts';
-import { changeOrWhyNot, landingItemOf, rowOfChange } from './items.ts';
+import { changeOrWhyNot, itemOfLineage, rowOfChange } from './items.ts';
 import { wakeLanding } from './waking.ts';
 
 interface Chosen {
   readonly first: FoundChange;
+  readonly lineage: Lineage;
   readonly row: Task;
 }
 
@@ -47,7 +48,7 @@ export async function startLanding(node: NodeService, { batch, tasks, ...terms }
     else throw new QuorateError(failure('wrong_state', `the change of task ${id} is not approved (${choice})`));
   }
   const items: LandingItem[] = [];
-  for (const id of chosen.keys()) items.push(await landingItemOf(node, id, terms, context));
+  for (const [id, { lineage }] of chosen) items.push(await itemOfLineage(node, id, lineage, terms, context));
   const isDone = items.every(({ state }) => state === 'merged');
   const id = isDone ? undefined : await submitLanding(node, { changes: [...chosen.keys()], ...terms }, [...chosen.values()], context);
   return { id, onto: terms.onto, items, skipped };
@@ -69,12 +70,13 @@ export async function idsOfBatch(node: NodeService, id: string, context: RouteCo
 /** A change stays chosen while a landing has it revised. Otherwise this returns the verdict that keeps it out. */
 async function choose(node: NodeService, found: FoundChange, context: RouteContext): Promise<Chosen | string> {
   const first = await firstVersionOf(node, found, context);
-  const { versions, newest, next } = await lineageOf(node, first, context);
+  const lineage = await lineageOf(node, first, context);
+  const { versions, newest, next } = lineage;
   if (versions.every(({ task }) => task.id !== found.task.id)) return 'set aside';
   const verdict = next === undefined ? verdictOf(node, newest) : 'being revised';
   const isReturned = (next !== undefined || newest !== first) && revisionOfTask(next ?? newest.task)?.landing !== undefined;
   const isChosen = verdict === 'approved' || mergeOf(newest) !== undefined || (isReturned && verdict !== 'rejected');
-  return isChosen ? { first, row: await rowOfChange(node, first.task, context) } : verdict.replace('_', ' ');
+  return isChosen ? { first, lineage, row: await rowOfChange(node, first.task, context) } : verdict.replace('_', ' ');
 }
 
 async function submitLanding(node: NodeService, order: LandingOrder, chosen: readonly Chosen[], context: RouteContext): Promise<string> {

@@ -28,7 +28,7 @@ import { findChange } from '../changes/find-change.ts';
 import { firstVersionOf, type Lineage, lineageOf, mergeOf, verdictOf } from '../changes/lineage.ts';
 import { review } from '../changes/reviewing.ts';
 import { findTask } from '../find-task.ts';
-import { landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
+import { itemOfLineage, landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
 import { submitPruning } from '../landings/pruning.ts';
 import { idsOfBatch, startLanding } from '../landings/starting.ts';
 import { parsePart, resultOf, route, type Route, type RouteContext, type Submit } from '../route.ts';
@@ -138,7 +138,7 @@ const holderRoutes = (node: NodeService): Route[] => [
       const order = orderOf(await heldLanding(node, request));
       const lineage = await lineageIn(node, order, change, request);
       // A resolution may land without an approval, so only a change that may land itself can have one.
-      if (!mayLand(await landingItemOf(node, change, order, request)) || roundsLeftOf(lineage) === 0) throw movedOn(change);
+      if (!mayLand(await itemOfLineage(node, change, lineage, order, request)) || roundsLeftOf(lineage) === 0) throw movedOn(change);
       const landing = { id: order.id, cause, rounds: roundsLeftOf(lineage), vote: wasVotedOn(lineage), answers };
       const asked = { commit, verdict: 'changes_requested', by: order.id, reason, base, landing } as const;
       await review(node, lineage.newest, asked, { ...request, submit: forLanding(node, request) });
