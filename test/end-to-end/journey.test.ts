@@ -91,5 +91,6 @@ describe('end to end: one pasted line for each machine', function () {
     await desk.must('quorate machine revoke laptop');
 
     await shows(desk, 'quorate machine list', /^NAME.*\nbox .*\ndesk .*admin.*\nattic .*$/);
+    await shows(box, 'quorate doctor', /endpoints +all \d answer/);
   });
 });

@@ -6,6 +6,7 @@ import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import type { ApiError, Http } from '../../cli/http.ts';
+import { isOfThisMachine } from '../../cli/operator-token.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
 import { ballotChecks } from './ballot-checks.ts';
@@ -41,9 +42,21 @@ export function addDoctorCommand(program: Command, context: Context): void {
     });
 }
 
+/** A context outlasts the nodes that it was made with. Once they have left the cluster, its voters take their place. */
+async function endpointAnswers(session: Session): Promise<{ readonly url: string; readonly status: Status | undefined }[]> {
+  const { endpoints } = session.settings;
+  const ask = (urls: readonly string[]) => Promise.all(urls.map(async (url) => ({ url, status: await askStatus(url, session) })));
+  const given = await ask(endpoints);
+  if (session.cluster.context === undefined || given.some(({ url, status }) => status !== undefined || isOfThisMachine(url))) return given;
+  const members = (await statusOfStandIn(session))?.members;
+  return members?.every(({ http }) => !endpoints.includes(http)) === true
+    ? await ask(members.flatMap(({ voter, http }) => (voter ? http : [])))
+    : given;
+}
+
 async function clusterChecks(session: Session): Promise<readonly Check[]> {
-  const { http, settings } = session;
-  const answers = await Promise.all(settings.endpoints.map(async (url) => ({ url, status: await askStatus(url, session) })));
+  const { http } = session;
+  const answers = await endpointAnswers(session);
   const silent = answers.filter(({ status }) => status === undefined).map(({ url }) => url);
   const refusals = await Promise.all(silent.map((url) => refusalOf(url, session)));
   const refusal = refusals.find((found) => found !== undefined);
