@@ -20,29 +20,7 @@ export function addContextCommands(program: Command, context: Context): void {
   const { env } = context;
   const contexts = program.command('context').description('named clusters');
 
-  contexts
-    .command('add')
-    .description('store a cluster under a name, with its --endpoints and --ca, or change it')
-    .argument('<name>')
-    .option(
-      '--genesis <file>',
-      "the cluster's genesis.json; `vote verify` checks certificates with it. Its members are the default --endpoints",
-    )
-    .option('--token-file <file>', 'file with a token of the cluster')
-    .option('--client-cert <file>', "the client's certificate (PEM), for nodes that ask for one")
-    .option('--client-key <file>', 'the key of --client-cert')
-    .addHelpText('after', example('quorate context add prod --endpoints http://10.0.0.1:7401,http://10.0.0.2:7401 --genesis genesis.json'))
-    .action(async (name: string, _flags: unknown, command: Command) => {
-      if (name === devName) throw usageError(`${devName} is the cluster of \`dev up\` in the working directory`, 'choose another name');
-      const known = readClusters(env);
-      const cluster = clusterOf(command.optsWithGlobals<AddFlags>());
-      await writeClusters(env, { ...known, clusters: { ...known.clusters, [name]: cluster } });
-      await forgetVoters(name, env);
-      printerOf(command, context).value(
-        { name, ...cluster },
-        () => `${name} is stored; \`quorate context use ${name}\` makes it the default`,
-      );
-    });
+  addStoring(contexts, context);
 
   contexts
     .command('use')
@@ -86,6 +64,33 @@ export function addContextCommands(program: Command, context: Context): void {
       await writeClusters(env, { current: known.current === name ? devName : known.current, clusters });
       await forgetVoters(name, env);
       printerOf(command, context).value({ removed: name }, () => `${name} is removed`);
+    });
+}
+
+function addStoring(contexts: Command, context: Context): void {
+  const { env } = context;
+  contexts
+    .command('add')
+    .description('store a cluster under a name, with its --endpoints and --ca, or change it')
+    .argument('<name>')
+    .option(
+      '--genesis <file>',
+      "the cluster's genesis.json; `vote verify` checks certificates with it. Its members are the default --endpoints",
+    )
+    .option('--token-file <file>', 'file with a token of the cluster')
+    .option('--client-cert <file>', "the client's certificate (PEM), for nodes that ask for one")
+    .option('--client-key <file>', 'the key of --client-cert')
+    .addHelpText('after', example('quorate context add prod --endpoints http://10.0.0.1:7401,http://10.0.0.2:7401 --genesis genesis.json'))
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      if (name === devName) throw usageError(`${devName} is the cluster of \`dev up\` in the working directory`, 'choose another name');
+      const known = readClusters(env);
+      const cluster = clusterOf(command.optsWithGlobals<AddFlags>());
+      await writeClusters(env, { ...known, clusters: { ...known.clusters, [name]: cluster } });
+      await forgetVoters(name, env);
+      printerOf(command, context).value(
+        { name, ...cluster },
+        () => `${name} is stored; \`quorate context use ${name}\` makes it the default`,
+      );
     });
 }
 

@@ -56,10 +56,10 @@ export class PatientWorkers {
   async #finishMeanwhile(): Promise<void> {
     const { call, clientOf } = this.#ports;
     let runs = 0;
-    await this.#run('finish', async ({ output }, cut) => {
+    await this.#run('finish', async (context, cut) => {
       this.#check(++runs === 1, 'finished-work-stays', 'a task that was finished during an outage runs again');
       await cut(longOutageMs);
-      output('written meanwhile');
+      context.output('written meanwhile');
     });
     const kept = await call('read the output', () => clientOf().tasks.output('finish'));
     if (kept !== undefined) this.#check(kept.text === 'written meanwhile', 'finished-work-stays', 'the output of an outage is lost');

@@ -107,6 +107,18 @@ const noSchemas = (): never => {
   throw new Error('no route has a schema for Fastify');
 };
 
+const workRoutes = (node: NodeService): Route[] => [
+  ...sessionRoutes(node),
+  ...agentRoutes(node),
+  ...messageRoutes(node),
+  ...reservationRoutes(node),
+  ...taskRoutes(node),
+  ...stepRoutes(node),
+  ...sourceRoutes(node),
+  holdingsRoute(node),
+  ...treeRoutes(node),
+];
+
 async function routesOf(
   node: NodeService,
   drain: NodeDrain,
@@ -134,15 +146,7 @@ async function routesOf(
     ...autopilotRoutes(node).map(administered),
     ...upgradeStepRoutes(node, crashes),
     ...kvRoutes(node).map((each) => upgradeKeysByVoter(node, each)),
-    ...sessionRoutes(node),
-    ...agentRoutes(node),
-    ...messageRoutes(node),
-    ...reservationRoutes(node),
-    ...taskRoutes(node),
-    ...stepRoutes(node),
-    ...sourceRoutes(node),
-    holdingsRoute(node),
-    ...treeRoutes(node),
+    ...workRoutes(node),
     ...historyRoutes(node).map(administered),
     historyStatsRoute(node),
     ...queueRoutes(node),

@@ -77,11 +77,11 @@ export class QuorateClient {
   readonly landings: ReturnType<typeof landingCalls>;
 
   /** @throws QuorateError if an endpoint is not a valid address, the token is malformed, or the context is unusable. */
-  constructor(options: ClientOptions = {}, simulated?: Surroundings) {
+  constructor(given: ClientOptions = {}, simulated?: Surroundings) {
     // A client in other surroundings reads no variables, and opens no sockets of its own.
-    const access = clientAccessOf(options, simulated === undefined ? process.env : {});
+    const access = clientAccessOf(given, simulated === undefined ? process.env : {});
     const voters = simulated === undefined ? directoryFor({ ...access, signal: this.closed }) : undefined;
-    const [{ endpoints, token, tls }, { timeoutMs = 10_000 }] = [access, options];
+    const [{ endpoints, token, tls }, { timeoutMs = 10_000 }] = [access, given];
     const surroundings = simulated ?? (tls === undefined ? realSurroundings : secureSurroundings(tls));
     const link = { endpoints, token, timeoutMs, signal: this.closed, surroundings };
     // Every open HTTP call adds a listener.

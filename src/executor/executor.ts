@@ -39,11 +39,13 @@ export async function createExecutor(given: ExecutorOptions): Promise<Executor> 
   if (worktree === undefined) return executorOf(host, [], (execution) => driver.takeTurn(execution, { workspace: { folder }, round: 1 }));
   const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host, given.env);
   const capability = repositoryCapability(await parts.repository.head());
-  return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], (execution) =>
-    (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution).finally(
-      () => parts.sandbox && removeLinks(execution.filesFolder),
-    ),
-  );
+  return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], async (execution) => {
+    try {
+      return await (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution);
+    } finally {
+      if (parts.sandbox !== undefined) await removeLinks(execution.filesFolder);
+    }
+  });
 }
 
 function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (execution: Execution) => Promise<unknown>): Executor {

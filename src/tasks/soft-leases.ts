@@ -39,8 +39,8 @@ export function wantedOf(
   memory: SchedulerMemory,
 ): readonly Task[] {
   if (overdue.length === 0) return [];
-  /** Slots of agents, and places of queues, that tasks of this call will fill. */
-  const [slotsUsed, placesFreed] = [new Map<AgentId, number>(), new Map<string, number>()];
+  /** Slots of agents that tasks of this call will fill. */
+  const slotsUsed = new Map<AgentId, number>();
   /** The rest of the `TypedSlots` of those agents. */
   const typedLeft = new Map<AgentId, Map<string | undefined, number>>();
   /** Signatures of tasks that no agent asks for. */
@@ -82,13 +82,24 @@ export function wantedOf(
     return false;
   };
 
-  // The answer to its claim may have been lost with a node, and there may be no other agent to ask for it.
-  const isMissed = ({ state, agent, type }: Task): boolean => {
-    const asked = state === 'assigned' && agent !== undefined ? demand.get(agent) : undefined;
-    return asked !== undefined && asked.slots > 0 && asked.types?.has(type) !== false;
+  const holdsUpOthers = obstacleTest(tables, ts);
+  // A patient holder may have a result. So it loses the task only if another agent asks for work.
+  const isInTheWay = (task: Task, at: number): boolean => {
+    const holder = task.agent === undefined ? undefined : tables.registry.get(task.agent);
+    if (holder?.holdMs === undefined) return holdsUpOthers(task);
+    return mayLookAt(at) && isAnotherAsking(holder.id, demand) && (tables.tasks.pending.waitsFor(holder.id) || holdsUpOthers(task));
   };
 
-  const holdsUpOthers = (task: Task): boolean => {
+  // No one else will ever want a task that is being cancelled.
+  return overdue.filter(
+    (task, at) => task.state === 'cancelling' || isMissed(task, demand) || isInTheWay(task, at) || isAskedFor(task, at),
+  );
+}
+
+/** Returns a test of whether a task holds up others. It counts the places of queues that its answers will free. */
+function obstacleTest(tables: GateTables, ts: number): (task: Task) => boolean {
+  const placesFreed = new Map<string, number>();
+  return (task) => {
     const [queue, tally, freed] = [tables.queues.of(task), tables.tasks.of(task.queue), placesFreed.get(task.queue) ?? 0];
     if (queue.pause !== undefined) return false;
     if (task.extras?.key !== undefined && tables.tasks.keys.isAwaited(task)) return true;
@@ -97,19 +108,15 @@ export function wantedOf(
     placesFreed.set(task.queue, freed + 1);
     return true;
   };
+}
 
-  // A patient holder may have a result. So it loses the task only if another agent asks for work.
-  const isInTheWay = (task: Task, at: number): boolean => {
-    const holder = task.agent === undefined ? undefined : tables.registry.get(task.agent);
-    if (holder?.holdMs === undefined) return holdsUpOthers(task);
-    return mayLookAt(at) && isAnotherAsking(holder.id) && (tables.tasks.pending.waitsFor(holder.id) || holdsUpOthers(task));
-  };
+/** The answer to its claim may have been lost with a node, and there may be no other agent to ask for it. */
+function isMissed({ state, agent, type }: Task, demand: Demand): boolean {
+  const asked = state === 'assigned' && agent !== undefined ? demand.get(agent) : undefined;
+  return asked !== undefined && asked.slots > 0 && asked.types?.has(type) !== false;
+}
 
-  const isAnotherAsking = (holder: AgentId): boolean => {
-    for (const id of demand.keys()) if (id !== holder && (demand.get(id)?.slots ?? 0) > 0) return true;
-    return false;
-  };
-
-  // No one else will ever want a task that is being cancelled.
-  return overdue.filter((task, at) => task.state === 'cancelling' || isMissed(task) || isInTheWay(task, at) || isAskedFor(task, at));
+function isAnotherAsking(holder: AgentId, demand: Demand): boolean {
+  for (const id of demand.keys()) if (id !== holder && (demand.get(id)?.slots ?? 0) > 0) return true;
+  return false;
 }

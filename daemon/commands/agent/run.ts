@@ -96,41 +96,8 @@ function driverOf(
   return presetDriver({ name, args, budget: budget ?? {} });
 }
 
-export function addRun(agent: Command, context: Context): void {
-  const run = agent
-    .command('run')
-    .description("run a worker: claim tasks and run a command or a coding agent for each, or cast a node's ballots")
-    .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
-    .argument('[args...]', 'after --: more arguments for the tool of --preset')
-    .optionsGroup('The agent:')
-    .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree or --detach)')
-    .option('--detach', 'run in the background, and again after `quorate up`; see `agent logs` and `agent stop`');
-  withRegistration(run)
-    .addOption(
-      new Option(
-        '--patience <duration>',
-        'longest outage that a running command outlasts; the tasks of a lost machine move a little later; --ttl wins (default 2m; 0s turns it off)',
-      )
-        .argParser(durationFrom('0s', '12h'))
-        .conflicts('group'),
-    )
-    .optionsGroup('Which tasks it takes:')
-    .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
-    .option(
-      '--queues <names>',
-      'take only tasks of these comma-separated queues (default: all)',
-      namesThat(isName, `must match ${namePattern.source}`),
-    )
-    .option(
-      '--concurrency <n>',
-      'tasks at once (default 4; 1 with --preset, whose runs share this folder without --worktree)',
-      wholeNumber(1, 256),
-    )
-    .option(
-      '--grace <duration>',
-      'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
-      durationFrom('0s', '7d'),
-    )
+const withDriverFlags = (command: Command): Command =>
+  command
     .optionsGroup('What it runs for a task:')
     .option(
       '--exec <command>',
@@ -166,7 +133,43 @@ export function addRun(agent: Command, context: Context): void {
         .choices(resultKinds)
         .default('all'),
     );
-  withChangeFlags(run)
+
+export function addRun(agent: Command, context: Context): void {
+  const run = agent
+    .command('run')
+    .description("run a worker: claim tasks and run a command or a coding agent for each, or cast a node's ballots")
+    .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
+    .argument('[args...]', 'after --: more arguments for the tool of --preset')
+    .optionsGroup('The agent:')
+    .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree or --detach)')
+    .option('--detach', 'run in the background, and again after `quorate up`; see `agent logs` and `agent stop`');
+  withRegistration(run)
+    .addOption(
+      new Option(
+        '--patience <duration>',
+        'longest outage that a running command outlasts; the tasks of a lost machine move a little later; --ttl wins (default 2m; 0s turns it off)',
+      )
+        .argParser(durationFrom('0s', '12h'))
+        .conflicts('group'),
+    )
+    .optionsGroup('Which tasks it takes:')
+    .option('--types <names>', 'take only tasks of these comma-separated types (default: all)', namesThat(isTag, tagRule))
+    .option(
+      '--queues <names>',
+      'take only tasks of these comma-separated queues (default: all)',
+      namesThat(isName, `must match ${namePattern.source}`),
+    )
+    .option(
+      '--concurrency <n>',
+      'tasks at once (default 4; 1 with --preset, whose runs share this folder without --worktree)',
+      wholeNumber(1, 256),
+    )
+    .option(
+      '--grace <duration>',
+      'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
+      durationFrom('0s', '7d'),
+    );
+  withChangeFlags(withDriverFlags(run))
     .addOption(new Option('--race <capabilities>').hideHelp().argParser(misplacedRace))
     .optionsGroup('Votes:')
     .option('--judge <command>', 'shell command to run for each vote of a capability opinion:KIND: vote on stdin, choice on stdout')

@@ -79,6 +79,22 @@ export function addBenchCommands(program: Command, context: Context): void {
       });
       await benchKv({ ...flags, ...context }, report);
     });
+  addVoteBench(bench, context);
+  addTasksBench(bench, context);
+  addRegistryBench(bench, context);
+  addBalanceBench(bench, context);
+  addSessionBench(bench, context);
+  addFailoverBench(bench, context);
+  addChaosBench(bench, context);
+  addHaBench(bench, context);
+  addGossipBench(bench, context);
+  addCellsBench(bench, context, lines);
+  addMembersBench(bench, context);
+  addPartitionBench(bench, context);
+  addSnapshotBench(bench, context);
+}
+
+function addVoteBench(bench: Command, context: Context): void {
   bench
     .command('vote')
     .description('votes per second, each from the request to a verified certificate')
@@ -108,18 +124,6 @@ export function addBenchCommands(program: Command, context: Context): void {
       });
       await benchVote({ ...flags, ...context }, report);
     });
-  addTasksBench(bench, context);
-  addRegistryBench(bench, context);
-  addBalanceBench(bench, context);
-  addSessionBench(bench, context);
-  addFailoverBench(bench, context);
-  addChaosBench(bench, context);
-  addHaBench(bench, context);
-  addGossipBench(bench, context);
-  addCellsBench(bench, context, lines);
-  addMembersBench(bench, context);
-  addPartitionBench(bench, context);
-  addSnapshotBench(bench, context);
 }
 
 const withLoad = (command: Command): Command =>

@@ -80,8 +80,12 @@ async function eraseWorktree(repository: Repository, slug: string): Promise<bool
   const worktree = new Worktree(repository, slug, { task: '', fence: 0 });
   if (!(await isThere(worktree.recordFile))) return true;
   if (!(await worktree.lock.take())) return false;
-  await worktree.erase().finally(() => worktree.lock.release());
-  return true;
+  try {
+    await worktree.erase();
+    return true;
+  } finally {
+    await worktree.lock.release();
+  }
 }
 
 /** Spares a branch that a person has checked out, or has moved: the saves reach every commit of a worker. */
