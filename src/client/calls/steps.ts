@@ -64,6 +64,8 @@ export interface LoadedSteps {
 
 type Own<Command> = Command extends unknown ? Omit<Command, 'task' | 'fence' | 'usage'> : never;
 export type StepWrite = Own<CommandOf<'SaveStep' | 'SaveCheckpoint' | 'SpawnTasks' | 'FailStep' | 'SaveCleanUp'>>;
+/** `index` is the place of the write in the log. */
+export type SaveAnswer = { readonly next: MoveAfterSave; readonly index: number };
 export type WaitRequest = Omit<Own<CommandOf<'WaitTask'>>, 'op'>;
 
 type Held = Pick<ClaimedTask, 'taskId' | 'fence'>;
@@ -126,11 +128,7 @@ export const stepCalls = (via: Requester) => ({
   /** The outcome of a predecessor or child of a held task. */
   input: (held: Held, id: string, signal: AbortSignal): Promise<Input> => readInput(via, held, id, signal),
 
-  save: (
-    { taskId, fence }: ClaimedTask,
-    write: StepWrite,
-    usage: Usage | undefined,
-  ): Promise<{ readonly next: MoveAfterSave; readonly index: number }> =>
+  save: ({ taskId, fence }: ClaimedTask, write: StepWrite, usage: Usage | undefined): Promise<SaveAnswer> =>
     via.call({}, () => {
       const command = { task: taskNamed(taskId), fence, usage, ...write };
       const hasLaterFields = 'seen' in write || ('note' in write && write.note !== undefined);

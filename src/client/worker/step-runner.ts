@@ -59,7 +59,7 @@ export class StepRunner {
 
   /** True while a write waits for the cluster. */
   get isSaving(): boolean {
-    return this.#writer.saving !== undefined;
+    return this.#writer.isSaving;
   }
 
   step<Value>(name: string, run: (step: StepRun) => Value | Promise<Value>, options?: StepOptions): Promise<AfterJson<Value>> {
@@ -145,7 +145,7 @@ export class StepRunner {
   /** Resolves once the handler's result may be reported: after the writes that it has not awaited. */
   onReturned(): Promise<void> | undefined {
     this.#ending.onReturned();
-    return this.#writer.saving;
+    return this.#writer.untilSaved();
   }
 
   /** Resolves once the handler's error may be reported. */
@@ -216,7 +216,8 @@ export class StepRunner {
     const texts = await this.#attemptAll(name, run, policy);
     if (texts === undefined) return released;
     const [ms, note] = [Math.round(surroundings.now() - beganMs), this.notes.get(name)];
-    return { ...texts, position: await this.#writer.append({ op: 'SaveStep', name, ...texts, ms, note }, seen) };
+    const { value, error } = texts;
+    return { value, error, position: await this.#writer.append({ op: 'SaveStep', name, value, error, ms, note }, seen) };
   }
 
   /** The outcome to save; undefined if the run ends first. @throws an error that fails the attempt of the task. */

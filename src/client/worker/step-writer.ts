@@ -2,7 +2,7 @@ import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { MoveAfterSave } from '../../state/results.ts';
 import { failedWith, reasonIn } from '../answers.ts';
-import type { LoadedStep, StepWrite } from '../calls/steps.ts';
+import type { LoadedStep, SaveAnswer, StepWrite } from '../calls/steps.ts';
 import { pause } from '../timers.ts';
 import { FatalTaskError } from './handler.ts';
 import type { RunParts } from './run-ending.ts';
@@ -41,7 +41,8 @@ export class StepWriter {
   readonly #parts: RunParts;
   #steps: number;
   #hasFailedStep: boolean;
-  #saving: Promise<void> | undefined;
+  /** The first job is under way, and calls `#advance` at its end. Promises would cost more than a quick step. */
+  readonly #line: (() => void)[] = [];
   /** The last write in line, if it is a group that is not sent yet. */
   #gathering: Group | undefined;
   #next: MoveAfterSave = 'continue';
@@ -52,9 +53,13 @@ export class StepWriter {
     this.#hasFailedStep = saved.some(({ error }) => typeof error === 'string');
   }
 
+  get isSaving(): boolean {
+    return this.#line.length > 0;
+  }
+
   /** Resolves when the writes so far have ended; undefined if they have. */
-  get saving(): Promise<void> | undefined {
-    return this.#saving;
+  untilSaved(): Promise<void> | undefined {
+    return this.isSaving ? this.#turn().then(this.#advance) : undefined;
   }
 
   /** The cluster's answer to the newest save. */
@@ -78,72 +83,98 @@ export class StepWriter {
   }
 
   async write(what: string, write: Exclude<StepWrite, NewStep>): Promise<void> {
-    this.#gathering = undefined;
-    await this.#inLine(() => this.#insist(what, () => this.#send(write)));
+    await this.#turn();
+    try {
+      this.#obey((await this.#insist(what, () => this.#send(write))).next);
+    } finally {
+      this.#advance();
+    }
   }
 
   #groupFor(length: number): Group {
     const last = this.#gathering;
     if (last !== undefined && last.steps.length < groupLimits.steps && last.length + length <= groupLimits.length) return last;
     const group: Group = { steps: [], length: 0 };
-    void this.#inLine(() => this.#saveGroup(group));
+    this.#enqueue(() => this.#saveGroup(group));
     return (this.#gathering = group);
   }
 
   /** No step resolves before all are answered, because an unanswered one may stand before it in the logbook. */
-  async #saveGroup(group: Group): Promise<void> {
+  #saveGroup(group: Group): void {
     if (this.#gathering === group) this.#gathering = undefined;
     const saved: Saved[] = [];
-    for (const answer of group.steps.map((unsaved) => this.#saveStep(unsaved, saved))) await answer;
-    try {
-      const isInDoubt = saved.length > 1 && saved.some(({ index }) => index === undefined);
-      const ordered = isInDoubt ? await this.#inLogbookOrder(saved) : saved.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0));
-      for (const { unsaved } of ordered) unsaved.resolve(this.#steps++);
-    } catch (error) {
-      for (const { unsaved } of saved) unsaved.reject(error);
-    }
+    let unanswered = group.steps.length;
+    const onAnswer = (step?: Saved): void => {
+      if (step !== undefined) saved.push(step);
+      if (--unanswered > 0) return;
+      if (saved.length > 1 && saved.some(({ index }) => index === undefined)) void this.#inLogbookOrder(saved).then(this.#endGroup);
+      else this.#endGroup(saved.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0)));
+    };
+    for (const unsaved of group.steps) this.#saveStep(unsaved, onAnswer);
   }
 
-  /** Adds the step to `saved`, or rejects it. */
-  #saveStep(unsaved: Unsaved, saved: Saved[]): Promise<void> {
+  readonly #endGroup = (ordered: readonly Saved[]): void => {
+    for (const { unsaved } of ordered) unsaved.resolve(this.#steps++);
+    this.#advance();
+  };
+
+  /** If the step can't be saved, rejects it and calls `done` without it. */
+  #saveStep(unsaved: Unsaved, done: (saved?: Saved) => void): void {
     const { step, seen, reject } = unsaved;
     let copies = 0;
-    const send = (): Promise<number> => {
+    const send = (): Promise<SaveAnswer> => {
       copies++;
       return this.#send(this.#hasFailedStep ? { ...step, seen } : step);
     };
-    const onSaved = (index: number): void => {
+    const onSaved = ({ next, index }: SaveAnswer): void => {
+      this.#obey(next);
       this.#hasFailedStep ||= step.op === 'SaveStep' && step.error !== undefined;
-      saved.push({ unsaved, index: copies === 1 ? index : undefined });
+      done({ unsaved, index: copies === 1 ? index : undefined });
     };
-    return this.#insist(`step ${step.name}`, send).then(onSaved, reject);
+    this.#insist(`step ${step.name}`, send).then(onSaved, (error: unknown) => {
+      reject(error);
+      done();
+    });
   }
 
+  /** If the order can't be read, rejects the steps and returns none. */
   async #inLogbookOrder(saved: readonly Saved[]): Promise<readonly Saved[]> {
     const { attempt, client } = this.#parts;
     const names = saved.map(({ unsaved }) => unsaved.step.name);
-    const order = await this.#insist(`step ${names[0]}`, () => client.steps.order(attempt.task, names, this.#steps));
-    return saved.toSorted((a, b) => order.indexOf(a.unsaved.step.name) - order.indexOf(b.unsaved.step.name));
+    try {
+      const order = await this.#insist(`step ${names[0]}`, () => client.steps.order(attempt.task, names, this.#steps));
+      return saved.toSorted((a, b) => order.indexOf(a.unsaved.step.name) - order.indexOf(b.unsaved.step.name));
+    } catch (error) {
+      for (const { unsaved } of saved) unsaved.reject(error);
+      return [];
+    }
   }
 
-  /** Resolves to the index of the write in the log. */
-  async #send(write: StepWrite): Promise<number> {
-    const { attempt, client, tell } = this.#parts;
-    const { next, index } = await client.steps.save(attempt.task, write, attempt.news.usage);
+  #send(write: StepWrite): Promise<SaveAnswer> {
+    const { attempt, client } = this.#parts;
+    return client.steps.save(attempt.task, write, attempt.news.usage);
+  }
+
+  #obey(next: MoveAfterSave): void {
     this.#next = next;
-    if (next === 'cancel') tell({ is: 'stop', reason: 'cancelled' });
-    return index;
+    if (next === 'cancel') this.#parts.tell({ is: 'stop', reason: 'cancelled' });
   }
 
-  /** Never sends at once, so that steps that have ended together can join the first. */
-  #inLine<Value>(send: () => Promise<Value>): Promise<Value> {
-    const sent = (this.#saving ?? resolved).then(send);
-    const leave = (): void => {
-      if (this.#saving === saving) this.#saving = undefined;
-    };
-    const saving = (this.#saving = sent.then(leave, leave));
-    return sent;
+  /** Resolves when the caller is first in line. */
+  #turn(): Promise<void> {
+    this.#gathering = undefined;
+    return new Promise((resolve) => this.#enqueue(resolve));
   }
+
+  /** Never begins the job at once, so that steps that have ended together can join the first. */
+  #enqueue(job: () => void): void {
+    if (this.#line.push(job) === 1) void resolved.then(job);
+  }
+
+  readonly #advance = (): void => {
+    this.#line.shift();
+    this.#line[0]?.();
+  };
 
   /** Repeats the call for as long as the attempt lasts, because the step's effect has happened. */
   async #insist<Value>(what: string, call: () => Promise<Value>): Promise<Value> {
