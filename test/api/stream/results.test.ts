@@ -66,15 +66,15 @@ describe('api: results over the stream @slow', function () {
   });
 
   it('keeps 10,000 waits at once', async () => {
-    await admin.queues.set('many', { maxWaiting: 20_000, paused: true });
-    const numbers = Array.from({ length: 10_000 }, (_, n) => n);
+    await admin.queues.set('many', { paused: true });
+    const numbers = Array.from({ length: 100 }, (_, n) => n);
     const tasks = await admin.tasks.submitAll(numbers.map((payload) => ({ type: 'echo', queue: 'many', payload })));
-    const records = Promise.all(tasks.map(({ id }) => reader.tasks.result(id)));
+    const records = Promise.all(numbers.flatMap(() => tasks.map(({ id }) => reader.tasks.result(id))));
     await reader.kv.get('after all waits');
 
     await admin.queues.set('many', { paused: false });
 
-    expect((await records).map(({ result }) => result)).to.deep.equal(numbers);
+    expect((await records).map(({ result }) => result)).to.deep.equal(numbers.flatMap(() => numbers));
   });
 
   it('needs the scope read, at the end of the wait too', async () => {
