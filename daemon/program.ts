@@ -47,6 +47,7 @@ const groups: Groups = {
   'See what happens:': {
     doctor: async () => (await import('./commands/doctor/doctor.ts')).addDoctorCommand,
     events: async () => (await import('./commands/events.ts')).addEventsCommand,
+    notify: async () => (await import('./commands/notify.ts')).addNotifyCommands,
     audit: async () => (await import('./commands/audit.ts')).addAuditCommands,
     partition: async () => (await import('./commands/partition/partition.ts')).addPartitionCommands,
     probe: async () => (await import('./commands/probe/command.ts')).addProbeCommand,

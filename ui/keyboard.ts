@@ -5,6 +5,7 @@ export const pageKeys: Readonly<Record<(typeof dashboardPages)[number], string>>
   now: '1',
   tasks: '2',
   batches: 'b',
+  reviews: 'r',
   queues: 'q',
   schedules: 's',
   errors: 'e',
@@ -20,6 +21,7 @@ export function onKey(event: KeyboardEvent): void {
   const { key, target, ctrlKey, metaKey, altKey } = event;
   if (target instanceof Element && target.matches('select, textarea, input:not([type=checkbox])')) {
     if (key === 'Escape') document.querySelector('main')?.focus();
+    else if (key === 'Enter' && (ctrlKey || metaKey)) press(event, 'Control+Enter');
     return;
   }
   if (ctrlKey || metaKey || altKey) return;
@@ -28,7 +30,7 @@ export function onKey(event: KeyboardEvent): void {
   else if (key === '/') document.querySelector<HTMLElement>('[role=search] input')?.focus();
   else if (key === 'j' || key === 'k') move(key === 'j' ? 1 : -1);
   else if (key === 'x') document.activeElement?.closest('[data-item]')?.querySelector<HTMLElement>('[type=checkbox]')?.click();
-  else return;
+  else if (!press(event)) return;
   event.preventDefault();
 }
 
@@ -36,4 +38,13 @@ function move(step: number): void {
   const items = [...document.querySelectorAll('[data-item]:has(a[href])')];
   const at = items.findIndex((item) => item.contains(document.activeElement));
   items[Math.max(0, at + step)]?.querySelector('a')?.focus();
+}
+
+/** Uses the control of the page that has this key. A held key must not approve one change after another. */
+function press({ key, repeat }: KeyboardEvent, shortcut = key): boolean {
+  const control = document.querySelector<HTMLElement>(`main [aria-keyshortcuts="${CSS.escape(shortcut)}"]`);
+  if (control === null || repeat) return false;
+  control.focus();
+  control.click();
+  return true;
 }

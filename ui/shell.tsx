@@ -15,6 +15,7 @@ import { Errors } from './pages/errors.tsx';
 import { KeyPage, Keys } from './pages/keys.tsx';
 import { Now } from './pages/now.tsx';
 import { QueuePage, Queues } from './pages/queues.tsx';
+import { ReviewPage, Reviews } from './pages/reviews.tsx';
 import { SchedulePage, Schedules } from './pages/schedules.tsx';
 import { SplitPage, Splits } from './pages/splits.tsx';
 import { TaskPage } from './pages/task.tsx';
@@ -35,6 +36,7 @@ const views: Readonly<Record<(typeof dashboardPages)[number], Views>> = {
   now: { title: 'Now', All: Now },
   tasks: { title: 'Tasks', All: Tasks, One: TaskPage },
   batches: { title: 'Batches', All: Batches, One: BatchPage },
+  reviews: { title: 'Reviews', All: Reviews, One: ReviewPage },
   queues: { title: 'Queues', All: Queues, One: QueuePage },
   schedules: { title: 'Schedules', All: Schedules, One: SchedulePage },
   errors: { title: 'Errors', All: Errors },

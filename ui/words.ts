@@ -60,4 +60,4 @@ export const shortId = (id: string): string => (/^[0-9a-f]{32}$/.test(id) ? `${i
 export const spaced = (name: string): string => name.replaceAll('_', ' ');
 
 /** Quotes a word for the shell, so that a copied command runs nothing that a stranger wrote. */
-export const quoted = (word: string): string => (/^\w[\w:.@-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+export const quoted = (word: string): string => (/^\w[\w:.@/-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);

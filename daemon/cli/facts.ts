@@ -1,3 +1,4 @@
+import { promptLineOf } from '../../src/core/prompt-line.ts';
 import type { ClosedGate } from './answers/tasks.ts';
 import { visible } from './output.ts';
 
@@ -39,3 +40,8 @@ export function shortError(error: string): string {
   const line = error.replaceAll(/[\n\r]+/g, ' ');
   return line.length > maxErrorShown ? `${line.slice(0, maxErrorShown - 1)}…` : line;
 }
+
+const maxPromptShown = 80;
+
+/** The prompt of a payload for a table, if it has one. */
+export const shortPrompt = (payload: unknown): string | undefined => promptLineOf(payload, maxPromptShown);

@@ -22,6 +22,8 @@ const gateSteps = [
   'task budget NAME NAME=\\d+',
   'task signal NAME NAME',
   "task signal NAME '\\w[\\w .:@-]*'",
+  'task diff NAME',
+  'task review NAME --approve',
   'task retry NAME',
   'task retry --batch NAME --from base',
   'task open NAME --gate after',

@@ -1,21 +1,19 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { resolve } from 'node:path';
-import { decoded, wideEncodingOf } from '../../src/client/encoding.ts';
 import { baggageOf } from '../../src/core/baggage.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import type { Logger, TelemetrySettings } from '../../src/index.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
-import { settingsFile } from '../cli/user-file.ts';
+import { readWebhookSecret } from '../cli/webhook-secret.ts';
 import { isHttpUrl, type NodeKeys, sharesIn } from './keys.ts';
 
-const minSecretBytes = 16;
 /** A timer with more fires at once. */
 const maxTimerMs = 2 ** 31 - 1;
 
 /** Reads where traces and notifications go. @throws CliError if the file of the secret is not valid. */
 export async function readTelemetry(dataDir: string, keys: NodeKeys, env: Environment, logger: Logger): Promise<TelemetrySettings> {
   const { 'notify-url': url, 'notify-secret-file': file } = keys;
-  const secret = url === undefined || file === undefined ? undefined : await readSecret(resolve(dataDir, file));
+  const secret =
+    url === undefined || file === undefined ? undefined : await readWebhookSecret(resolve(dataDir, file), 'notify-secret-file');
   return { traces: tracesOf(keys, env, logger), notify: url === undefined ? undefined : { url, secret } };
 }
 
@@ -80,17 +78,4 @@ function areHeaders(text: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** Text is the key itself, unless it has the form of Standard Webhooks: `whsec_`, and the key in base64. */
-async function readSecret(path: string): Promise<Uint8Array> {
-  const next = `write one: echo "whsec_$(openssl rand -base64 32)" > ${path}`;
-  const { bytes } = await settingsFile(path).catch((error: unknown) => {
-    throw usageError(`notify-secret-file can't be read: ${messageOf(error)}`, next);
-  });
-  // No code page is guessed, because the bytes of the text are the key.
-  const text = decoded(bytes, wideEncodingOf(bytes) ?? 'UTF-8') ?? '';
-  const key = text.startsWith('whsec_') ? Buffer.from(text.slice('whsec_'.length), 'base64') : Buffer.from(text.trim());
-  if (key.length < minSecretBytes) throw usageError(`the secret in ${path} has ${key.length} bytes; it needs ${minSecretBytes}`, next);
-  return key;
 }

@@ -1,3 +1,4 @@
+import { repositoryAmong } from '../core/source.ts';
 import type { Gap } from '../history/queries.ts';
 import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
 import type { Logbook } from '../tasks/logbook.ts';
@@ -44,6 +45,8 @@ function summaryView(task: Task): Record<string, unknown> {
     row: rowOf(task),
     attempt: task.attempt,
     agent: task.agent,
+    // Tells a list that the payload is the prompt of a change.
+    requires: repositoryAmong(task.requires) && task.requires,
     error: shortError(task.error),
     title,
     labels,

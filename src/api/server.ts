@@ -14,6 +14,8 @@ import { A2aError } from './a2a/rpc-error.ts';
 import { batchRoutes } from './routes/batches.ts';
 import { changeRoutes } from './routes/changes.ts';
 import { invitationRoutes } from './routes/invitations.ts';
+import { notifierRoutes } from './routes/notifier.ts';
+import { waitingRoutes } from './routes/waiting.ts';
 import { landingRoutes } from './routes/landings.ts';
 import { machineRoutes } from './routes/machines.ts';
 import { sourceRoutes } from './routes/sources.ts';
@@ -150,6 +152,8 @@ async function routesOf(
     ...historyRoutes(node).map(administered),
     historyStatsRoute(node),
     ...queueRoutes(node),
+    ...waitingRoutes(node),
+    ...notifierRoutes(node).map(administered),
     ...queueStatsRoutes(node),
     ...groupRoutes(node),
     ...scheduleRoutes(node),

@@ -5,6 +5,7 @@ export const dashboardPages = [
   'now',
   'tasks',
   'batches',
+  'reviews',
   'queues',
   'schedules',
   'errors',

@@ -61,3 +61,34 @@ export const changeAnswer = named(
   }),
 );
 export type ChangeAnswer = z.infer<typeof changeAnswer>;
+
+const openChange = named(
+  'OpenChange',
+  z.object({
+    id: text.describe('the task to review and to land'),
+    ...changeAnswer.pick({
+      task: true,
+      fence: true,
+      repository: true,
+      files: true,
+      added: true,
+      removed: true,
+      resolution: true,
+      landing: true,
+    }).shape,
+    stage: z.enum(['unreviewed', 'voting', 'approved', 'landing']).describe('landing: a landing or a pull request has taken it'),
+    queue: text,
+    batch: text.optional().describe('also of a revision'),
+    row: count.optional(),
+    title: text.optional(),
+    prompt: text.optional().describe('its beginning, in one line'),
+  }),
+);
+export type OpenChange = z.infer<typeof openChange>;
+
+export const openChangesAnswer = z.object({
+  items: z.array(openChange),
+  isCut: z.boolean().describe('older ones may be missing'),
+  gaps,
+  missingCells: answerParts.missingCells,
+});

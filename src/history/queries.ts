@@ -35,7 +35,7 @@ export interface EndScan extends Reach, EndFilter {
   readonly maxExamined?: number;
 }
 
-/** A read of the records with a key: the id of their task, or a group of ends (`groupsOfRecord`). */
+/** A read of the records with a key: the id of their task, or a group (`groupsOfRecord`). */
 export interface Lookup extends Reach {
   readonly key: string;
   /** Chooses records. It may get their summaries, so that the large parts of others need not be read. */

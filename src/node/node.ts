@@ -27,6 +27,7 @@ import type { LocalService } from './local-service.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import { Metrics } from './telemetry/metrics.ts';
 import { replicationMetrics } from './telemetry/replication-metrics.ts';
+import { Notifier } from './notifier/notifier.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { Peers } from './members/peers.ts';
 import { salvageInto } from './disk/history-salvage.ts';
@@ -135,6 +136,7 @@ export class Node {
   readonly #shares: ShareHolder;
   readonly #reached: ReachedFile;
   readonly #telemetry: Telemetry;
+  readonly #notifier: Notifier;
   #transport: PeerTransport | undefined;
   #endTicks = (): void => {};
 
@@ -184,6 +186,7 @@ export class Node {
     this.service = service;
     this.peers = peers;
     this.#shares = new ShareHolder({ clusterId, key: origin.sealKey, sign: keys.sign, replica, timers: systemTimers, logger });
+    this.#notifier = new Notifier({ service, cluster: clusterId, node: replica.id, sign: keys.sign, clock: systemClock, logger });
     this.#telemetry = new Telemetry(config.telemetry ?? {}, {
       replica,
       queueStats: service.queueStats,
@@ -247,6 +250,7 @@ export class Node {
       metrics.onPause(lateMs);
       assembly.tick(lateMs);
       this.#telemetry.tick();
+      this.#notifier.tick();
     });
   }
 
@@ -255,6 +259,7 @@ export class Node {
     this.#disk.stop();
     this.#shares.stop();
     const farewell = this.#telemetry.stop();
+    await this.#notifier.stop();
     await this.#assembly.stop();
     await this.#transport?.stop();
     await this.#reached.written;

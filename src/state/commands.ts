@@ -62,6 +62,9 @@ import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
 import { pauseSchedule } from './commands/pause-schedule.ts';
 import { purgeTask } from './commands/purge-task.ts';
+import { deleteNotifier } from './commands/delete-notifier.ts';
+import { noteNotification } from './commands/note-notification.ts';
+import { putNotifier } from './commands/put-notifier.ts';
 import { putAutopilot } from './commands/put-autopilot.ts';
 import { putHandleKey } from './commands/put-handle-key.ts';
 import { putHistory } from './commands/put-history.ts';
@@ -185,6 +188,9 @@ const types = [
   attachFile,
   reviewChange,
   noteLanding,
+  putNotifier,
+  deleteNotifier,
+  noteNotification,
   moveSeat,
   nameHeirs,
   checkpointSeat,

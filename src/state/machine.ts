@@ -13,6 +13,7 @@ import type { IdempotencyKeys } from './idempotency.ts';
 import type { KeyValue } from './key-value.ts';
 import type { MemberTable } from './members.ts';
 import type { Messages } from './messages.ts';
+import type { NotifierTable } from './notifier.ts';
 import type { Placement } from './placement.ts';
 import type { Reservations } from './reservations.ts';
 import type { ResultValue } from './results.ts';
@@ -32,6 +33,7 @@ export interface Machine extends TaskMachine {
   readonly idempotency: IdempotencyKeys;
   readonly members: MemberTable;
   readonly placement: Placement;
+  readonly notifier: NotifierTable;
   readonly secrets: Secrets;
   readonly copies: Copies;
   readonly decisions: Decisions;

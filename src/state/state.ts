@@ -42,6 +42,7 @@ import { KeyValue } from './key-value.ts';
 import type { CommandOutcome, Machine } from './machine.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { Messages } from './messages.ts';
+import type { NotifierTable } from './notifier.ts';
 import type { Placement } from './placement.ts';
 import { Reservations } from './reservations.ts';
 import { refusalBeyond, shownTo } from './rights.ts';
@@ -97,6 +98,7 @@ export class ClusterState {
   readonly idempotency: IdempotencyKeys;
   readonly members = new MemberTable();
   readonly placement: Placement = { layout: undefined, autopilot: undefined, exchanges: [] };
+  readonly notifier: NotifierTable = { setup: undefined };
   readonly secrets = new Secrets();
   readonly tokens = new Tokens();
   readonly copies: Copies = new Map();
@@ -398,6 +400,7 @@ export class ClusterState {
       idempotency,
       members,
       placement: this.placement,
+      notifier: this.notifier,
       secrets,
       decisions,
       tokens,

@@ -84,6 +84,8 @@ export interface StoredBatch {
   readonly isPaused: boolean;
   /** The repository and the base of its rows, if they are changes. */
   readonly source: StoredSource | undefined;
+  /** The occasion of its last summary that a receiver has accepted. */
+  readonly notified: string | undefined;
   /** How often it was cancelled. A submission that began before the last time adds no more rows. */
   readonly closings: number;
   /** Rows that came back from the history. What was read there before the last one may be stale. */
@@ -252,6 +254,7 @@ const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs, e
   failures: undefined,
   isPaused: false,
   source: extras?.source,
+  notified: undefined,
   closings: 0,
   revivals: 0,
   createdIndex,

@@ -104,9 +104,17 @@ export function attemptIn(record: HistoryRecord): PastAttempt | undefined {
 /** The group of the ends of the tasks that ran after this one. */
 export const successorsGroup = (id: string): string => `after/${id}`;
 
+/** The group of the records that hand in a change, review it or land it. */
+export const changesGroup = 'changes/';
+
+/** The file by which a task hands in a change. */
+export const changeFactsFile = 'change.json';
+
 /** The keys besides its id under which the history finds a record. None is an id, or has a tab or a line break. */
 export function groupsOfRecord(record: HistoryRecord): readonly string[] {
   if (record.kind === 'retried' && record.group !== undefined) return [record.group];
+  if (record.kind === 'review' || record.kind === 'landing' || (record.kind === 'file' && record.name === changeFactsFile))
+    return [changesGroup];
   if (record.kind !== 'end' || record.task.extras === undefined) return noGroups;
   const groups = record.task.extras.after?.map(successorsGroup) ?? noGroups;
   const ofRow = rowGroupOf(record.task);

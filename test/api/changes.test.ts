@@ -102,8 +102,19 @@ describe('api: changes and their reviews', () => {
       { verdict: 'approved', by: 'owner' },
     ]);
     expect(out).to.match(
-      /night-1 +succeeded +1 file, \+2 -0 +passed +- +approved.*\nnight-2 +dead .* failed +- +unreviewed +- +the check fails/,
+      /night-1 +succeeded +1 file, \+2 -0 +passed +- +approved.*\nnight-2 +dead .* failed +- +unreviewed +- +the check fails +fails/,
     );
+  });
+
+  it('lets only the newest versions of passed changes wait for a review', async () => {
+    const { items } = (await json(api('waiting'))) as { items: { task: string; prompt: string }[] };
+
+    expect(items.map(({ task, prompt }) => `${task}: ${prompt}`)).to.deep.equal([
+      'night-3: empty',
+      'night-4: huge at last',
+      'night-7: Mend it.',
+      `${(await changeOf('night-8')).revision}: {"file":"a.ts"}`,
+    ]);
   });
 
   it('refuses a review of another commit, and a request without words', async () => {

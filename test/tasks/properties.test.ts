@@ -99,6 +99,9 @@ const ops: readonly Step['op'][] = [
   'BindTask',
   'ReportBaseFailure',
   'NoteLanding',
+  'PutNotifier',
+  'DeleteNotifier',
+  'NoteNotification',
   'MoveSource',
   'SteerBatch',
   'PutMember',
@@ -267,6 +270,18 @@ function commandOf(step: Step, state: ClusterState): Command {
       return revival('b', 1 + step.task, 'dead', step.fenceOff);
     case 'BindTask':
       return { op: step.op, task, fence, offer: { repository: `r${step.small}`, name: 'shop', commit: 'a'.repeat(40) }, adopt: step.bit };
+    case 'PutNotifier':
+      return { op: step.op, kind: 'webhook', url: 'http://127.0.0.1:9/hook', secret: 'c2VjcmV0', stalledAfterMs: 300_000, test: true };
+    case 'DeleteNotifier':
+      return { op: step.op };
+    case 'NoteNotification':
+      return {
+        op: step.op,
+        setupIndex: step.small,
+        batch: taskId('b'),
+        occasion: '1 stalled 0',
+        failure: step.bit ? 'no answer' : undefined,
+      };
     case 'NoteLanding':
       return { op: step.op, task, fence, change: task, createdIndex: 1, queue: 'default', commit: 'a'.repeat(40), note: '{}' };
     case 'ReportBaseFailure':

@@ -13,8 +13,8 @@ export const status = new Reading(() => get<Status>('/v1/status'), { on: ['membe
 
 export const waiting = new Reading(() => get<WaitingList>('/v1/waiting'), {
   on: ['task', 'queue', 'agent'],
-  // The end of a rest has no event.
-  againMs: ({ items }) => (items.some(({ gate }) => gate === 'rest') ? 10_000 : undefined),
+  // The end of a rest, a review and the note of a landing have no event.
+  againMs: ({ items }) => (items.some(({ gate }) => ['rest', 'review', 'landing'].includes(gate)) ? 10_000 : undefined),
 });
 
 export const queues = new Reading(() => get<Page<Queue>>('/v1/queues', { limit: 1000 }), { on: ['task', 'queue'] });

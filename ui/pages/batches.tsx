@@ -1,3 +1,4 @@
+import { promptLineOf } from '../../src/core/prompt-line.ts';
 import type { Batch, Page, Rows } from '../data/answers.ts';
 import { batchPath, changeRows } from '../data/changes.ts';
 import { linkTo, linkToTasks, place } from '../data/place.ts';
@@ -10,6 +11,7 @@ import { BatchShares, BatchState, BatchTable, FailedAttempts } from '../parts/ba
 import { Causes } from '../parts/causes.tsx';
 import { ChangeSize, CheckPill, promptIn } from '../parts/change.tsx';
 import { StateChips } from '../parts/filters.tsx';
+import { VerdictPill } from '../parts/review.tsx';
 import { SelectionTable } from '../parts/selection.tsx';
 import { TaskTable } from '../parts/task-table.tsx';
 import { Trends } from '../parts/trends.tsx';
@@ -60,6 +62,13 @@ export function BatchPage({ id }: { readonly id: string }) {
         {(batch) => (
           <>
             <Summary batch={batch} />
+            {batch.source !== undefined && (
+              <p>
+                <a class="button" href={linkTo('reviews')}>
+                  Review and land the changes
+                </a>
+              </p>
+            )}
             <Card title="Rows" aside={<a href={linkToTasks({ batch: id })}>Search them</a>}>
               <Command text={`quorate task results --batch ${quoted(id)} -o csv > results.csv`} />
               <StateChips states={['pending', 'running', 'succeeded', 'dead', 'cancelled', 'expired']} />
@@ -140,7 +149,11 @@ const changeColumns = {
   heads: ['Change', 'State', 'Size', 'Check', 'Cost', 'Verdict'],
   cells: ({ row, id, state, payload, error, usage, change: made }: Rows['items'][number]) => [
     <div class="name">
-      {id === undefined ? row : <a href={linkTo('tasks', id)}>{`${row}. ${promptIn(payload)?.slice(0, maxCellLength) ?? id}`}</a>}
+      {id === undefined ? (
+        row
+      ) : (
+        <a href={linkTo('tasks', id)}>{`${row}. ${promptLineOf(payload) ?? promptIn(payload)?.slice(0, maxCellLength) ?? id}`}</a>
+      )}
       {state !== 'succeeded' && <Cell value={error} isError />}
       <Cell value={made?.answer} />
     </div>,
@@ -150,7 +163,7 @@ const changeColumns = {
     mainCost(usage),
     made && (
       <>
-        {made.revision && <a href={linkTo('tasks', made.revision)}>revision</a>} <Pill state={made.verdict} />
+        {made.revision && <a href={linkTo('tasks', made.revision)}>revision</a>} <VerdictPill change={made} />
       </>
     ),
   ],

@@ -50,7 +50,7 @@ function Needs() {
     <Card title="Needs you" aside={isCut ? <a href={linkTo('decisions')}>All {number(count)}</a> : undefined}>
       {count === 0 && dead === 0 && !isSplit ? (
         <Loaded read={waiting.read.value}>
-          {() => <p class="quiet">Nothing. Approvals, questions, votes and splits will show up here.</p>}
+          {() => <p class="quiet">Nothing. Approvals, questions, reviews, votes and splits will show up here.</p>}
         </Loaded>
       ) : (
         <ul class="needs">

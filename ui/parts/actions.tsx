@@ -26,9 +26,11 @@ interface ActionProps<T> {
   /** A question to confirm first, for an action that can't be undone. */
   readonly asks?: string;
   readonly isMain?: boolean;
+  /** The key that presses the button. */
+  readonly shortcut?: string | undefined;
 }
 
-export function Action<T>({ label, run, done, field, asks, isMain }: ActionProps<T>) {
+export function Action<T>({ label, run, done, field, asks, isMain, shortcut }: ActionProps<T>) {
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState('');
   const act = async (text: string): Promise<void> => {
@@ -54,7 +56,7 @@ export function Action<T>({ label, run, done, field, asks, isMain }: ActionProps
       }}
     >
       {field !== undefined && <input name="text" aria-label={field} placeholder={field} required autocomplete="off" />}
-      <button type="submit" class={isMain ? 'main' : ''} aria-busy={isBusy}>
+      <button type="submit" class={isMain ? 'main' : ''} aria-busy={isBusy} aria-keyshortcuts={shortcut}>
         {label}
       </button>
       {problem !== '' && <p role="alert">{problem}</p>}

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { promptLineOf } from '../../src/core/prompt-line.ts';
 import type { Gaps, Task } from '../data/answers.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
 import type { Read } from '../data/reading.ts';
@@ -13,8 +14,8 @@ interface Parent {
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
 
 const statesByTone = {
-  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve', 'active', 'passed', 'approved'],
-  busy: ['assigned', 'running', 'busy', 'healing', 'submitting', 'voting', 'changes_requested'],
+  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve', 'active', 'passed', 'approved', 'merged'],
+  busy: ['assigned', 'running', 'busy', 'healing', 'submitting', 'voting', 'changes_requested', 'landing', 'checking', 'revising'],
   warn: [
     'retry_wait',
     'cancelling',
@@ -28,6 +29,8 @@ const statesByTone = {
     'paused',
     'held_up',
     'missing',
+    'conflicts',
+    'unapproved',
   ],
   bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed', 'failed', 'rejected'],
 };
@@ -226,10 +229,14 @@ export const AgentLink = ({ id }: { readonly id: string | undefined }) =>
 /** A link with a blank title could not be seen. */
 export const shownTitle = (title: string | undefined): string | undefined => (title?.trim() === '' ? undefined : title);
 
-export const TaskName = ({ task: { id, title, type } }: { readonly task: Pick<Task, 'id' | 'title' | 'type'> }) => (
+export const TaskName = ({
+  task: { id, title, type, payload },
+}: {
+  readonly task: Pick<Task, 'id' | 'title' | 'type'> & { readonly payload?: unknown };
+}) => (
   <div class="name">
     <a href={linkTo('tasks', id)}>{shownTitle(title) ?? shortId(id)}</a>
-    <span class="quiet">{title === undefined ? type : `${shortId(id)} · ${type}`}</span>
+    <span class="quiet">{[title !== undefined && shortId(id), type, promptLineOf(payload, 80)].filter(Boolean).join(' · ')}</span>
   </div>
 );
 

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import type { changeFiles } from '../../src/contract/change.ts';
 import type { ChangeAnswer, ChangeSummary } from '../../src/contract/reviews.ts';
 import { checkOutcomeOf } from '../../src/core/check-outcome.ts';
@@ -10,7 +11,7 @@ import { cost, counted, quoted } from '../words.ts';
 import { AgentLink, Card, Command, Empty, Facts, GapNote, Loaded, Pill } from './basics.tsx';
 import { Fault } from './causes.tsx';
 import { Diff, LineCounts } from './diff.tsx';
-import { Review } from './review.tsx';
+import { Review, type Reviewed } from './review.tsx';
 import { AttemptOutput, Terminal } from './terminal.tsx';
 
 interface OfChange {
@@ -26,7 +27,7 @@ const textOf = (value: unknown): string | undefined => (typeof value === 'string
 
 export const promptIn = (payload: unknown): string | undefined => textOf(fieldOf(payload, 'prompt') ?? payload);
 
-export const ChangeSize = ({ change }: { readonly change: ChangeSummary }) => (
+export const ChangeSize = ({ change }: { readonly change: Pick<ChangeSummary, 'files' | 'added' | 'removed'> }) => (
   <span class="figure">
     {counted(change.files, 'file')} <LineCounts {...change} />
   </span>
@@ -44,16 +45,16 @@ export function RevisionNote({ task: { payload } }: { readonly task: Task }) {
   );
 }
 
-export const ChangeView = ({ task, change }: OfChange & { readonly task: Task }) => (
+export const ChangeView = ({ task, change, onReviewed }: Reviewed & { readonly task: Task }) => (
   <>
     <GapNote gaps={change.gaps} />
     <div class="sides change">
       <div>
         <Summary task={task} change={change} />
-        {change.patchBytes === undefined ? <MissingPatch change={change} /> : <Patch change={change} />}
+        {change.resolutionBytes === undefined ? <WholePatch change={change} /> : <Resolution change={change} />}
       </div>
       <div>
-        <Review change={change} />
+        <Review change={change} onReviewed={onReviewed} />
         <Check change={change} />
         <Transcript change={change} />
       </div>
@@ -112,6 +113,28 @@ const MissingPatch = ({ change: { base, commit, branch } }: OfChange) => (
   </Card>
 );
 
+const WholePatch = ({ change }: OfChange) =>
+  change.patchBytes === undefined ? <MissingPatch change={change} /> : <Patch change={change} />;
+
+function Resolution({ change }: OfChange) {
+  const [isWhole, setWhole] = useState(false);
+  const read = useFile(change, 'resolution.patch');
+  const toggle = (
+    <button type="button" class="bare" onClick={() => setWhole(!isWhole)}>
+      {isWhole ? 'Hide' : 'Show'} the whole change
+    </button>
+  );
+  return (
+    <>
+      <Card title="Resolution" aside={toggle}>
+        <p class="quiet">This is only what differs from the approved change.</p>
+        <Loaded read={read}>{({ text }) => (text === '' ? <Empty title="The tool has changed no file" /> : <Diff patch={text} />)}</Loaded>
+      </Card>
+      {isWhole && <WholePatch change={change} />}
+    </>
+  );
+}
+
 function Patch({ change }: OfChange) {
   const read = useFile(change, 'change.patch');
   const { data } = read;
@@ -123,7 +146,9 @@ function Patch({ change }: OfChange) {
   return (
     <Card title="Diff" aside={saving}>
       <Loaded read={read}>{({ text }) => (text === '' ? <Empty title="No file has changed" /> : <Diff patch={text} />)}</Loaded>
-      {change.files > 0 && <Command text={`quorate task diff ${quoted(change.task)} | git apply`} />}
+      {change.files > 0 && change.resolutionBytes === undefined && (
+        <Command text={`quorate task diff ${quoted(change.task)} | git apply`} />
+      )}
     </Card>
   );
 }

@@ -3,7 +3,7 @@ import type { Task, Vote, Waiting } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { lacksBallot, votes, waiting } from '../data/readings.ts';
-import { get, isReadOnly, taskPath } from '../data/request.ts';
+import { get, isReadOnly, taskPath, withQuery } from '../data/request.ts';
 import { number, sentence } from '../words.ts';
 import { GateActions } from './actions.tsx';
 import { Command, shownTitle } from './basics.tsx';
@@ -19,6 +19,8 @@ const labels = {
   outage: 'Outage',
   paused: 'Paused',
   rest: 'Resting',
+  review: 'Review',
+  landing: 'Red target',
 };
 
 /** Most characters of a payload in a list. */
@@ -62,6 +64,12 @@ export const Need = (props: {
 export function WaitingNeed({ item }: { readonly item: Waiting }) {
   const { gate, queue, batch, task, agent, detail, next } = item;
   if (agent !== undefined) return <Need label={labels[gate]} title={agent} href={linkTo('agents', agent)} about={sentence(detail)} />;
+  if (gate === 'review' || gate === 'landing') {
+    const href = gate === 'review' ? linkTo('reviews', task) : withQuery(linkTo('reviews'), { landing: task });
+    return (
+      <Need label={labels[gate]} title={item.prompt ?? shownTitle(item.title) ?? `${task}`} href={href} about={`${task}: ${detail}`} />
+    );
+  }
   if (task !== undefined) return <TaskNeed item={item} id={task} />;
   const [title, href] = batch === undefined ? [`Queue ${queue}`, linkTo('queues', queue)] : [`Batch ${batch}`, linkTo('batches', batch)];
   return (

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
-import type { ChangeAnswer, ReviewRequest } from '../../src/contract/reviews.ts';
+import type { ChangeAnswer, ChangeSummary, ReviewRequest } from '../../src/contract/reviews.ts';
 import { changeVotePayload, changeVoteSubject, votedChangeOf } from '../../src/core/change-vote.ts';
 import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { lacksBallot, status } from '../data/readings.ts';
-import { change as send, get, isReadOnly, Refusal, taskPath } from '../data/request.ts';
+import { change as send, get, isReadOnly, Refusal, taskPath, withQuery } from '../data/request.ts';
 import { spaced } from '../words.ts';
 import { Action, Actions, BallotActions } from './actions.tsx';
 import { Ago, Card, Loaded, Pill } from './basics.tsx';
@@ -14,11 +14,20 @@ interface OfChange {
   readonly change: ChangeAnswer;
 }
 
-/** In `localStorage`. */
-const nameKey = 'quorate.name';
+export interface Reviewed extends OfChange {
+  /** Set in the review queue. Only there do the buttons have keys. */
+  readonly onReviewed?: (() => void) | undefined;
+}
 
-export const Review = ({ change }: OfChange) => (
-  <Card title="Review" aside={<Pill state={change.verdict} />}>
+/** In `localStorage`. */
+export const nameKey = 'quorate.name';
+
+export const VerdictPill = ({ change: { verdict, landing } }: { readonly change: ChangeSummary }) => (
+  <Pill state={landing?.state === 'merged' ? 'merged' : verdict} />
+);
+
+export const Review = ({ change, onReviewed }: Reviewed) => (
+  <Card title="Review" aside={<VerdictPill change={change} />}>
     {change.vote !== undefined && <ChangeVote change={change} id={change.vote} />}
     {change.reviews.map(({ verdict, at, by, token, reason, revision }) => (
       <div class="reviewed">
@@ -34,11 +43,17 @@ export const Review = ({ change }: OfChange) => (
         )}
       </div>
     ))}
-    {!isReadOnly && <ReviewForm change={change} />}
+    {change.landing !== undefined && (
+      <p class="prose">
+        <a href={withQuery(linkTo('reviews'), { landing: change.landing.id })}>Landing onto {change.landing.onto}</a>:{' '}
+        {[change.landing.state, change.landing.detail].filter(Boolean).join(' · ')}
+      </p>
+    )}
+    {!isReadOnly && change.landing?.state !== 'merged' && <ReviewForm change={change} onReviewed={onReviewed} />}
   </Card>
 );
 
-function ReviewForm({ change: { task, commit, vote } }: OfChange) {
+function ReviewForm({ change: { task, commit, vote }, onReviewed }: Reviewed) {
   const [reason, setReason] = useState('');
   const [name, setName] = useState(localStorage.getItem(nameKey) ?? '');
   const give = (verdict: ReviewRequest['verdict']) => async (): Promise<void> => {
@@ -47,16 +62,30 @@ function ReviewForm({ change: { task, commit, vote } }: OfChange) {
     localStorage.setItem(nameKey, name);
     await send('POST', `${taskPath(task)}/reviews`, body);
     setReason('');
+    onReviewed?.();
   };
   const label = vote === undefined ? 'Your reason, or what should change' : 'What should change';
   return (
     <div class="review">
-      <textarea aria-label={label} placeholder={label} value={reason} onInput={({ currentTarget }) => setReason(currentTarget.value)} />
+      <textarea
+        aria-keyshortcuts={onReviewed && 'c'}
+        aria-label={label}
+        placeholder={label}
+        value={reason}
+        onInput={({ currentTarget }) => setReason(currentTarget.value)}
+      />
       <input aria-label="Your name" placeholder="Your name" value={name} onInput={({ currentTarget }) => setName(currentTarget.value)} />
       <Actions>
-        {vote === undefined && <Action label="Approve" run={give('approved')} done={`${task} is approved.`} isMain />}
+        {vote === undefined && (
+          <Action label="Approve" shortcut={onReviewed && 'a'} run={give('approved')} done={`${task} is approved.`} isMain />
+        )}
         {vote === undefined && <Action label="Reject" run={give('rejected')} done={`${task} is rejected.`} />}
-        <Action label="Ask for changes" run={give('changes_requested')} done={`A revision of ${task} is submitted.`} />
+        <Action
+          label="Ask for changes"
+          shortcut={onReviewed && 'Control+Enter'}
+          run={give('changes_requested')}
+          done={`A revision of ${task} is submitted.`}
+        />
       </Actions>
       <p class="quiet">
         {vote === undefined

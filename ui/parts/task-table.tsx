@@ -1,8 +1,10 @@
 import { useRef, useState } from 'preact/hooks';
 import { withoutColours } from '../../src/contract/cause.ts';
-import type { Listed } from '../data/answers.ts';
+import { repositoryAmong } from '../../src/core/source.ts';
+import type { Listed, Task } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
+import { get, taskPath } from '../data/request.ts';
 import { type Filter, type Found, searchTasks, timeOfTask } from '../data/search.ts';
 import { duration, mainCost } from '../words.ts';
 import { AgentLink, Ago, Empty, firstTask, GapNote, Loaded, Pill, Since, TaskName } from './basics.tsx';
@@ -58,9 +60,19 @@ function Search({ filter }: { readonly filter: Filter }) {
   );
 }
 
+/** A list of the history has no payloads, so this reads the prompt. */
+function ArchivedChange({ task }: { readonly task: Listed }) {
+  const whole = useRead(task.id, () => get<Task>(taskPath(task.id)), { on: [] }).data;
+  return <TaskName task={whole?.createdIndex === task.createdIndex ? whole : task} />;
+}
+
 const cellsOf = (task: Listed) => [
   <div class="listed">
-    <TaskName task={task} />
+    {task.payload === undefined && repositoryAmong(task.requires ?? []) !== undefined ? (
+      <ArchivedChange task={task} />
+    ) : (
+      <TaskName task={task} />
+    )}
     {task.state === 'dead' && task.error !== undefined && <p class="value fault">{withoutColours(task.error).slice(0, 200)}</p>}
   </div>,
   <Pill state={task.state} />,

@@ -21,6 +21,7 @@ export const taskSchema = pickFields(
   'agent',
   'progress',
   'note',
+  'payload',
   'result',
   'error',
   'requires',
@@ -63,7 +64,7 @@ export const taskSchema = pickFields(
   'behind',
   'history',
 )
-  .partial({ maxAttempts: true, leaseMs: true, queue: true, history: true })
+  .partial({ payload: true, maxAttempts: true, leaseMs: true, queue: true, history: true })
   .extend({ error: z.unknown().optional(), approvalPayload: argumentSchema.optional(), waitsFor: z.array(closedGateSchema).optional() });
 export type TaskAnswer = z.infer<typeof taskSchema>;
 

@@ -1,15 +1,16 @@
 import { rowAnswer, rowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { splitPayload } from '../../../src/contract/prompt.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { batchPath } from '../../cli/answers/batches.ts';
 import { checkText, sizeText, verdictText } from '../../cli/answers/changes.ts';
 import type { PageFlags } from '../../cli/arguments.ts';
-import { pairsText, shortError } from '../../cli/facts.ts';
+import { pairsText, shortError, shortPrompt } from '../../cli/facts.ts';
 import type { Session } from '../../cli/session.ts';
 import { few } from '../explain/explanations.ts';
 
-const rowSchema = pickFields(rowAnswer, 'row', 'id', 'state', 'error', 'usage', 'change');
+const rowSchema = pickFields(rowAnswer, 'row', 'id', 'state', 'error', 'usage', 'change', 'payload');
 const pageSchema = pickFields(rowsAnswer, 'cursor').extend({ items: rowSchema.array() });
 
 /** `batch changes`. */
@@ -19,8 +20,8 @@ export async function listChanges(batch: string, page: PageFlags, { http, printe
     patienceMs: lookupsMs,
   });
   const { items, cursor } = pageSchema.parse(answer);
-  const head = ['TASK', 'STATE', 'SIZE', 'CHECK', 'COST', 'VERDICT', 'REVISION', 'BRANCH OR ERROR'];
-  printer.rows(answer, items, head, ({ row, id = `row ${row}`, state, error = '-', usage, change }) => [
+  const head = ['TASK', 'STATE', 'SIZE', 'CHECK', 'COST', 'VERDICT', 'REVISION', 'BRANCH OR ERROR', 'PROMPT'];
+  printer.rows(answer, items, head, ({ row, id = `row ${row}`, state, error = '-', usage, change, payload }) => [
     id,
     state,
     ...(change === undefined ? ['-', '-'] : [sizeText(change), checkText(change)]),
@@ -32,6 +33,7 @@ export async function listChanges(batch: string, page: PageFlags, { http, printe
       : change?.answer === undefined
         ? (change?.branch ?? shortError(error))
         : shortError(change.answer || '-'),
+    shortPrompt(splitPayload(payload).prompt) ?? '-',
   ]);
   printer.more(cursor);
 }

@@ -13,14 +13,14 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import { castCommand } from '../vote/vote-text.ts';
 
-const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'batch', 'agent', 'task', 'title').shape);
+const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'batch', 'agent', 'task', 'title', 'prompt').shape);
 const waitingSchema = pickFields(waitingAnswer, 'items', 'isCut').extend({ items: z.array(itemSchema) });
 
 function itemText(item: z.infer<typeof itemSchema>): string {
-  const { task, batch, queue, title } = item;
+  const { task, batch, queue, title, prompt } = item;
   const whole = batch === undefined ? `queue ${queue}` : `batch ${batch}`;
   const heading = task === undefined ? whole : `task ${task} in queue ${queue}${title === undefined ? '' : `: ${title}`}`;
-  return [visible(heading), ...gateLines([item])].join('\n  ');
+  return [visible(heading), ...(prompt === undefined ? [] : [`prompt: ${visible(prompt)}`]), ...gateLines([item])].join('\n  ');
 }
 
 const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject').extend({ id: voteIdSchema });

@@ -12,7 +12,7 @@ import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
+import { factLines, gateLines, pairsText, shortPrompt } from '../../cli/facts.ts';
 import { ApiError } from '../../cli/http.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -318,7 +318,9 @@ function addList(task: Command, context: Context): void {
       const query = { ...flags, consistency: settings.consistency };
       const answer = await http.request('GET', '/v1/tasks', { query });
       const page = pageWith(taskSchema).parse(answer);
-      printer.rows(answer, page.items, ['TASK', 'TYPE', 'STATE', 'ATTEMPT', 'AGENT', 'REQUIRES', 'QUEUE', 'WAITS FOR'], (item) => [
+      const hasPrompts = page.items.some(({ payload }) => shortPrompt(payload) !== undefined);
+      const head = ['TASK', 'TYPE', 'STATE', 'ATTEMPT', 'AGENT', 'REQUIRES', 'QUEUE', 'WAITS FOR', ...(hasPrompts ? ['PROMPT'] : [])];
+      printer.rows(answer, page.items, head, (item) => [
         item.id,
         item.type,
         item.state,
@@ -327,6 +329,7 @@ function addList(task: Command, context: Context): void {
         item.requires.join(',') || '-',
         item.queue ?? '-',
         item.waitsFor?.map(({ gate }) => gate).join(',') || '-',
+        ...(hasPrompts ? [shortPrompt(item.payload) ?? '-'] : []),
       ]);
       printer.more(page.cursor);
     });

@@ -33,6 +33,7 @@ export function contentsOf(state: ClusterState): unknown {
     idempotency: state.idempotency,
     members: { all: members.all(), tokens: members.tokens() },
     placement: state.placement,
+    notifier: state.notifier,
     secrets: { all: secrets.all(), keys: secrets.keys() },
     tokens: { all: tokens.all(), retired: tokens.retired },
     copies: Object.fromEntries(state.copies),

@@ -1,13 +1,11 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { queueAnswer, queuesAnswer } from '../../contract/answers/queues.ts';
 import { routesAnswer, routeTestAnswer } from '../../contract/answers/routes.ts';
-import { waitingAnswer } from '../../contract/answers/waiting.ts';
 import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { queueBody, queueParams } from '../../contract/requests/queues.ts';
 import { routesBody, routeTestBody } from '../../contract/requests/routes.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { waitingIn } from '../../node/work/waiting.ts';
 import { routeOf } from '../../state/admission.ts';
 import { defaultAgingMs } from '../../tasks/aging.ts';
 import { burstOf, type Rate } from '../../tasks/bucket.ts';
@@ -20,7 +18,7 @@ import { budgetWarnings } from '../../tasks/usage.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf, pageByName } from '../views.ts';
 
-/** Queues, the rules that choose among them, and what waits for a person. */
+/** Queues, and the rules that choose among them. */
 export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
@@ -120,18 +118,6 @@ export const queueRoutes = (node: NodeService): Route[] => [
       const [type, swarm] = [task.type ?? labels['type'] ?? '', task.swarm ?? labels['swarm']];
       const { queue, rule } = routeOf(node.state(), { task: id, type, swarm, options: { labels, key } });
       return { body: { queue, rule: rule ?? null } };
-    },
-  }),
-  route({
-    method: 'GET',
-    path: '/v1/waiting',
-    needs: 'read',
-    summary: 'What waits for a person: pauses, empty budgets, outages, rests, approvals, questions, and failed tasks that others wait for',
-    query: readQuery,
-    answers: { 200: waitingAnswer },
-    handle: async ({ query: { consistency }, read }) => {
-      await read(consistency);
-      return { body: waitingIn(node.state(), node.logTs()) };
     },
   }),
 ];

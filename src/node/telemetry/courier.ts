@@ -67,7 +67,7 @@ interface Response {
 }
 
 /** The pause that `Retry-After` asks for, in seconds or by a date (RFC 9110 §10.2.3). */
-function askedMs(retryAfter = ''): number | undefined {
+export function askedMs(retryAfter = ''): number | undefined {
   const ms = Number.isNaN(Number(retryAfter)) ? Date.parse(retryAfter) - Date.now() : 1000 * Number(retryAfter);
   return ms > 0 ? Math.min(ms, maxAskedMs) : undefined;
 }
@@ -84,7 +84,6 @@ export class Courier<T> {
   readonly counts: CourierCounts = { sent: 0, dropped: 0 };
   readonly #receiver: Receiver<T>;
   readonly #ports: CourierPorts;
-  readonly #isSecure: boolean;
   readonly #agent: HttpAgent;
   readonly #stopped = new AbortController();
   readonly #spare: Parcel<T>[] = [];
@@ -100,8 +99,7 @@ export class Courier<T> {
   constructor(receiver: Receiver<T>, ports: CourierPorts) {
     this.#receiver = receiver;
     this.#ports = ports;
-    this.#isSecure = new URL(receiver.url).protocol === 'https:';
-    this.#agent = new (this.#isSecure ? HttpsAgent : HttpAgent)({ keepAlive: true });
+    this.#agent = new (isSecure(receiver.url) ? HttpsAgent : HttpAgent)({ keepAlive: true });
   }
 
   add(item: T, size: number): void {
@@ -166,14 +164,14 @@ export class Courier<T> {
 
   /** Returns why the batch has failed, if it has. If the receiver asks for a pause, the batch returns to the queue. */
   async #deliver(batch: readonly Parcel<T>[]): Promise<string | undefined> {
-    const { requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
+    const { url, requestMs, requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
     const { clock } = this.#ports;
     const { signal } = this.#stopped;
     const endMs = clock.monotonicMs() + giveUpMs;
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
       const posting = requestFor(batch.map(({ item }) => item));
       if (posting === undefined) return undefined;
-      const { status, text, retryAfter } = await this.#post(posting).catch(
+      const { status, text, retryAfter } = await postJson(url, posting, { agent: this.#agent, requestMs, signal }).catch(
         (error: unknown): Response => ({ status: 0, text: String(error) }),
       );
       if (status >= 200 && status < 300) {
@@ -196,33 +194,39 @@ export class Courier<T> {
     }
   }
 
-  async #post({ headers, body }: Posting): Promise<Response> {
-    const { url, requestMs } = this.#receiver;
-    const options = { method: 'POST', agent: this.#agent, signal: this.#stopped.signal };
-    const request = (this.#isSecure ? httpsRequest : httpRequest)(url, {
-      ...options,
-      headers: { ...headers, 'content-type': 'application/json' },
-    });
-    const timer = setTimeout(() => request.destroy(new Error(`no response within ${requestMs} ms`)), requestMs);
-    try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        request.on('response', resolve).on('error', reject);
-        // A response that switches protocols causes neither.
-        request.on('close', () => reject(new Error('the connection was closed'))).end(body);
-      });
-      let text = '';
-      for await (const piece of response) if ((text += String(piece)).length > maxResponseLength) break;
-      return { status: response.statusCode ?? 0, text, retryAfter: response.headers['retry-after'] };
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
   #drop(size: number, reason: string): void {
     this.counts.dropped += size;
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs - this.#warnedMs < warnEveryMs) return;
     this.#warnedMs = nowMs;
     this.#ports.logger.warn({ reason, dropped: this.counts.dropped }, `dropped what was meant for ${this.#receiver.name}`);
+  }
+}
+
+const isSecure = (url: string): boolean => new URL(url).protocol === 'https:';
+
+/** Posts once, and follows no redirect. Without an agent, the request has a connection of its own. */
+export async function postJson(
+  url: string,
+  { headers, body }: Posting,
+  { requestMs, ...options }: { readonly agent: HttpAgent | false; readonly requestMs: number; readonly signal: AbortSignal },
+): Promise<Response> {
+  const request = (isSecure(url) ? httpsRequest : httpRequest)(url, {
+    ...options,
+    method: 'POST',
+    headers: { ...headers, 'content-type': 'application/json' },
+  });
+  const timer = setTimeout(() => request.destroy(new Error(`no response within ${requestMs} ms`)), requestMs);
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.on('response', resolve).on('error', reject);
+      // A response that switches protocols causes neither.
+      request.on('close', () => reject(new Error('the connection was closed'))).end(body);
+    });
+    let text = '';
+    for await (const piece of response) if ((text += String(piece)).length > maxResponseLength) break;
+    return { status: response.statusCode ?? 0, text, retryAfter: response.headers['retry-after'] };
+  } finally {
+    clearTimeout(timer);
   }
 }

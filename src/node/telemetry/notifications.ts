@@ -10,7 +10,7 @@ import { isDecidedBy } from '../../tasks/graph.ts';
 import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
 import { hasFailed, waitingAtBatch, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
-import type { Receiver } from './courier.ts';
+import type { Posting, Receiver } from './courier.ts';
 import type { TaskChange } from './task-spans.ts';
 
 export interface NotifySettings {
@@ -178,7 +178,7 @@ function itemOfVote(vote: VoteView | undefined): Item | undefined {
   return { gate: 'vote', vote: id, detail, next: `quorate vote cast ${id} ${options.includes('approve') ? 'approve' : 'OPTION'}` };
 }
 
-interface Sender {
+export interface WebhookSender {
   readonly cluster: string;
   readonly node: string;
   readonly sign: (message: Uint8Array) => Uint8Array;
@@ -186,7 +186,7 @@ interface Sender {
 }
 
 /** The URL for notifications as the receiver of a courier. Headers and signatures are those of Standard Webhooks. */
-export const webhookOf = ({ url, secret }: NotifySettings, { cluster, node, sign, clock }: Sender): Receiver<Notice> => ({
+export const webhookOf = ({ url, secret }: NotifySettings, sender: WebhookSender): Receiver<Notice> => ({
   name: 'notify-url',
   url,
   maxQueued: maxNotices,
@@ -198,22 +198,45 @@ export const webhookOf = ({ url, secret }: NotifySettings, { cluster, node, sign
   requestFor([notice]) {
     const item = notice?.itemOf();
     if (notice === undefined || item === undefined) return undefined;
-    // No other message that a node signs begins like this.
-    const id = `msg_${hash('sha256', `${cluster} ${notice.name}`).slice(0, 32)}`;
-    const timestamp = new Date(notice.ts).toISOString();
-    const body = JSON.stringify({ type: 'waiting', id, timestamp, cluster, node, text: textOf(item), data: item });
-    const seconds = String(Math.floor(clock.unixMs() / 1000));
-    const signed = Buffer.from(`${id}.${seconds}.${body}`);
-    const shared = secret === undefined ? [] : [`v1,${createHmac('sha256', secret).update(signed).digest('base64')}`];
-    const signatures = [...shared, `v1a,${Buffer.from(sign(signed)).toString('base64')}`];
-    return { body, headers: { 'webhook-id': id, 'webhook-timestamp': seconds, 'webhook-signature': signatures.join(' ') } };
+    return signedPosting(
+      { type: 'waiting', id: messageIdOf(sender, notice.name), ts: notice.ts, text: textOf(item), data: item },
+      secret,
+      sender,
+    );
   },
 });
 
-/** One line for a chat. Without angle brackets, with which a title could add a link or call a whole channel. */
+/** No other message that a node signs begins like this. */
+export const messageIdOf = ({ cluster }: WebhookSender, name: string): string => `msg_${hash('sha256', `${cluster} ${name}`).slice(0, 32)}`;
+
+interface WebhookEvent {
+  readonly type: string;
+  readonly id: string;
+  readonly ts: number;
+  readonly text: string;
+  readonly data: object;
+}
+
+export function signedPosting(
+  { type, id, ts, text, data }: WebhookEvent,
+  secret: Uint8Array | undefined,
+  { cluster, node, sign, clock }: WebhookSender,
+): Posting {
+  const body = JSON.stringify({ type, id, timestamp: new Date(ts).toISOString(), cluster, node, text, data });
+  const seconds = String(Math.floor(clock.unixMs() / 1000));
+  const signed = Buffer.from(`${id}.${seconds}.${body}`);
+  const shared = secret === undefined ? [] : [`v1,${createHmac('sha256', secret).update(signed).digest('base64')}`];
+  const signatures = [...shared, `v1a,${Buffer.from(sign(signed)).toString('base64')}`];
+  return { body, headers: { 'webhook-id': id, 'webhook-timestamp': seconds, 'webhook-signature': signatures.join(' ') } };
+}
+
+/** With angle brackets, a user's text could add a link to a chat, or call a whole channel. */
+export const withoutBrackets = (text: string): string => text.replaceAll('<', '‹').replaceAll('>', '›');
+
+/** One line for a chat. */
 function textOf(item: Item): string {
   const title = 'title' in item && item.title !== undefined ? ` (${item.title})` : '';
   const subject = 'task' in item ? `task ${item.task}${title}: ` : '';
   const line = `${subject}${item.detail}${item.next === undefined ? '' : `. Next: ${item.next}`}`;
-  return line.replaceAll('<', '‹').replaceAll('>', '›');
+  return withoutBrackets(line);
 }

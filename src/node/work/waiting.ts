@@ -14,14 +14,15 @@ import { restAt } from '../../tasks/resting.ts';
 import { isPausedByBase } from '../../tasks/sources.ts';
 import { isFailure, type Task } from '../../tasks/task.ts';
 
-/** A closed gate that a person has to open, or the rest of an agent. */
+/** A closed gate that a person has to open, the rest of an agent, a change to review, or a landing's red target. */
 export interface WaitingItem extends GateReason {
-  readonly gate: ClosedGate['gate'] | 'rest';
+  readonly gate: ClosedGate['gate'] | 'rest' | 'review' | 'landing';
   readonly agent?: string;
   readonly queue: string;
   readonly batch?: string;
   readonly task?: string;
   readonly title?: string | undefined;
+  readonly prompt?: string | undefined;
 }
 
 /** Limit of the items of a list. */

@@ -23,6 +23,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
     budget === undefined ? null : [Object.entries(budget.limits), budget.peak === undefined ? null : [...budget.peak], budget.pricedKinds],
     failures === undefined ? null : [failures.attempts, failures.lastTasks],
     batch.source === undefined ? null : JSON.stringify(orderedSource(batch.source)),
+    batch.notified ?? null,
   ]),
 ];
 
@@ -48,6 +49,7 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   })),
   failures: fields.within((failures) => ({ attempts: failures.number(), lastTasks: failures.texts().map(taskId) })),
   source: fields.maybe((source) => source.field(storedSourceField)),
+  notified: fields.maybe(asText),
 });
 
 const readInput = (fields: RecordFields): BatchInput => ({

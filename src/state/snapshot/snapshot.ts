@@ -10,12 +10,14 @@ import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
 import type { EpochRecord, EpochTable, MemberRecord, MemberTable } from '../members.ts';
+import type { NotifierSetup, NotifierTable } from '../notifier.ts';
 import type { Placement } from '../placement.ts';
 import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
 import { readBatch, writeBatch } from './batch-record.ts';
 import { readLogbook } from './logbook-records.ts';
+import { readNotifier, writeNotifier } from './notifier-record.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
 import { copyRecords, readCopy } from './copy-records.ts';
@@ -56,6 +58,7 @@ export const recordKinds = [
   ...workKinds,
   ...teamworkKinds,
   'copy',
+  'notifier',
   ...historyKinds,
   'agent',
   'account',
@@ -92,6 +95,7 @@ interface Parts extends WorkTables, TeamworkTables {
   readonly secrets: Secrets;
   readonly tokens: Tokens;
   readonly copies: Copies;
+  readonly notifier: NotifierTable;
   readonly history: HistoryTable;
 }
 
@@ -115,6 +119,7 @@ interface View {
   readonly work: Iterable<SnapshotRecord>;
   readonly teamwork: Iterable<SnapshotRecord>;
   readonly copies: Iterable<SnapshotRecord>;
+  readonly notifier: NotifierSetup | undefined;
   readonly history: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
   readonly accountRests: Iterable<readonly [account: string, Rest]>;
@@ -154,6 +159,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: P
   work: workRecords(tables),
   placement: placementRecords(placement),
   copies: copyRecords(tables.copies),
+  notifier: tables.notifier.setup,
   history: historyTableRecords(tables.history),
   epochs: [...epochs.all()],
   lost: epochs.lost,
@@ -228,6 +234,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   if (at.version >= versionWith.queues) yield* view.work;
   yield* view.teamwork;
   yield* view.copies;
+  if (view.notifier !== undefined) yield writeNotifier(view.notifier);
   if (at.version >= versionWith.history) yield* view.history;
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [account, rest] of view.accountRests) yield ['account', account, ...writeRest(rest)];
@@ -261,7 +268,7 @@ function readMember(fields: RecordFields): MemberRecord {
 
 /** Records about the old members and their clients, which a new cluster with other members must not use, or can't. */
 const kindsOfMembers = ['member', 'token', 'access', 'retired', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
-const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey', 'copy']);
+const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey', 'copy', 'notifier']);
 
 /**
  * The same state for a new cluster with other members. It leaves out the old members' addresses, tokens and decisions,
@@ -286,8 +293,9 @@ export function* forNewCluster(records: Iterable<SnapshotRecord>): Generator<Sna
 export const tellsSecret = ([kind, , fingerprint]: SnapshotRecord): boolean =>
   kind === 'secret' ||
   kind === 'handlekey' ||
+  kind === 'notifier' ||
   sealedKinds.some((sealed) => sealed === kind) ||
-  (kind === 'idempotent' && String(fingerprint).startsWith('PutSecret:'));
+  (kind === 'idempotent' && /^Put(Secret|Notifier):/.test(String(fingerprint)));
 
 type Begin = (index: LogIndex, ts: number, version: number) => void;
 
@@ -406,6 +414,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       break;
     case 'copy':
       readCopy(parts.copies, fields);
+      break;
+    case 'notifier':
+      parts.notifier.setup = readNotifier(fields);
       break;
     case 'agent':
       registry.restore(readAgent(fields));

@@ -19,7 +19,11 @@ const excused: Readonly<Record<string, readonly string[]>> = {
     'log the seal key is damaged',
   ],
   'it needs real files, sockets or telemetry': [
+    'command DeleteNotifier',
     'command MoveMember',
+    'command NoteNotification',
+    'command PutNotifier',
+    'log a summary of a batch was not sent',
     'log could not determine the free disk space',
     'log could not start gossipsub',
     'log some events are missing',

@@ -1,0 +1,159 @@
+import { retryPauseMs } from '../../core/backoff.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { taskId } from '../../core/ids.ts';
+import type { Logger } from '../../core/logger.ts';
+import { isObject } from '../../core/object-of.ts';
+import type { Clock } from '../../core/clock.ts';
+import { dayMs } from '../../state/bounds.ts';
+import type { NotifierSetup } from '../../state/notifier.ts';
+import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
+import type { NodeService } from '../service.ts';
+import { askedMs, postJson } from '../telemetry/courier.ts';
+import type { WebhookSender } from '../telemetry/notifications.ts';
+import { postingOf } from './formats.ts';
+import { stallOf } from './stalls.ts';
+import { type BatchSummary, occasionOf, summaryOfBatch, testSummary } from './summaries.ts';
+
+interface NotifierParts extends WebhookSender {
+  readonly service: Pick<NodeService, 'state' | 'leader' | 'logTs' | 'readPoint' | 'submit'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Slack takes one message a second. */
+const roundMs = 1000;
+const backoff = { firstMs: roundMs, maxMs: 30_000 };
+const requestMs = 10_000;
+/** A batch of whole tasks may seem to have ended between two requests of its submission. */
+const settleMs = 2000;
+/** The summary of a batch that ended longer ago is dropped. */
+const maxAgeMs = 3 * dayMs;
+/** How often a batch is examined within `stalledAfterMs`. */
+const looksPerStall = 10;
+
+/**
+ * Sends the summaries of batches while this node leads, one in each round. It has no queue: the state says which are
+ * owed, so any leader goes on (docs/decisions/0086-the-morning-is-derived.md).
+ */
+export class Notifier {
+  readonly #parts: NotifierParts;
+  readonly #stopped = new AbortController();
+  #round: Promise<void> | undefined;
+  #nextRoundMs = 0;
+  #nextLookMs = 0;
+  /** The setup to which the pause and the failures belong. Undefined while this node sends nothing. */
+  #setupIndex: number | undefined;
+  #failures = 0;
+  /** Since when this leader has seen each batch unable to go on, by `keyOf`. */
+  #stalls = new Map<string, number>();
+  /** An accepted summary whose record has yet to reach the log. */
+  #unrecorded: BatchSummary | undefined;
+
+  constructor(parts: NotifierParts) {
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    if (this.#round !== undefined) return;
+    const { service, node, clock, logger } = this.#parts;
+    const setup = service.leader === node ? service.state().notifier.setup : undefined;
+    if (setup?.index !== this.#setupIndex) this.#begin(setup);
+    if (setup === undefined || clock.monotonicMs() < this.#nextRoundMs) return;
+    this.#nextRoundMs = clock.monotonicMs() + roundMs;
+    this.#round = this.#sendNext(setup)
+      .catch((error: unknown) => {
+        if (!(error instanceof QuorateError)) logger.error({ err: error }, 'a summary of a batch was not sent');
+      })
+      .finally(() => (this.#round = undefined));
+  }
+
+  /** Gives a summary that is under way the time to be recorded, so that the next leader doesn't repeat it. */
+  async stop(): Promise<void> {
+    const timer = setTimeout(() => this.#stopped.abort(), roundMs);
+    await this.#round;
+    clearTimeout(timer);
+  }
+
+  #begin(setup: NotifierSetup | undefined): void {
+    this.#setupIndex = setup?.index;
+    this.#failures = this.#nextRoundMs = this.#nextLookMs = 0;
+    this.#stalls.clear();
+    this.#unrecorded = undefined;
+  }
+
+  async #sendNext(known: NotifierSetup): Promise<void> {
+    const { service, node } = this.#parts;
+    if (this.#unrecorded !== undefined) return await this.#record(known, this.#unrecorded, undefined);
+    this.#watchStalls(known);
+    if (this.#owed(known) === undefined) return;
+    // A new leader may not have applied the last records of the former one yet.
+    await service.readPoint('linearizable', { signal: this.#stopped.signal });
+    const { setup } = service.state().notifier;
+    if (setup?.index !== known.index || service.leader !== node) return;
+    const summary = this.#owed(setup);
+    if (summary === undefined) return;
+    const failure = await this.#post(setup, summary);
+    if (failure === undefined) this.#unrecorded = summary;
+    else if (failure === setup.failure || this.#stopped.signal.aborted) return;
+    await this.#record(setup, summary, failure);
+  }
+
+  #untold({ sinceTs }: NotifierSetup): readonly StoredBatch[] {
+    return [...this.#parts.service.state().batches.all()].filter(
+      (batch) => batch.changedTs >= sinceTs && batch.notified !== occasionOf(batch),
+    );
+  }
+
+  #watchStalls(setup: NotifierSetup): void {
+    const { service, clock } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#nextLookMs) return;
+    this.#nextLookMs = nowMs + setup.stalledAfterMs / looksPerStall;
+    const stuck = this.#untold(setup).filter((batch) => stallOf(service.state(), batch, service.logTs()) !== undefined);
+    this.#stalls = new Map(stuck.map(keyOf).map((key) => [key, this.#stalls.get(key) ?? nowMs]));
+  }
+
+  #owed(setup: NotifierSetup): BatchSummary | undefined {
+    const { service, clock } = this.#parts;
+    const [ts, nowMs] = [service.logTs(), clock.monotonicMs()];
+    if (setup.owesTest) return testSummary(setup, ts);
+    const due = this.#untold(setup).filter((batch) =>
+      stateOfBatch(batch) === 'ended'
+        ? ts - batch.changedTs >= settleMs && ts - batch.changedTs < maxAgeMs
+        : nowMs - (this.#stalls.get(keyOf(batch)) ?? nowMs) >= setup.stalledAfterMs,
+    );
+    // They take turns, so that a summary which the receiver refuses holds up no other.
+    const batch = due[this.#failures % due.length];
+    if (batch === undefined) return undefined;
+    const stall = stallOf(service.state(), batch, ts);
+    return stall !== undefined || stateOfBatch(batch) === 'ended' ? summaryOfBatch(batch, stall) : undefined;
+  }
+
+  /** Returns why it has failed, if it has. That is only a code, because messages and responses may quote the URL. */
+  async #post(setup: NotifierSetup, summary: BatchSummary): Promise<string | undefined> {
+    const { url, ...posting } = postingOf(setup, summary, this.#parts);
+    const { failure, waitMs = 0 } = await postJson(url, posting, { agent: false, requestMs, signal: this.#stopped.signal }).then(
+      ({ status, retryAfter }) => ({
+        failure: status >= 200 && status < 300 ? undefined : `the receiver has answered ${status}`,
+        waitMs: askedMs(retryAfter),
+      }),
+      (error: unknown) => {
+        const code = isObject(error) && error['code'];
+        return { failure: `the receiver has not answered${typeof code === 'string' ? ` (${code})` : ''}`, waitMs: 0 };
+      },
+    );
+    this.#failures = failure === undefined ? 0 : this.#failures + 1;
+    if (failure !== undefined)
+      this.#nextRoundMs = this.#parts.clock.monotonicMs() + Math.max(waitMs, retryPauseMs(backoff, this.#failures));
+    return failure;
+  }
+
+  async #record({ index: setupIndex }: NotifierSetup, { batch, occasion }: BatchSummary, failure: string | undefined): Promise<void> {
+    const { service, logger } = this.#parts;
+    if (failure !== undefined) logger.warn({ batch, reason: failure }, 'a summary of a batch was not sent');
+    const note = { setupIndex, batch: batch === undefined ? undefined : taskId(batch), occasion, failure };
+    if ((await service.submit({ op: 'NoteNotification', ...note }, { signal: this.#stopped.signal })).ok) this.#unrecorded = undefined;
+  }
+}
+
+const keyOf = (batch: StoredBatch): string => `${batch.id} ${occasionOf(batch)}`;

@@ -1,0 +1,83 @@
+import { useState } from 'preact/hooks';
+import type { LandingItem } from '../../src/contract/landing.ts';
+import type { OpenChange } from '../../src/contract/reviews.ts';
+import type { Task } from '../data/answers.ts';
+import { linkTo, linkWith } from '../data/place.ts';
+import { useRead } from '../data/reading.ts';
+import { change, get, Refusal, send, taskPath } from '../data/request.ts';
+import { counted, quoted, sentence } from '../words.ts';
+import { Action, Actions } from './actions.tsx';
+import { Card, Command, Loaded, Pill, Table } from './basics.tsx';
+import { nameKey } from './review.tsx';
+
+/** In `localStorage`. */
+const targetKey = 'quorate.target';
+
+/** Lands exactly the approved ones among the changes that the page shows. */
+export function LandApproved({ changes }: { readonly changes: readonly OpenChange[] }) {
+  const [target, setTarget] = useState(localStorage.getItem(targetKey) ?? 'main');
+  const tasks = changes.filter(({ stage }) => stage === 'approved').map(({ id }) => id);
+  const onto = target.trim();
+  const land = async (): Promise<void> => {
+    if (tasks.length === 0) throw new Refusal(400, 'Approve a change first.');
+    const by = localStorage.getItem(nameKey)?.trim() || undefined;
+    const { id } = await change<{ id?: string }>('POST', '/v1/landings', { tasks, onto, by });
+    localStorage.setItem(targetKey, onto);
+    location.hash = linkWith({ landing: id });
+  };
+  const question = tasks.length > 0 && { asks: `Land ${counted(tasks.length, 'change')} onto ${onto}?` };
+  return (
+    <Actions>
+      <label>
+        Target <input size={12} value={target} onInput={({ currentTarget }) => setTarget(currentTarget.value)} />
+      </label>
+      <Action label="Land approved" run={land} done="The landing is submitted." isMain={tasks.length > 0} {...question} />
+    </Actions>
+  );
+}
+
+async function readLanding(id: string) {
+  const task = await get<Task>(taskPath(id));
+  const landing: { onto: string; items: LandingItem[] } = await (await send(`${taskPath(id)}/landing`)).json();
+  return { task, ...landing };
+}
+
+export function LandingProgress({ id }: { readonly id: string }) {
+  // The notes of a landing have no events.
+  const read = useRead(id, () => readLanding(id), { on: [], againMs: ({ task }) => (task.endedAt === undefined ? 1000 : undefined) });
+  return (
+    <Card title="Landing" aside={<a href={linkTo('tasks', id)}>{id}</a>}>
+      <Loaded read={read}>
+        {({ task, onto, items }) => {
+          const ownBranch = items.find((item) => item.ownBranch !== undefined)?.ownBranch;
+          const obstacle =
+            task.state === 'succeeded' ? undefined : (task.waitsFor?.find(({ gate }) => gate !== 'wait')?.detail ?? task.error);
+          return (
+            <>
+              <p>
+                <Pill state={task.state} /> {items.filter(({ state }) => state === 'merged').length} of {items.length} landed on{' '}
+                {ownBranch ?? onto}. {obstacle && sentence(obstacle)}
+              </p>
+              <Table
+                heads={['Change', 'State', 'Detail']}
+                items={items}
+                keyOf={(item) => item.id}
+                cells={(item) => [
+                  <a href={linkTo('tasks', item.task)}>{item.task}</a>,
+                  <Pill state={item.state} />,
+                  <span class="prose">{item.detail}</span>,
+                ]}
+              />
+              {ownBranch !== undefined && (
+                <>
+                  <p class="quiet">To take them, run this on {onto} in the worker's checkout:</p>
+                  <Command text={`git merge --ff-only ${quoted(ownBranch)}`} />
+                </>
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+    </Card>
+  );
+}
