@@ -1098,6 +1098,8 @@ class Context:
         self._ttl, self._safe = ttl, min(self._lease, ttl)
         # Set if the agent is patient.
         self._hold_ms = hold_ms
+        # True if the node is crowded, and no one follows the output.
+        self._is_unhurried = False
         self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
         # When the lease of the running handler was last checked, and when its process woke from a long pause.
         self._looked: float | None = None
@@ -1277,6 +1279,7 @@ class Context:
         with self._lock:
             if _now() < sent + self._safe / 2:
                 self._woke = None
+        self._is_unhurried = answer.get("unhurried", False)
         if answer.cancel_requested:
             self._stop("cancelled")
         return True
@@ -1307,7 +1310,8 @@ class Context:
             time.sleep(_LOOK)
 
     def _is_due(self) -> bool:
-        pause = min(self._lease / 3, self._ttl / 4, 0.25 if self._output else 1.0 if self._has_news else math.inf)
+        is_awaited = self._output and (not self._is_unhurried or self._output.is_behind)
+        pause = min(self._lease / 3, self._ttl / 4, 0.25 if is_awaited else 1.0 if self._has_news else math.inf)
         if self._hold_ms:
             pause = min(pause, _patient_interval(self._certain_for(self._hold_ms)))
         return self._must_renew or _now() - self._renewed >= pause

@@ -7,6 +7,7 @@ import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addCountsBench } from './counts.ts';
 import { addEnginesBench } from './engines.ts';
+import { addFleetBench } from './fleet.ts';
 import { addHistoryBench } from './history.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
@@ -75,6 +76,7 @@ function createTools(main: Context): Command {
     });
   addCountsBench(bench, context, isJson);
   addFootprintBench(bench, context, isJson);
+  addFleetBench(bench, context, isJson);
   addHistoryBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addEnginesBench(bench, context, isJson);

@@ -28,7 +28,7 @@ takeBackRequire();
  */
 export interface Surroundings extends Timers {
   /** Opens a WebSocket. It never throws if the node is unreachable: `error` and `close` follow. */
-  connect(url: string, headers: Readonly<Record<string, string>>): StreamSocket;
+  connect(url: string, headers: Readonly<Record<string, string>>, handshakeMs?: number): StreamSocket;
   fetch(url: string, init: HttpInit): Promise<HttpAnswer>;
   /** Monotonic time in milliseconds, from an arbitrary start. */
   now(): number;
@@ -43,7 +43,7 @@ export interface Surroundings extends Timers {
 }
 
 /** How long a node may take to accept a connection. */
-const handshakeTimeout = 3000;
+const usualHandshakeMs = 3000;
 
 /**
  * Masks protect proxies from scripts in web pages (RFC 6455, 10.3), and a program is none. With zeros, neither side
@@ -51,7 +51,7 @@ const handshakeTimeout = 3000;
  */
 const generateMask = (mask: Buffer): void => void mask.fill(0);
 
-function openSocket(url: string, options: ClientOptions): StreamSocket {
+function openSocket(url: string, options: ClientOptions, handshakeTimeout = usualHandshakeMs): StreamSocket {
   const socket = new WebSocket(url, { perMessageDeflate: false, handshakeTimeout, generateMask, ...options });
   let hasEnded = false;
   const onData = ({ length }: Buffer): void => {
@@ -100,7 +100,7 @@ function randomIds(): () => string {
 
 export const realSurroundings: Surroundings = {
   ...systemTimers,
-  connect: (url, headers) => openSocket(url, { headers }),
+  connect: (url, headers, handshakeMs) => openSocket(url, { headers }, handshakeMs),
   fetch: (url, init) => fetch(url, init),
   now: sleeplessClock(
     () => systemClock.monotonicMs(),
@@ -115,6 +115,6 @@ export const realSurroundings: Surroundings = {
 /** The same with certificates of the client's own choice. */
 export const secureSurroundings = (tls: ClientTls): Surroundings => ({
   ...realSurroundings,
-  connect: (url, headers) => openSocket(url, { headers, ...tls }),
+  connect: (url, headers, handshakeMs) => openSocket(url, { headers, ...tls }, handshakeMs),
   fetch: secureFetch(tls),
 });

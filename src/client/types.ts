@@ -479,6 +479,8 @@ export interface AttachedFile {
 export interface TaskHeartbeatAnswer {
   readonly leaseMs: number;
   readonly cancelRequested: boolean;
+  /** The node is crowded, and no one follows the task's output. Short output should wait for the next renewal. */
+  readonly unhurried?: boolean;
 }
 
 export interface ClusterStatus {

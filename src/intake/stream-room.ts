@@ -64,6 +64,8 @@ const addressOf = (sender: StreamSender): string | undefined => (typeof sender =
  * would wait for each other to end.
  */
 export interface StreamRoom {
+  /** The streams that are open. */
+  readonly streams: Set<object>;
   /** Requests in flight, agents and subscriptions. */
   readonly requests: Room<StreamSender>;
   /** Replies that clients have not read. */
@@ -88,6 +90,7 @@ export interface StreamRoom {
 export const eventTurns = (timers: Pick<Timers, 'defer'>): FairTurns => new FairTurns(timers, maxEventsPerTurn);
 
 export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): StreamRoom => ({
+  streams: new Set(),
   requests: new SendersRoom(Infinity, maxBytes),
   replies: new SendersRoom(Infinity, maxBytes),
   excess: new SendersRoom(Infinity, maxBytes),

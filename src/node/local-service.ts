@@ -69,6 +69,7 @@ import type { SignedRoster } from './members/signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
 import { writeSnapshotFile } from './disk/snapshot-file.ts';
 import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
+import { Crowd, minGatheredMs } from './work/crowd.ts';
 import { OutputKeeper } from './work/output-keeper.ts';
 import { TaskOutputs } from './work/task-outputs.ts';
 import { upgradeStatus } from './upgrade/upgrade-status.ts';
@@ -81,7 +82,7 @@ import { workMetrics } from './telemetry/work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
 import { doorRefusal } from './door-refusal.ts';
 import { bookOf, type CellBook } from './members/cell-book.ts';
-import { earlierMaxProgress } from '../state/bounds.ts';
+import { earlierMaxProgress, shortOutputBytes } from '../state/bounds.ts';
 
 interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
@@ -110,6 +111,7 @@ export class LocalService implements NodeService {
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
   readonly #outputKeeper: OutputKeeper;
+  readonly #crowd: Crowd;
   readonly #waits: Waits;
   readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
@@ -132,6 +134,7 @@ export class LocalService implements NodeService {
     this.queueStats = new QueueStats(() => this.state(), parts.clock.unixMs());
     events.subscribe((batch) => this.queueStats.onEvents(batch));
     const { send, clock, timers } = parts;
+    this.#crowd = new Crowd(clock, timers);
     const own = (this.#outputKeeper = this.#makeOutputKeeper());
     this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), own, heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
@@ -141,6 +144,7 @@ export class LocalService implements NodeService {
   #makeOutputKeeper(): OutputKeeper {
     const { requests, events } = this.#replica;
     const keeper = new OutputKeeper({
+      isCrowded: () => this.#crowd.isCrowded,
       state: () => this.state(),
       clock: this.#parts.clock,
       isDraining: () => requests.isDraining,
@@ -317,6 +321,7 @@ export class LocalService implements NodeService {
   }
 
   async heartbeat(agent: AgentId, generation: number, { seq, ...report }: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
+    if (this.#crowd.isCrowded && this.#mayGather(agent)) await this.#crowd.gather();
     const reply = await this.#ask(
       { kind: 'beat', agent, generation, report, seq: this.state().version < versionWith.seats ? undefined : seq },
       options,
@@ -369,10 +374,26 @@ export class LocalService implements NodeService {
     const progress = fits ? report.progress : undefined;
     checkKnownForm(task, this.state().version);
     const { usage, note, output }: TaskReport = this.state().version < versionWith.taskReports ? {} : report;
+    const held = this.state().tasks.get(task);
+    const isRunning = held?.fence === fence && held.state === 'running';
+    if (isRunning) this.#crowd.onRenewal(fence);
+    const unhurried =
+      this.#crowd.isCrowded &&
+      !this.#outputKeeper.isWatched(fence) &&
+      (held?.leaseMs ?? 0) >= minGatheredMs &&
+      this.#mayGather(held?.agent);
+    // A handler may wait for the first renewal, and long output for the answer to each piece.
+    if (unhurried && isRunning && (output?.text.length ?? 0) <= shortOutputBytes) await this.#crowd.gather();
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
     // The leader has confirmed the fence.
     if (output !== undefined) this.#outputKeeper.write(task, fence, output);
-    return { leaseMs, cancelRequested };
+    return unhurried ? { leaseMs, cancelRequested, unhurried } : { leaseMs, cancelRequested };
+  }
+
+  /** False for an agent with a short time to live, and for the member of a group, whose seat depends on each answer. */
+  #mayGather(id: AgentId | undefined): boolean {
+    const agent = id && this.state().registry.get(id);
+    return agent !== undefined && agent.ttlMs >= minGatheredMs && agent.group === undefined;
   }
 
   #ask<Q extends Question>(question: Q, { timeoutMs, signal }: RequestBounds, isWrite: boolean): Promise<ReplyTo<Q>> {

@@ -177,6 +177,8 @@ export interface StateDelta {
 export interface TaskBeatAnswer {
   readonly leaseMs: number;
   readonly cancelRequested: boolean;
+  /** The node is crowded, and no one follows the output. */
+  readonly unhurried?: boolean;
 }
 
 export interface KeyLife {

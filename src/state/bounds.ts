@@ -65,6 +65,8 @@ export const reservationBounds = { paths: 50, pathLength: 512, minMs: 1000, maxM
 export const maxAttempts = 1000;
 export const dayMs = 86_400_000;
 export const leaseMs = { min: 100, max: dayMs };
+/** So much output may wait for the next renewal at a crowded node. */
+export const shortOutputBytes = 4096;
 /** The lease of the tasks that a patient agent has begun. */
 export const holdMs = { min: 5000, max: dayMs };
 export const attemptTimeoutMs = { min: 100, max: 365 * dayMs };

@@ -54,6 +54,8 @@ const maxAgents = 10_000;
  */
 const maxSubscriptions = 64;
 const maxSessions = 64;
+/** With so many streams a node tells its clients that it is crowded, because all of them may have to move at once. */
+const crowdStreams = 100;
 /** Time between pings. A client that doesn't answer one before the next is disconnected. */
 const pingMs = 15_000;
 /** Close code of a client that no longer needs its stream. */
@@ -101,6 +103,7 @@ export class ClientConnection {
   readonly #logger: Logger;
   readonly #room: StreamPlace;
   readonly #caller: Caller;
+  readonly #streams: Set<object>;
   readonly #replies: Replies;
   /** Unanswered requests by id, with a way to end those that may wait long; writes are only counted. */
   readonly #requests = new TransientMap<number, AbortController | undefined>();
@@ -122,6 +125,8 @@ export class ClientConnection {
   #leader: NodeId | null | undefined;
   /** The same for the state version. */
   #stateVersion: number | undefined;
+  /** The same for the number of streams. */
+  #isCrowded = false;
   #isHeard = true;
   #endPings = (): void => {};
 
@@ -135,6 +140,7 @@ export class ClientConnection {
     address = '',
   ) {
     this.#caller = caller;
+    this.#streams = room.streams.add(this);
     this.#socket = socket;
     this.#room = placeIn(room, caller.id ?? { address });
     this.#arrivals = new Arrivals(this.#room.messages, () => socket.terminate());
@@ -156,6 +162,7 @@ export class ClientConnection {
   }
 
   #onClose(code: number): void {
+    this.#streams.delete(this);
     this.#endPings();
     this.#replies.close();
     this.#handovers.close();
@@ -196,14 +203,20 @@ export class ClientConnection {
   /** Tells the client who leads, and the state version: in the first message, and after every change. */
   #sayHello(): void {
     const stateVersion = this.#node.state().version;
-    const isTold = stateVersion === this.#stateVersion;
+    const crowded = this.#streams.size >= (this.#isCrowded ? crowdStreams / 2 : crowdStreams);
+    const isTold = stateVersion === this.#stateVersion && crowded === this.#isCrowded;
     // Check this first: building a status for every batch of replies took a third of a busy node's time.
     if (isTold && (this.#node.leader ?? null) === this.#leader) return;
     const status = this.#node.status();
     if (isTold && status.leader === null && this.#leader === null) return;
     this.#leader = status.leader?.nodeId ?? null;
     this.#stateVersion = stateVersion;
-    this.#replies.send([0, 'hello', { ...greetingOf(status), stateVersion, ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
+    this.#isCrowded = crowded;
+    this.#replies.send([
+      0,
+      'hello',
+      { ...greetingOf(status), ...(crowded && { crowded }), stateVersion, ...(this.#node.cells && { cells: this.#node.cells.map() }) },
+    ]);
   }
 
   /** Called with all that the socket reads. */

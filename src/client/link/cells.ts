@@ -64,6 +64,7 @@ export class ClientCells {
     this.http = new Http(parts, nodes);
     this.#first = new ClientStream(nodes, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
     this.onCall = this.#first.onCall;
+    if (parts.voters !== undefined) parts.voters.isInHerd = () => this.#first.isInHerd;
     if (parts.voters !== undefined)
       parts.voters.onSwitch = () => {
         if (this.#first.isCutOff) this.#first.reconnect();

@@ -2,6 +2,7 @@ import { type Failure, failure } from '../../core/errors.ts';
 import type { StreamReply } from '../../wire/stream.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { explainHandshake, tokenRefusalIn } from './handshake.ts';
+import { Herd, herdTimes } from './herd.ts';
 import { NodeSearch } from './node-search.ts';
 import type { Nodes } from './nodes.ts';
 import { farMs, scoutMs, Scouts } from './scouts.ts';
@@ -44,6 +45,7 @@ type State = { readonly is: 'idle' | 'pausing' | 'closed'; readonly connection?:
  * A lost connection leads to `pausing` and from there to the next node, or to `idle` if the stream expects nothing.
  */
 export class Dialer {
+  readonly herd: Herd;
   readonly #nodes: Nodes;
   readonly #surroundings: Surroundings;
   readonly #ports: DialerPorts;
@@ -62,6 +64,7 @@ export class Dialer {
     this.#nodes = nodes;
     this.#surroundings = surroundings;
     this.#ports = ports;
+    this.herd = new Herd(surroundings);
     this.#search = new NodeSearch(nodes, surroundings);
     this.#scouts = new Scouts(surroundings, (endpoint) => this.#open(endpoint));
     nodes.onSilent.add((endpoint) => {
@@ -83,7 +86,7 @@ export class Dialer {
   }
 
   connect(): void {
-    if (this.#state.is === 'idle') this.#dial(this.#nodes.preferred, scoutMs);
+    if (this.#state.is === 'idle') this.#dialNext();
   }
 
   /** Does nothing without an open connection: `onConnected` sends all that is pending. */
@@ -104,6 +107,7 @@ export class Dialer {
   reconnect(graceMs: number): void {
     const state = this.#state;
     if (state.connection === undefined || state.connection.isReceiving || this.#surroundings.now() < state.sinceMs + graceMs) return;
+    if (this.herd.isMember && this.#surroundings.now() < state.sinceMs + herdTimes.stayMs) return;
     this.#drop(state.connection, 'the node did not answer');
   }
 
@@ -129,6 +133,7 @@ export class Dialer {
     const { connection } = this.#state;
     this.#watch.onLeader(leader === null ? 'missing' : 'known');
     if (connection === undefined || typeof leader !== 'string' || leader === connection.endpoint) return;
+    if (this.herd.isMember) return;
     // Others name a lost leader until they have elected the next.
     if (!this.#nodes.endpoints.includes(leader) || this.#nodes.faultOf(leader) === 'silent' || this.#search.hasLeftLately(leader)) return;
     this.#hangUp('pausing');
@@ -156,6 +161,14 @@ export class Dialer {
     connection?.close();
   }
 
+  /** A herd spreads over the nodes that have not failed. */
+  #dialNext(): void {
+    const { preferred, endpoints } = this.#nodes;
+    if (!this.herd.isMember) return this.#dial(preferred, scoutMs);
+    const sound = endpoints.filter((endpoint) => this.#nodes.faultOf(endpoint) === undefined);
+    return this.#dial(sound[Math.floor(this.#surroundings.random() * sound.length)] ?? preferred, herdTimes.aloneMs);
+  }
+
   /** `aloneMs`: how long this endpoint is the only one that is tried. */
   #dial(endpoint: string, aloneMs: number): void {
     const others = this.#nodes.inOrder().filter((other) => other !== endpoint);
@@ -169,6 +182,7 @@ export class Dialer {
   #open(endpoint: string): StreamConnection {
     const connection: StreamConnection = new StreamConnection(endpoint, this.#ports.token, this.#surroundings, {
       cell: this.#ports.cell,
+      handshakeMs: this.herd.isMember ? herdTimes.stayMs : undefined,
       onOpen: () => this.#onOpen(connection),
       onReply: (reply) => {
         if (this.#state.connection === connection) this.#onReply(reply);
@@ -254,7 +268,7 @@ export class Dialer {
       return;
     }
     if (this.#search.isAtLastNode) this.#ports.onUnreached();
-    this.#setTimer(this.#search.countFailure(), () => this.#dial(this.#nodes.preferred, scoutMs));
+    this.#setTimer(this.#search.countFailure(), () => this.#dialNext());
   }
 
   #hangUp(is: 'idle' | 'pausing' | 'closed'): void {

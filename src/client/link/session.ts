@@ -1,4 +1,4 @@
-import { type Failure, failure, isDefinite } from '../../core/errors.ts';
+import { type Failure, failure, isDefinite, QuorateError } from '../../core/errors.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { resultsIn } from '../../state/batch-results.ts';
@@ -53,6 +53,11 @@ const maxInFlight = 8_192;
 const maxInFlightBytes = 8 * 1024 * 1024;
 
 const noBytes = new Uint8Array();
+const cannotOpen = 'cannot open a session';
+
+/** True if a write has failed because its node has opened too many sessions in the last seconds. */
+export const lacksSessionRoom = (error: unknown): boolean =>
+  error instanceof QuorateError && error.code === 'overloaded' && error.failure.detail.startsWith(cannotOpen);
 
 /**
  * The writes of one client. Each is numbered, retried at one node after another until it is answered, and executed once
@@ -198,7 +203,7 @@ export class ClientSession {
       }
       // These writes were not sent on this connection, whatever happened to the session.
       const { code, detail } = reply.failure;
-      const why = failure(isDefinite(reply.failure) ? code : 'unavailable', `cannot open a session: ${detail}`);
+      const why = failure(isDefinite(reply.failure) ? code : 'unavailable', `${cannotOpen}: ${detail}`);
       for (const write of this.#writes.values()) if (write.requestId === 0) this.#refuse(write, why);
       this.#fail(this.#unnumbered.splice(0), why);
     });

@@ -12,6 +12,8 @@ interface StreamHandlers {
   onSign(): void;
   /** The cell that the node must belong to. */
   readonly cell?: number | undefined;
+  /** How long the node may take to accept the connection, if that is longer than usual. */
+  readonly handshakeMs?: number | undefined;
   onOpen(): void;
   /** The connection was lost or could not be opened. It doesn't reconnect by itself. */
   onClose(why: string): void;
@@ -41,7 +43,7 @@ export class StreamConnection {
     this.#surroundings = surroundings;
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
     const query = handlers.cell === undefined ? '' : `?cell=${handlers.cell}`;
-    this.#socket = surroundings.connect(`${endpoint.replace(/^http/, 'ws')}/v1/stream${query}`, headers);
+    this.#socket = surroundings.connect(`${endpoint.replace(/^http/, 'ws')}/v1/stream${query}`, headers, handlers.handshakeMs);
     let trouble = '';
     this.#socket.on('open', () => handlers.onOpen());
     this.#socket.on('ping', () => handlers.onSign());

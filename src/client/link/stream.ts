@@ -135,6 +135,11 @@ export class ClientStream {
     return this.#session.isCrowded;
   }
 
+  /** True if many other clients share its node. */
+  get isInHerd(): boolean {
+    return this.#dialer.herd.isMember;
+  }
+
   /** True from the loss of a node until one answers again. */
   get isCutOff(): boolean {
     return this.#dialer.isCutOff;
@@ -336,6 +341,7 @@ export class ClientStream {
     if (name === 'beat') for (const listener of this.onCall) listener(value, more);
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
     this.#stateVersion = 'stateVersion' in value ? Number(value.stateVersion) : undefined;
+    this.#dialer.herd.onGreeting('crowded' in value && value.crowded === true);
     this.#hooks.onHello?.(value);
     this.#dialer.follow(value.leader);
   }

@@ -13,6 +13,8 @@ import type { LearnedVoters, SignedVoters, VoterMemory } from './voter-list.ts';
 
 /** The pause between two looks at the list. A cluster that is growing may lose its first machine right afterwards. */
 const [usualPauseMs, growingPauseMs] = [3000, 1000];
+/** The least pause of a client that looks seldom, and up to twice as much. Each look costs the node a signature. */
+const seldomPauseMs = 180_000;
 const answerMs = 5000;
 /** How long a node is asked alone: one in use, one of a new client, and one that was silent for the previous client. */
 const headStartsMs = { inUse: 2000, untried: 1000, silent: 100 };
@@ -40,11 +42,14 @@ export class VoterDirectory {
   readonly nodes: Nodes;
   /** Called when the directory has made the client prefer another node. */
   onSwitch = (): void => {};
+  /** Whether many other clients share this client's node. */
+  isInHerd = (): boolean => false;
   readonly #options: DirectoryOptions;
   readonly #exchange: HttpExchange;
   #isStopped = false;
   #learned: LearnedVoters | undefined;
   #pauseMs = growingPauseMs;
+  #seldomLookMs = 0;
   #firstLook: Promise<void> | undefined;
   #search: Promise<string | undefined> | undefined;
 
@@ -103,6 +108,11 @@ export class VoterDirectory {
     return found !== undefined && untried(found) ? found : undefined;
   }
 
+  /** A client with three endpoints of its own outlasts the loss of a node without the list. */
+  get #looksSeldom(): boolean {
+    return this.isInHerd() || (this.#options.endpoints.length >= 3 && !this.hasMemory);
+  }
+
   get #isOver(): boolean {
     return this.#isStopped || this.#options.signal.aborted;
   }
@@ -140,11 +150,13 @@ export class VoterDirectory {
   }
 
   async #lookAgain(): Promise<void> {
+    if (this.#looksSeldom && backgroundTime.now() < this.#seldomLookMs) return;
     await this.#look([...new Set([...this.nodes.inOrder(), ...this.#reserve])], () => headStartsMs.inUse);
   }
 
   /** Returns the first endpoint that answers, and learns its list. A voter from the reserve becomes the stand-in. */
   async #look(order: readonly string[], headStartMs: (endpoint: string) => number): Promise<string | undefined> {
+    this.#seldomLookMs = backgroundTime.now() + seldomPauseMs * (1 + Math.random());
     const found = await firstAnswer(order, (endpoint, signal) => this.#ask(endpoint, signal), headStartMs, backgroundTimers);
     if (found === undefined || this.#isOver) return undefined;
     const { endpoint, list } = found;

@@ -28,6 +28,8 @@ export class Heartbeats {
   #timer: { readonly intervalMs: number; readonly cancel: () => void } | undefined;
   #contact: { readonly is: 'heard'; readonly atMs: number } | { readonly is: 'missed' } = { is: 'heard', atMs: 0 };
   #lastBeat: 'sent' | 'accepted-idle' | 'skipped' = 'sent';
+  /** When a heartbeat last shared the message of a renewal. */
+  #joinedMs = -Infinity;
 
   constructor(parts: HeartbeatsParts) {
     this.#parts = parts;
@@ -66,7 +68,16 @@ export class Heartbeats {
     }
   }
 
+  /** Sends the heartbeat of this interval in the message of a renewal, which is a sign of life too. */
+  joinRenewal(): void {
+    const nowMs = this.#parts.client.surroundings.now();
+    if (this.#timer === undefined || nowMs < this.#joinedMs + 0.9 * this.#timer.intervalMs) return;
+    this.#joinedMs = nowMs;
+    void this.beat();
+  }
+
   #onDue(intervalMs: number): void {
+    if (!this.#parts.isIdle() && this.#parts.client.surroundings.now() < this.#joinedMs + 1.1 * intervalMs) return;
     const last = this.#lastBeat;
     this.#lastBeat = last === 'accepted-idle' && this.#parts.isIdle() && intervalMs >= minSkippedMs ? 'skipped' : 'sent';
     if (this.#lastBeat === 'sent') void this.beat(last === 'skipped' ? 'last-chance' : 'usual');

@@ -122,6 +122,11 @@ export class WorkerLease {
     if (this.isFresh(nowMs)) this.#wokeMs = undefined;
   }
 
+  /** Moves the next renewal forward to a whole number of intervals after `originMs`, where other leases have theirs. */
+  align(originMs: number): void {
+    this.#renewAtMs -= (this.#renewAtMs - originMs) % this.intervalMs;
+  }
+
   /** After a lapse no handler depends on the retry, and a thousand results may be waiting out an outage. */
   onRenewalFailed(nowMs: number): void {
     this.#renewal = { is: 'extra', atMs: nowMs + (this.lapseAt(nowMs) === undefined ? retryMs : this.intervalMs) };

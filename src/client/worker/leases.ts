@@ -27,6 +27,8 @@ export class Leases {
   readonly #leases = new WeakMap<HeldRun | Attempt, WorkerLease>();
   /** Ends the wait of an attempt whose handler needs a renewal first. */
   readonly #starts = new WeakMap<Attempt, () => void>();
+  /** At a crowded node, all renewals of this worker share a message. Other workers have other moments. */
+  #originMs: number | undefined;
 
   constructor(parts: LeasesParts) {
     this.#parts = parts;
@@ -101,14 +103,16 @@ export class Leases {
     const { client, ttlMs, step, onRenewing } = this.#parts;
     const { task, news } = attempt;
     onRenewing(attempt);
-    const { progress, note, onTaken } = news.tell({ hasOutput: false });
-    const options = { note, usage: news.usage, timeoutMs: renewalTimeoutMs(task.leaseMs, ttlMs) };
+    const { progress, note, output, onTaken } = news.tell({ hasOutput: news.waitsForRenewal });
+    const options = { note, output, usage: news.usage, timeoutMs: renewalTimeoutMs(task.leaseMs, ttlMs) };
     const sentMs = this.#nowMs;
     lease.onRenewalSent();
     try {
-      const { leaseMs, cancelRequested } = await client.tasks.heartbeat(task.taskId, task.fence, progress, options);
+      const { leaseMs, cancelRequested, unhurried = false } = await client.tasks.heartbeat(task.taskId, task.fence, progress, options);
       onTaken();
       lease.onRenewed(leaseMs, sentMs, this.#nowMs);
+      news.isUnhurried = unhurried;
+      if (unhurried && attempt.isAtWork) lease.align((this.#originMs ??= sentMs - client.surroundings.random() * lease.intervalMs));
       if (cancelRequested) step(attempt, { is: 'stop', reason: 'cancelled' });
       this.#resumeStart(attempt);
     } catch (error) {

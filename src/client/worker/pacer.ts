@@ -2,11 +2,14 @@ import type { Surroundings } from '../surroundings.ts';
 import { afterSending } from '../timers.ts';
 
 const tickMs = 50;
+/** The tick while all handlers run at a crowded node. One process may have a thousand workers. */
+const unhurriedTickMs = 250;
 
 export interface PacerParts {
   readonly surroundings: Pick<Surroundings, 'now' | 'after' | 'defer'>;
   /** `lateMs`: for how long the process was blocked or paused. Returns false if no further tick is needed. */
   readonly onTick: (nowMs: number, lateMs: number) => boolean;
+  readonly isUnhurried: () => boolean;
   /** Resolves when no report waits to be sent. */
   readonly allSent: () => Promise<void>;
 }
@@ -38,9 +41,11 @@ export class Pacer {
 
   /** Ticks from now on, until `onTick` needs no more. */
   start(): void {
-    if (this.#timer !== undefined) return;
-    this.#turnedMs = this.#parts.surroundings.now();
-    this.#schedule(this.#turnedMs);
+    const nowMs = this.#parts.surroundings.now();
+    if (this.#timer !== undefined && this.#timer.dueMs <= nowMs + tickMs) return;
+    this.#timer?.cancel();
+    this.#turnedMs = nowMs;
+    this.#schedule(nowMs);
   }
 
   /** Undefined if a handler may begin. Otherwise resolves after a break. */
@@ -76,8 +81,9 @@ export class Pacer {
   }
 
   #schedule(nowMs: number): void {
-    const dueMs = nowMs + tickMs;
-    this.#timer = { dueMs, cancel: this.#parts.surroundings.after(tickMs, () => this.#tick(dueMs)) };
+    const afterMs = this.#parts.isUnhurried() ? unhurriedTickMs : tickMs;
+    const dueMs = nowMs + afterMs;
+    this.#timer = { dueMs, cancel: this.#parts.surroundings.after(afterMs, () => this.#tick(dueMs)) };
   }
 
   #tick(dueMs: number): void {

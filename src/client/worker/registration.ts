@@ -6,6 +6,8 @@ import { maxAhead, maxTags } from '../../state/bounds.ts';
 import { failedWith, isOfEarlierRelease } from '../answers.ts';
 import { isJudge } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
+import { lacksSessionRoom } from '../link/session.ts';
+import { pause } from '../timers.ts';
 import type { AgentCommand, AgentRegistration, HeartbeatAnswer } from '../types.ts';
 import { Condition } from './condition.ts';
 import { Heartbeats } from './heartbeats.ts';
@@ -45,6 +47,8 @@ type Duty = { readonly is: 'working' } | { readonly is: 'drained'; readonly canc
 const drainMs = 1000;
 /** How long it tries to deregister, at most. The client's own timeout may be endless. */
 const deregisterMs = 10_000;
+/** How often a worker tries to get a session, and the pause between two tries. */
+const [maxSessionTries, sessionPauseMs] = [30, 2000];
 const noPatience = failure(
   'upgrade_unfinished',
   'the worker runs without patience, which needs state version 7; restart it after the upgrade of the cluster',
@@ -103,7 +107,7 @@ export class Registration {
   /** Registers the agent, and sends its heartbeats until `end`. @throws QuorateError; it may then be called again. */
   async start(signal: AbortSignal): Promise<void> {
     const { client, agent, seat } = this.#parts;
-    const heartbeatMs = await this.#register(signal);
+    const heartbeatMs = await this.#registerInTurn(signal);
     if (this.#duty.is === 'ended') return;
     this.#heartbeats.start(heartbeatMs);
     this.#stopListening = client.agents.onCalled(agent.id, (inherited) => {
@@ -111,6 +115,10 @@ export class Registration {
       void this.#heartbeats.beat();
     });
     await this.#askForSeat();
+  }
+
+  beatWithRenewal(): void {
+    if (!needsOwnCell(this.#parts.agent)) this.#heartbeats.joinRenewal();
   }
 
   /** Makes the next `start` try another cell, because a node without a majority still greets. */
@@ -169,6 +177,19 @@ export class Registration {
     await client.agents.deregister(agent.id, options).catch((error: unknown) => {
       if (!isForgotten(error) && !isTemporary(error) && !client.closed.aborted) onError(error);
     });
+  }
+
+  /** A node limits its new sessions, so thousands of workers that start together have to wait. */
+  async #registerInTurn(signal: AbortSignal): Promise<number> {
+    const { surroundings, closed } = this.#parts.client;
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.#register(signal);
+      } catch (error) {
+        if (!lacksSessionRoom(error) || tries === maxSessionTries) throw error;
+      }
+      await pause(surroundings, sessionPauseMs, signal, closed);
+    }
   }
 
   /** Returns the interval of heartbeats. */

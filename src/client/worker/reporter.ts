@@ -102,7 +102,7 @@ export class Reporter {
     const { phase } = attempt;
     if (phase.is === 'running' || phase.is === 'pausing' || phase.is === 'stopping')
       this.#window.onRunning(attempt.upload, nowMs - phase.sinceMs);
-    if (!attempt.isAtWork || attempt.news.untaken === 0) return;
+    if (!attempt.isAtWork || attempt.news.untaken === 0 || attempt.news.waitsForRenewal) return;
     const sentMs = this.#outputSentMs.get(attempt);
     if (sentMs === undefined || nowMs >= sentMs + outputEveryMs) void this.sendOutput(attempt);
   }

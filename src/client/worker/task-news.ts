@@ -1,4 +1,4 @@
-import { maxOutputBytes, maxProgress, maxProgressNoteLength } from '../../state/bounds.ts';
+import { maxOutputBytes, maxProgress, maxProgressNoteLength, shortOutputBytes } from '../../state/bounds.ts';
 import { AttemptOutput } from '../../wire/attempt-output.ts';
 import { offsetAfter, pieceOf, textOfPiece } from '../../wire/output.ts';
 import { checkUsage } from '../arguments.ts';
@@ -21,10 +21,17 @@ export class TaskNews {
   /** Counts the changes, and those that the cluster has. */
   #changes = 0;
   #taken = 0;
+  /** The last answer of the node: it is crowded, and no one follows the output. */
+  isUnhurried = false;
 
   /** True if something has changed that the cluster doesn't have. */
   get isFresh(): boolean {
-    return this.#taken < this.#changes || this.untaken > 0;
+    return this.#taken < this.#changes || (this.untaken > 0 && !this.waitsForRenewal);
+  }
+
+  /** True if the output goes with the next regular renewal, and needs no upload of its own. */
+  get waitsForRenewal(): boolean {
+    return this.isUnhurried && this.untaken <= shortOutputBytes;
   }
 
   /** Bytes of output that the cluster doesn't have, as far as one heartbeat carries them. */
@@ -73,7 +80,7 @@ export class TaskNews {
     if (text === '') return;
     this.#output ??= new AttemptOutput();
     this.#output.add(pieceOf(this.#output.end, text));
-    this.#changes++;
+    if (!this.isUnhurried) this.#changes++;
   }
 
   /** Each renewal repeats the progress, because a new leader doesn't know it. */

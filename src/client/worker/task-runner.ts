@@ -36,6 +36,8 @@ export interface TaskRunnerParts {
   readonly onChange: () => void;
   /** Called when the open claims ask for more tasks than handlers will begin soon. */
   readonly onBehind: () => void;
+  /** Called when a renewal is about to leave for a crowded node of this cell. */
+  readonly onUnhurriedRenewal: (cell: number | undefined) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -102,11 +104,15 @@ export class TaskRunner {
       client,
       ttlMs,
       step: (attempt, event) => this.#step(attempt, event),
-      onRenewing: (attempt) => void this.#reporter.sendOutput(attempt),
+      onRenewing: (attempt) => {
+        if (attempt.news.isUnhurried) parts.onUnhurriedRenewal(cellOfTask(client, attempt.task));
+        if (!attempt.news.waitsForRenewal) void this.#reporter.sendOutput(attempt);
+      },
     });
     this.#pacer = new Pacer({
       surroundings: client.surroundings,
       onTick: (nowMs, lateMs) => this.#tick(nowMs, lateMs),
+      isUnhurried: () => this.#line.size === 0 && this.#slots.size > 0 && [...this.#slots.keys()].every(({ news }) => news.isUnhurried),
       allSent: () => this.#reporter.allSent(),
     });
   }

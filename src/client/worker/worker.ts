@@ -68,6 +68,7 @@ export class Worker {
       isLeaving: () => this.#isLeaving(),
       onChange: () => this.#changes.notify(),
       onBehind: () => this.#claimer.withdraw(),
+      onUnhurriedRenewal: (cell) => this.#registrations.find((each) => each.cell === cell)?.beatWithRenewal(),
       onError,
     });
     this.#claimer = new Claimer({

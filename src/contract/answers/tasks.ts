@@ -115,4 +115,11 @@ export const submittedAnswer = z.union([
   listOf(z.union([taskChangeAnswer, refusalAnswer])).describe('for an array: one item for each task, in the same order'),
 ]);
 export const purgedAnswer = z.object({ purged: z.int() });
-export const taskHeartbeatAnswer = z.object({ leaseMs: ms, cancelRequested: z.boolean() });
+export const taskHeartbeatAnswer = z.object({
+  leaseMs: ms,
+  cancelRequested: z.boolean(),
+  unhurried: z
+    .boolean()
+    .optional()
+    .describe('the node is crowded, and no one follows the output: send short output only with regular heartbeats'),
+});

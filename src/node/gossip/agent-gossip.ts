@@ -31,6 +31,8 @@ const agentPrefix = 'agent:';
 const nodePrefix = 'node:';
 /** Limit of updates per heartbeat interval about an agent that only asks for work. */
 const tellingsPerInterval = 4;
+/** With so many agents, claims and renewals between two heartbeats are not gossiped. */
+const fleetAgents = 100;
 /** Removals in one sweep. A liar can make up news in this node's name, and others would stop reading it for more. */
 const maxSwept = 1000;
 /** Room for agents that the log doesn't have. Their news may come before the log, or be made up. */
@@ -79,7 +81,10 @@ export class AgentGossip {
    * This node has heard an agent. New reports are gossiped at once. Mere requests for work, and reports in a flood,
    * only a few times per heartbeat interval.
    */
-  heard(gossip: Told, { id, generation, node, ttlMs }: Agent, { atMs, said }: SignOfLife): void {
+  heard(gossip: Told, { id, generation, node, ttlMs }: Agent, { atMs, said, heartbeat }: SignOfLife): void {
+    // All nodes know of the agent's last heartbeat, and the next one is not due yet.
+    const isKnownAlive = heartbeat?.by === this.#parts.self && atMs < heartbeat.atMs + heartbeatMsOf(ttlMs);
+    if (isKnownAlive && said?.atMs !== atMs && this.#parts.agents() >= fleetAgents) return;
     const { self, nameOf, clock } = this.#parts;
     const key = `${agentPrefix}${id}`;
     const own = gossip.get(key)?.siblings.find((sibling) => sibling.dot.node === self && sibling.generation === generation);

@@ -17,6 +17,8 @@ interface KeeperPorts {
   readonly propose: (command: CommandOf<'KeepOutput'>, done: (isApplied: boolean) => void) => void;
   /** True while the node sends its clients away before it stops. Then no output waits for more. */
   readonly isDraining?: () => boolean;
+  /** While it is true, most ticks are skipped, so that many pieces share an entry. */
+  readonly isCrowded?: () => boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
@@ -44,11 +46,17 @@ interface Written {
   /** The log needs nothing more before this offset. */
   loggedEnd: number;
   phase: Phase;
+  /** When a reader last asked for it. */
+  readMs?: number;
 }
 
 /** Limit of the output in a node's memory. Each attempt also counts as `attemptBytes`. */
 const [maxTotalBytes, attemptBytes] = [32 * 1024 * 1024, 512];
 const [gatherMs, retryMs] = [5000, 1000];
+/** How long output counts as watched after a read. */
+const watchedMs = 10_000;
+/** The time between two looks of a crowded node at all output. */
+const crowdedTickMs = 500;
 /** Limit of the output that a node proposes, so that the log has room for work. A command counts as 128 bytes more. */
 const [bytesPerSecond, commandBytes] = [2 * 1024 * 1024, 128];
 
@@ -65,6 +73,7 @@ export class OutputKeeper {
   readonly #unlogged = new Map<number, Written>();
   readonly #rate: TokenBucket;
   #totalBytes = 0;
+  #tickedMs = 0;
 
   constructor(ports: KeeperPorts) {
     this.#ports = ports;
@@ -89,11 +98,23 @@ export class OutputKeeper {
 
   /** Up to 64 KiB of what this node has from an offset on. */
   pieceFrom(fence: number, from: number): OutputPiece {
-    return this.#written.get(fence)?.output.pieceFrom(from) ?? noOutput;
+    const written = this.#written.get(fence);
+    if (written === undefined) return noOutput;
+    written.readMs = this.#ports.clock.monotonicMs();
+    return written.output.pieceFrom(from);
+  }
+
+  isWatched(fence: number): boolean {
+    const readMs = this.#written.get(fence)?.readMs;
+    return readMs !== undefined && this.#ports.clock.monotonicMs() < readMs + watchedMs;
   }
 
   tick(): void {
-    if (!this.isIdle) for (const fence of this.#unlogged.keys()) this.advance(fence);
+    if (this.isIdle) return;
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (this.#ports.isCrowded?.() === true && nowMs < this.#tickedMs + crowdedTickMs) return;
+    this.#tickedMs = nowMs;
+    for (const fence of this.#unlogged.keys()) this.advance(fence);
   }
 
   /** Proposes the next piece of this attempt's output, if it is due. */

@@ -28,7 +28,7 @@ describe('client: cells', () => {
     await cluster.outcome(client.tasks.submitAll(ids.map((id) => ({ id, type: 't', leaseMs: 600_000 }))));
     const { generation } = await cluster.outcome(client.agents.register({ id: 'w', capabilities: [], concurrency }));
     const tasks = await cluster.outcome(client.agents.claim('w', generation, { max: concurrency }, { cell: 1 }));
-    const hooks = { isLeaving: () => false, onChange: nothing, onBehind: nothing, onError: nothing };
+    const hooks = { isLeaving: () => false, onChange: nothing, onBehind: nothing, onUnhurriedRenewal: nothing, onError: nothing };
     const runner = new TaskRunner({ client, concurrency, ttlMs: 600_000, handlerOf: () => handler, ...hooks });
     runner.take(tasks);
     return runner;

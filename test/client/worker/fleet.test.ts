@@ -1,0 +1,71 @@
+import { expect } from 'chai';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
+import { defined } from '../../../src/core/assert.ts';
+import { MemoryCluster } from '../memory-cluster.ts';
+
+describe('client: a worker in a fleet', () => {
+  let cluster: MemoryCluster;
+  let client: QuorateClient;
+  let worker: Worker;
+  beforeEach(() => {
+    cluster = new MemoryCluster();
+    client = cluster.client();
+    worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency: 4 } });
+  });
+  afterEach(() => client.close());
+
+  const nodeAt = (at: number) => defined(cluster.nodes[at], 'there are three nodes');
+  const asked = (): number => cluster.nodes.reduce((sum, node) => sum + node.asked.length, 0);
+
+  it('sends output only with its renewals while the node is unhurried, and at once afterwards', async () => {
+    const { heartbeat } = client.tasks;
+    const moments = new Set<number>();
+    let [unhurried, written] = [true, 0];
+    client.tasks.heartbeat = async (...renewal) => (moments.add(cluster.now()), { ...(await heartbeat(...renewal)), unhurried });
+    worker.onTask('t', async (_, { output }) => {
+      for (;;) {
+        await new Promise<void>((resolve) => cluster.after(1000, resolve));
+        output('x');
+        written++;
+      }
+    });
+    await cluster.outcome(worker.start());
+    for (let task = 0; task < 4; task++) await cluster.outcome(client.tasks.submit({ type: 't' })).then(() => cluster.run(400));
+    await cluster.run(5000);
+
+    moments.clear();
+    const before = asked();
+    await cluster.run(20_000);
+
+    // Four renewals every 2.5 s, and the agent's heartbeat every 5 s.
+    expect([moments.size, asked() - before]).to.deep.equal([8, 36]);
+    unhurried = false;
+    await cluster.run(3100);
+    expect(cluster.outputs.join('')).to.have.length(written);
+  });
+
+  it('opens one connection after the loss of a crowded node, and stays there', async () => {
+    for (let other = 0; other < 256; other++) nodeAt(0).room.streams.add({});
+    await cluster.outcome(worker.onTask('t', () => Promise.resolve()).start());
+
+    nodeAt(0).crash();
+    for (const leader of [1, 2]) {
+      cluster.leader = nodeAt(leader).url;
+      await cluster.run(8000);
+    }
+
+    expect(nodeAt(1).sockets.length + nodeAt(2).sockets.length).to.equal(1);
+  });
+
+  it('waits at its start until the node has room for its session', async () => {
+    for (const { room } of cluster.nodes) {
+      room.sessions.add('others', 0, 2500);
+      cluster.after(15_000, () => room.sessions.free('others', 0, 2500));
+    }
+
+    await cluster.outcome(worker.start());
+
+    expect(cluster.now()).to.be.within(15_000, 18_000);
+  });
+});
