@@ -23,6 +23,7 @@ case "$QUORATE_TASK_ID" in
   night-2) echo wrong > broken;;
   night-2.rev-*) mv broken mended; cat "$QUORATE_FEEDBACK_FILE";;
   nothing) ;;
+  rival-*) echo "$QUORATE_TASK_ID" > rivals.txt;;
   *) echo "made by $QUORATE_TASK_ID" > "$QUORATE_TASK_ID.txt";;
 esac
 echo "Edited in $(basename "$PWD")."`;
@@ -230,6 +231,24 @@ describe('end to end: reviews and signed approvals of changes', function () {
 
     expect(stdout).to.match(/^draft: not merged: .*draft\.rev-.*\ndraft\.rev-\w+: merged\n$/);
     expect(readFileSync(at(`asked-${vote}`), 'utf8')).to.match(/Add this\..*Add that\./s);
+  });
+
+  it('lands the signed commit itself, and a resolution only after a vote of its own', async () => {
+    const ids = ['rival-1', 'rival-2'];
+    const land = () => cli('land', ...ids, '--onto', 'main', '--accept-resolutions', '--wait');
+    const approve = async (id: string): Promise<string> => {
+      await castOn((await changeOf(id)).vote, 'approve', 0, 1);
+      return (await changeOf(id, 'approved')).commit;
+    };
+    await served(api('tasks'), posting(ids.map((id) => ({ id, type: 'sign' }))));
+    const [first] = [await approve('rival-1'), await approve('rival-2')];
+
+    expect((await land()).stderr).to.contain('quorate vote cast');
+    expect(sh('remote.git', 'git rev-parse main^2')).to.equal(first);
+    const resolution = await approve((await changeOf('rival-2')).revision ?? '');
+
+    expect(await land()).to.include({ code: 0 });
+    expect(sh('remote.git', 'git rev-parse main')).to.equal(resolution);
   });
 
   it('lets a finished change wait while too many votes are open, at the cost of no attempt', async () => {
