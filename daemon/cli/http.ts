@@ -211,7 +211,7 @@ function nextStep(error: HttpError): string | undefined {
   if (error.sentCode === 'timeout' && error.status === 504) return 'run `quorate doctor`, then retry';
   if (isDistrust(error)) return 'name the certificates to trust with --ca';
   if (error.code === 'unavailable' && error.status === 0)
-    return 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node';
+    return 'run `quorate up` or `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node';
   return undefined;
 }
 

@@ -41,7 +41,17 @@ export const changeSchema = z.object({
   /** The tool's answer, if it has changed no file. A revision then has the files of the change before it. */
   answer: z.string().optional(),
   /** Set if a landing has had the tool fit an approved change to its target. The size is that of `resolution.patch`. */
-  resolution: z.object({ of: z.string(), rounds: z.number(), files: z.number(), added: z.number(), removed: z.number() }).optional(),
+  resolution: z
+    .object({
+      of: z.string(),
+      rounds: z.number(),
+      files: z.number(),
+      added: z.number(),
+      removed: z.number(),
+      /** The number of conflicting files that the tool has left as they were. */
+      untouched: z.number().optional(),
+    })
+    .optional(),
 });
 export type Change = z.infer<typeof changeSchema>;
 

@@ -30,7 +30,7 @@ async function leave(force: boolean, command: Command, context: Context): Promis
   if (membership === undefined) throw new CliError(exitCodes.notFound, 'this machine is in no cluster of `quorate up` or `quorate join`');
   const { name, kind, via = '' } = membership;
   const stored = await storeOwnContext(kind === 'node' ? await node.url() : via, env);
-  const failure = await withdraw(membership, stored, context).catch((error: unknown) => {
+  const failure = await withdraw(membership, stored, force, context).catch((error: unknown) => {
     if (!(error instanceof CliError) || isInterruption(error)) throw error;
     // An administrator has revoked the machine already.
     if (error instanceof ApiError && error.code === 'unauthorized') return undefined;
@@ -45,15 +45,23 @@ async function leave(force: boolean, command: Command, context: Context): Promis
   const kept = kind === 'node' ? clusterFiles(env, `left-${new Date().toISOString().replaceAll(':', '')}`).folder : undefined;
   if (failure === undefined) await rm(join(clusterFiles(env).node, authorityFile), { force: true });
   await (kept === undefined ? rm(clusterFiles(env).folder, { recursive: true }) : rename(clusterFiles(env).folder, kept));
-  printer.value({ name, removed: failure === undefined, kept }, () => `${name} has left the cluster`);
+  printer.value(
+    { name, removed: failure === undefined, kept },
+    () => `${name} has left the cluster; its workers for that cluster won't start again`,
+  );
   if (failure instanceof ApiError)
-    printer.note(`The cluster was not told (${failure.message}). There, run \`quorate machine revoke ${name}\`.`);
+    printer.note(
+      `The cluster was not told (${failure.message}). If it still lists this machine, run \`quorate machine revoke ${name}\` there.`,
+    );
   if (kept !== undefined) printer.note(`The node's data is kept in ${kept}.`);
 }
 
 /** Has the cluster remove this machine's node, and then its tokens. */
-async function withdraw({ name, kind }: Membership, stored: string, context: Context): Promise<void> {
+async function withdraw({ name, kind }: Membership, stored: string, force: boolean, context: Context): Promise<void> {
   const node = new OwnNode(context);
+  // After a recovery, a node of the old cluster must not run again.
+  if (force && kind === 'node' && (await node.process.pid()) === undefined)
+    throw new ApiError('unavailable', "this machine's node is stopped", 0);
   const own = kind === 'node' ? await node.start() : undefined;
   const { http, settings } = openContextSession(stored, context);
   const { items } = membersSchema.parse(await http.request('GET', '/v1/members'));

@@ -96,7 +96,7 @@ function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions
   if (!isCovered || verdict !== 'unreviewed') return `it is ${verdict.replace('_', ' ')}`;
   if (resolution === undefined) return pullRequest ? undefined : 'it is unreviewed';
   // A deleted or binary file has no markers, so a tool that does nothing would pass.
-  if (resolution.files === 0) return 'its tool has resolved it without changing a file, so it needs your approval';
+  if (resolution.untouched !== undefined) return 'its tool has left a conflicting file as it was, so it needs your approval';
   if (files === 0) return 'its resolution drops the whole change, so it needs your approval';
   return acceptResolutions ? undefined : 'its resolution is new code, and needs your approval';
 }

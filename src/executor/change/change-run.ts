@@ -21,6 +21,7 @@ import { checkFeedback, commitMessage, earlierWorkText, wholeSummary } from './m
 import type { ChangeParts } from './options.ts';
 import { revisionOf } from './origin.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
+import { resolutionOf } from './resolution.ts';
 import { stepOf } from './run-step.ts';
 import type { TrialOutcome } from './trial.ts';
 
@@ -171,7 +172,7 @@ export class ChangeRun {
     // Without a changed file the commit is the base, which no judge is shown.
     const vote =
       (options.vote || this.#revision?.landing?.vote === true) && change.files > 0 ? await openVote(this.#execution, change) : undefined;
-    await handIn(this.#execution, repository.git, { ...change, vote, answer }, verdict, origin.replayed);
+    await this.#handIn({ ...change, vote, answer }, verdict);
     const { base, commit, files, added, removed } = change;
     const leftOut = await this.#opened.snapshots.files.leftOut();
     if (leftOut.length > 0) note(`git ignores these new files, so the commit lacks them: ${someOf(leftOut)}`);
@@ -190,7 +191,7 @@ export class ChangeRun {
     const { git } = this.#parts.repository;
     const [{ commit }, last] = [this.#keeper.progress, this.#verdict];
     const verdict = last !== undefined && (await changedPaths(git, last.commit, commit)).length === 0 ? last : undefined;
-    await handIn(this.#execution, git, await this.#changeOf(verdict?.commit ?? commit, verdict), verdict, this.#opened.origin.replayed);
+    await this.#handIn(await this.#changeOf(verdict?.commit ?? commit, verdict), verdict);
   }
 
   async #changeOf(commit: string, verdict: Verdict | undefined): Promise<Change> {
@@ -207,14 +208,13 @@ export class ChangeRun {
       commit,
       ...(await sizeOf(repository.git, base, commit)),
       check,
-      resolution: await this.#resolutionOf(commit),
     };
   }
 
-  async #resolutionOf(commit: string): Promise<Change['resolution']> {
-    const { replayed } = this.#opened.origin;
-    if (!this.#isResolution || this.#revision === undefined || replayed === undefined) return undefined;
-    return { of: this.#revision.of, rounds: this.#keeper.progress.round, ...(await sizeOf(this.#parts.repository.git, replayed, commit)) };
+  async #handIn(change: Change, verdict: Verdict | undefined): Promise<void> {
+    const { git } = this.#parts.repository;
+    const resolution = await resolutionOf(git, this.#revision, this.#opened.origin, change.commit, this.#keeper.progress.round);
+    await handIn(this.#execution, git, { ...change, resolution: resolution?.facts }, verdict, resolution?.patch);
   }
 
   get #isResolution(): boolean {

@@ -15,10 +15,9 @@ export async function handIn(
   git: Git,
   change: Change,
   check: CommandEnd | undefined,
-  replayed?: string,
+  resolution?: Uint8Array,
 ): Promise<void> {
   const patch = await patchOf(git, change.base, change.commit);
-  const resolution = change.resolution === undefined || replayed === undefined ? undefined : await patchOf(git, replayed, change.commit);
   const inGit = `only git has it, in ${change.branch ?? change.commit}`;
   if (patch === undefined) note(`the diff is over 8 MiB, so ${inGit}`);
   const log = [check?.output.trimEnd(), check?.failure].filter(Boolean).join('\n');

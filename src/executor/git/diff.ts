@@ -12,8 +12,8 @@ export async function sizeOf(git: Git, from: string, to: string): Promise<Pick<C
 }
 
 /** Undefined if it is too large to attach. */
-export async function patchOf(git: Git, from: string, to: string): Promise<Uint8Array | undefined> {
-  const { bytes, droppedBytes } = await git.printed(['diff-tree', '-r', '-M', '--patch', '--binary', from, to]);
+export async function patchOf(git: Git, from: string, to: string, ...filter: string[]): Promise<Uint8Array | undefined> {
+  const { bytes, droppedBytes } = await git.printed(['diff-tree', '-r', '-M', '--patch', '--binary', from, to, ...filter]);
   return droppedBytes > 0 || bytes.length > fileBounds.bytes ? undefined : bytes;
 }
 

@@ -103,6 +103,17 @@ describe('landing @slow', () => {
     expect(readFileSync(join(shop.first, 'price.txt'), 'utf8')).to.equal('1\n2\n3\n');
   });
 
+  it('shows a file that a resolution brings back, and has a person approve that', async () => {
+    await worker(shop.first);
+    await approvedNight('echo 2 >> price.txt');
+    shop.git(shop.first, 'rm', 'price.txt');
+    shop.commit(shop.first, {});
+    script('mend', 'touch other');
+
+    expect((await land('--accept-resolutions')).err).to.contain('has left a conflicting file');
+    expect(await diffOf((await changeOf('night-1')).revision)).to.match(/b\/price\.txt\nnew file/);
+  });
+
   it('waits while the target is red, and gives a tool three rounds', async () => {
     await worker(shop.first, '--push', 'origin');
     await approvedNight('echo 2 >> price.txt', 'touch last');
