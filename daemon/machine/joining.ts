@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import * as z from 'zod';
+import type * as z from 'zod';
 import { whyClosed } from '../../src/api/port/closed-port.ts';
 import { admissionAnswer } from '../../src/contract/answers/machines.ts';
 import { rosterAnswer } from '../../src/contract/answers/members.ts';
@@ -54,7 +54,7 @@ export async function acceptInvitation(invitation: Invitation, choices: JoinChoi
   const { name, token, genesis } = await (invitation.kind === 'node' ? joinWithNode(joiner, context) : admission(joiner));
   await writeDurably(draft.token, `${token}\n`);
   await writeDurably(draft.ca, contact.ca, 0o644);
-  await writeRecord(draft.genesis, z.looseObject({}).parse(genesis));
+  await writeRecord(draft.genesis, genesis);
   const membership = { name, kind: invitation.kind, via: contact.url };
   await commitDraft(draft, membership, context.env);
   return membership;

@@ -102,6 +102,7 @@ describe('api: tokens', function () {
       'GET /v1/dr/standing',
       'POST /v1/dr/promotion',
       'GET /.well-known/agent-card.json',
+      'POST /v1/invitations/accept',
     ]);
   });
 

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { scopes } from '../../state/tokens.ts';
 import { machineKinds } from '../requests/machines.ts';
+import { joinedAnswer } from './members.ts';
 import { answerParts } from './parts.ts';
 
 const { text, listOf } = answerParts;
@@ -16,7 +17,7 @@ export const machineTokenAnswer = z.object({ name: text, token: text });
 
 export const admissionAnswer = z.object({
   ...machineTokenAnswer.shape,
-  genesis: z.unknown(),
+  genesis: joinedAnswer.shape.genesis,
   node: z
     .object({ joinToken: text, authority: text.describe("certificate and key of the cluster's certificate authority, in PEM") })
     .optional(),

@@ -114,7 +114,7 @@ function addTokens(log: Writer): void {
 
 /** Leaves a task with every kind of entry in its logbook. */
 function addSteps(log: Writer): void {
-  const generation = log.add(registration({ agent: agentId('stepper'), capabilities: ['quorate.steps'] }));
+  const generation = log.add(registration({ agent: agentId('stepper'), capabilities: ['quorate.steps', 'quorate.landing'] }));
   log.add({ ...work('parent'), options: { budget: { usd: 5 } } });
   const held = { ...assign(log, 'stepper', generation, ['parent'])('parent'), usage: { usd: 1 } };
   log.add(
@@ -129,7 +129,7 @@ function addSteps(log: Writer): void {
     { op: 'SignalTask', task: held.task, name: 'packed', value: '"X1"' },
     { op: 'PutTaskBudget', task: held.task, budget: { usd: 1 } },
   );
-  log.add(work('rewound'));
+  log.add({ ...work('rewound'), type: 'quorate.land' });
   const other = { ...assign(log, 'stepper', generation, ['rewound'])('rewound'), usage: undefined };
   log.add(
     {
