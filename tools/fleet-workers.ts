@@ -43,14 +43,15 @@ export class FleetWorkers {
   }
 
   /** Takes from half to one and a half times the mean, so that the tasks don't end together. */
-  async #handle({ usage }: WorkerTask, { signal, output }: TaskContext): Promise<void> {
+  async #handle(task: WorkerTask, context: TaskContext): Promise<void> {
+    const { signal } = context;
     this.tally.running++;
     signal.addEventListener('abort', () => this.tally.aborted++);
     for (let left = this.#shape.taskSeconds * (0.5 + Math.random()); left > 0 && !signal.aborted; left--) {
       await sleep(900 + 200 * Math.random());
-      output(line);
+      context.output(line);
     }
-    usage({ tokens: 1000 });
+    task.usage({ tokens: 1000 });
     this.tally.running--;
     if (!signal.aborted) this.tally.ended++;
   }

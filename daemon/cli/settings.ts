@@ -136,6 +136,6 @@ function oneOf<T extends string>(known: readonly T[], given: { readonly text: st
   return found;
 }
 
-/** Removes settings from the environment. With QUORATE_HTTP_PORT all nodes would use the same port. */
+/** Removes settings from the environment. With a port among them, all nodes would use the same one. */
 export const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_')));

@@ -118,8 +118,8 @@ export class StepWriter {
     this.#advance();
   };
 
-  /** If the step can't be saved, rejects it and calls `done` without it. */
-  #saveStep(unsaved: Unsaved, done: (saved?: Saved) => void): void {
+  /** If the step can't be saved, rejects it and calls `onEnd` without it. */
+  #saveStep(unsaved: Unsaved, onEnd: (saved?: Saved) => void): void {
     const { step, seen, reject } = unsaved;
     let copies = 0;
     const send = (): Promise<SaveAnswer> => {
@@ -129,11 +129,11 @@ export class StepWriter {
     const onSaved = ({ next, index }: SaveAnswer): void => {
       this.#obey(next);
       this.#hasFailedStep ||= step.op === 'SaveStep' && step.error !== undefined;
-      done({ unsaved, index: copies === 1 ? index : undefined });
+      onEnd({ unsaved, index: copies === 1 ? index : undefined });
     };
     this.#insist(`step ${step.name}`, send).then(onSaved, (error: unknown) => {
       reject(error);
-      done();
+      onEnd();
     });
   }
 

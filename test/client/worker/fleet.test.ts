@@ -23,10 +23,10 @@ describe('client: a worker in a fleet', () => {
     const moments = new Set<number>();
     let [unhurried, written] = [true, 0];
     client.tasks.heartbeat = async (...renewal) => (moments.add(cluster.now()), { ...(await heartbeat(...renewal)), unhurried });
-    worker.onTask('t', async (_, { output }) => {
+    worker.onTask('t', async (_, context) => {
       for (;;) {
         await new Promise<void>((resolve) => cluster.after(1000, resolve));
-        output('x');
+        context.output('x');
         written++;
       }
     });
