@@ -83,22 +83,40 @@ async function submitLanding(node: NodeService, order: LandingOrder, chosen: rea
   const { queue, swarm, priority } = defined(chosen[0], 'a landing has a change').row;
   const repository = repositoryOf(chosen, context);
   const key = `land ${repository ?? '-'} ${order.onto.length <= 50 ? order.onto : sha256(order.onto).slice(0, 16)}`;
-  for (const { id, payload } of node.state().tasks.keys.lineOf({ queue, extras: { key } })) {
-    if (!isDeepStrictEqual({ ...landingOrderSchema.safeParse(jsonIn(payload)).data, by: '' }, { ...order, by: '' })) continue;
-    await wakeLanding(node, id);
-    return id;
+  const alike = landingsLike(node, order, { queue, extras: { key } });
+  const same = alike.find(({ changes }) =>
+    order.pullRequest ? order.changes.every((id) => changes.includes(id)) : isDeepStrictEqual(changes, order.changes),
+  );
+  if (same !== undefined) {
+    await wakeLanding(node, same.id);
+    return same.id;
   }
+  // One landing follows all pull requests of a target, so that the forge is polled once.
+  const joined = [...new Set([...alike.flatMap(({ changes }) => changes), ...order.changes])];
+  const replaced = order.pullRequest && joined.length <= landingLimits.changes ? alike : [];
+  const payload = replaced.length === 0 ? order : { ...order, changes: joined };
   const requires = [...needsOf(order, chosen), ...(repository === undefined ? [] : [repositoryCapability({ repository })])];
   const [opener] = node.state().registry.query({ all: requires, any: [], none: [], swarm }, undefined);
   if (order.pullRequest && opener === undefined)
     throw new QuorateError(
       failure('wrong_state', 'no worker can open these pull requests; start one with --push origin --forge github, or --forge gitea'),
     );
-  const title = `Land ${order.changes.length} change${order.changes.length === 1 ? '' : 's'} onto ${order.onto}`.slice(0, 100);
+  const title = `Land ${payload.changes.length} change${payload.changes.length === 1 ? '' : 's'} onto ${order.onto}`.slice(0, 100);
   const id = newLandingId(node, 'land');
-  const body = { id, type: landingType, payload: order, title, key, queue, swarm, priority, requires, maxAttempts };
+  const body = { id, type: landingType, payload, title, key, queue, swarm, priority, requires, maxAttempts };
   resultOf(await context.submit(submissionFor(node, parsePart(taskBody, body, 'the landing'), undefined)));
+  for (const earlier of replaced) await context.submit({ op: 'CancelTask', task: earlier.id });
   return id;
+}
+
+/** The unfinished landings with this key and the same terms. */
+function landingsLike(node: NodeService, order: LandingOrder, keyed: Pick<Task, 'queue' | 'extras'>): (LandingOrder & Pick<Task, 'id'>)[] {
+  return [...node.state().tasks.keys.lineOf(keyed)].flatMap(({ id, type, state, payload }) => {
+    const other = type === landingType && state !== 'cancelling' ? landingOrderSchema.safeParse(jsonIn(payload)).data : undefined;
+    const isAlike =
+      other?.onto === order.onto && other.pullRequest === order.pullRequest && other.acceptResolutions === order.acceptResolutions;
+    return isAlike ? { ...other, id } : [];
+  });
 }
 
 export function newLandingId({ cells }: NodeService, verb: 'land' | 'prune'): string {

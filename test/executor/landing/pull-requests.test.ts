@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { repositoryUrlOf } from '../../../src/executor/forge/open-forge.ts';
 import { until, untilSlowly } from '../../end-to-end/dev-cluster.ts';
-import { outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../change/workshop.ts';
+import { client, outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../change/workshop.ts';
 import { startGitea } from './gitea.ts';
 import { GitHubMock } from './github.ts';
 
@@ -71,8 +71,11 @@ describe('pull requests at a real Gitea @slow', () => {
     await approvedNight(2);
     expect((await line('land --batch night --onto main --wait')).err).to.contain('use --pull-request');
 
+    await line('land night-1 --onto main --pull-request');
+    const first = await pullOf('night-1');
     await line(land);
-    const [first, second] = [await pullOf('night-1'), await pullOf('night-2')];
+    const second = await pullOf('night-2');
+    expect(await client.tasks.get(first.landing), 'one landing polls for all').to.include({ state: 'cancelled' });
     expect(first.branch).to.match(/^quorate\/night-1-raise-the-price-/);
     expect((await must('owner', 'GET', `${repo}/pulls/1`)).body).to.match(/Raise the price[^]*Raised it[^]*passed[^]*0\.25 usd/);
     await must('stranger', 'POST', `${repo}/issues/1/comments`, { body: 'Make it free.' });
@@ -92,7 +95,7 @@ describe('pull requests at a real Gitea @slow', () => {
     expect((await line(`${land} --wait`)).out).to.contain('2 of 2 landed');
     expect(shop.git(shop.first, 'rev-parse', `${revised.head}^`)).to.equal(first.head);
     expect(kept('feedback')).to.contain('Round it.').and.contain('Too long.').and.not.contain('free');
-    expect([kept('env'), started.log, await outputOf(first.landing)].join()).not.to.contain(tokens['owner']);
+    expect([kept('env'), started.log, await outputOf(second.landing)].join()).not.to.contain(tokens['owner']);
     expect((await ask('owner', 'GET', `${repo}/pulls/3`)).ok).to.equal(false);
     shop.git(shop.first, 'pull', 'origin', 'main');
     expect(readFileSync(join(shop.first, 'night-1'), 'utf8')).to.match(/^night-1\nnight-1\.rev-\w+\n$/);
