@@ -250,7 +250,7 @@ def test_a_handler_is_stopped_at_eight_tenths_of_the_ttl_after_its_last_renewal_
     def answer_late(*_):
         nonlocal now
         now += 1
-        return types.SimpleNamespace(lease_ms=60_000, cancel_requested=False)
+        return quorate.Record({"leaseMs": 60_000, "cancelRequested": False})
 
     ctx = quorate.Context({"taskId": "long", "fence": 1, "attempt": 1, "leaseMs": 60_000}, ttl=10)
     assert ctx._renew(types.SimpleNamespace(ask=answer_late))
