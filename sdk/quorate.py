@@ -117,6 +117,8 @@ _REPORT = 60.0
 _MAX_PATIENCE, _RECONNECT = 12 * 3600, 4.0
 # It stops a handler this long before the cluster may move the task, by a clock that may be faster by this factor.
 _STOP, _DRIFT = 2.5, 1.02
+# An agent's default time to live. Only a longer hold keeps a silent agent from being marked down.
+_TTL_MS = 10_000
 # Time for which a step waits for room in the cluster.
 _ROOM = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
@@ -1897,8 +1899,8 @@ def _hold_ms_of(patience: float | str | timedelta, registration: dict[str, Any])
     if "group" in registration or registration.get("soft"):
         raise ValueError("a soft agent or the member of a group can't have patience; raise its ttl_ms")
     if "ttlMs" in registration:
-        return registration["ttlMs"] if registration["ttlMs"] > 10_000 else None
-    return math.ceil(1000 * ((seconds + _RECONNECT + 2 * _patient_interval(seconds)) * _DRIFT + _STOP))
+        return registration["ttlMs"] if registration["ttlMs"] > _TTL_MS else None
+    return max(_TTL_MS + 1, math.ceil(1000 * ((seconds + _RECONNECT + 2 * _patient_interval(seconds)) * _DRIFT + _STOP)))
 
 
 class Worker:
@@ -2161,7 +2163,7 @@ class Worker:
                 continue
             for claimed in answer["items"] if answer else ():
                 if claimed["fence"] not in self._held:
-                    ttl = self._registration.get("ttlMs", 10_000) / 1000
+                    ttl = self._registration.get("ttlMs", _TTL_MS) / 1000
                     hold_ms = self._registration.get("holdMs")
                     ctx = self._held[claimed["fence"]] = Context(claimed, ttl, self._nodes, hold_ms)
                     _start(self._hold, ctx)

@@ -11,6 +11,8 @@ const reconnectMs = 4000;
 const stopMs = 2500;
 /** The leader's clock may be faster than the worker's by this factor. */
 const drift = 1.02;
+/** An agent with a shorter hold is marked down at the end of its time to live, which costs its tasks an attempt. */
+const minHoldMs = defaultTtlMs + 1;
 
 /** The time between two renewals, if they make a worker certain for this long. */
 export const patientIntervalMs = (certainMs: number): number => Math.min(Math.max(certainMs / 26, 1000), 5000);
@@ -33,5 +35,5 @@ export function holdMsOf({ holdMs, ttlMs, group, soft }: AgentRegistration, pati
     );
   if (ttlMs !== undefined) return ttlMs > defaultTtlMs ? ttlMs : undefined;
   // The last renewal may be one interval old when the outage begins.
-  return Math.ceil((patienceMs + reconnectMs + 2 * patientIntervalMs(patienceMs)) * drift + stopMs);
+  return Math.max(minHoldMs, Math.ceil((patienceMs + reconnectMs + 2 * patientIntervalMs(patienceMs)) * drift + stopMs));
 }
