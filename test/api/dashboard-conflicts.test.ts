@@ -2,20 +2,31 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { conflictingPaths, footprintOf } from '../../ui/data/conflicts.ts';
+import { buildSync } from 'esbuild';
+import type * as Conflicts from '../../ui/data/conflicts.ts';
+
+/** The build has the dashboard only as a whole. */
+function loadConflicts(): Promise<typeof Conflicts> {
+  const entryPoints = [fileURLToPath(new URL('../../../ui/data/conflicts.ts', import.meta.url))];
+  const [bundle] = buildSync({ entryPoints, bundle: true, format: 'esm', write: false }).outputFiles;
+  return import(`data:text/javascript,${encodeURIComponent(bundle?.text ?? '')}`);
+}
 
 const sed = (script: string): string => `sed '${script}' a > new; mv new a`;
 const newBase = `(seq 101 110; cat a) > new; mv new a; git commit -qam Base`;
 
 describe('dashboard: conflicts between patches, compared with git', () => {
   let cwd = '';
+  let conflicts: typeof Conflicts;
   const env = { PATH: process.env['PATH'], GIT_CONFIG_NOSYSTEM: '1' };
   const sh = (script: string) => spawnSync('sh', ['-ec', script], { cwd, env, encoding: 'utf8' });
   const footprint = (branch: string, edit: string) =>
-    footprintOf(sh(`git checkout -qfB ${branch} main; ${edit}; git add -A; git commit -qm ${branch}; git diff --binary HEAD^ HEAD`).stdout);
+    conflicts.footprintOf(sh(`git checkout -qfB ${branch} main; ${edit}; git add -A; git commit -qm ${branch}; git diff --binary HEAD^ HEAD`).stdout);
 
-  before(() => {
+  before(async () => {
+    conflicts = await loadConflicts();
     cwd = mkdtempSync(join(tmpdir(), 'quorate-conflicts-'));
     sh('git init -b main; git config user.name Test; git config user.email test@example.com');
     sh("seq 1 30 > a; printf '\\0a' > logo; git add .; git commit -m Begin");
@@ -43,6 +54,6 @@ describe('dashboard: conflicts between patches, compared with git', () => {
       const [a, b] = [footprint('ours', ours), footprint('theirs', theirs)];
 
       expect([a.size, b.size, sh('git merge --no-edit ours').status]).to.deep.equal([1, 1, paths.length]);
-      expect([conflictingPaths(a, b), conflictingPaths(b, a)]).to.deep.equal([paths, paths]);
+      expect([conflicts.conflictingPaths(a, b), conflicts.conflictingPaths(b, a)]).to.deep.equal([paths, paths]);
     });
 });
