@@ -18,7 +18,7 @@ import { isOfThisMachine } from '../cli/operator-token.ts';
 import { bareHostOf } from '../node/addresses.ts';
 import { nodeToml } from '../node/keys.ts';
 import { type Contact, findContact } from './first-contact.ts';
-import { type ClusterFiles, clusterFiles, commitDraft, type Membership, writeRecord } from './home.ts';
+import { clusterFiles, type ClusterFiles, commitDraft, type Membership } from './home.ts';
 import type { Invitation } from './invitation.ts';
 import { advertisingKeys, authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeChoices, openKeys } from './node-plan.ts';
 
@@ -54,7 +54,7 @@ export async function acceptInvitation(invitation: Invitation, choices: JoinChoi
   const { name, token, genesis } = await (invitation.kind === 'node' ? joinWithNode(joiner, context) : admission(joiner));
   await writeDurably(draft.token, `${token}\n`);
   await writeDurably(draft.ca, contact.ca, 0o644);
-  await writeRecord(draft.genesis, genesis);
+  await writeDurably(draft.genesis, `${genesis}\n`);
   const membership = { name, kind: invitation.kind, via: contact.url };
   await commitDraft(draft, membership, context.env);
   return membership;

@@ -67,7 +67,8 @@ export const invitationRoutes = (node: NodeService, tls: () => Tls | undefined):
           await submit({ op: 'AdmitMachine', machine: name, token: id, hash, scopes: scopesOf[kind], invitation, joinHash: join?.hash }),
         );
       }
-      return { body: { name, token, genesis: node.genesis(), node: join && { joinToken: join.token, authority: cert + key } } };
+      const genesis = JSON.stringify(node.genesis());
+      return { body: { name, token, genesis, node: join && { joinToken: join.token, authority: cert + key } } };
     },
   }),
 ];

@@ -1,7 +1,6 @@
 import * as z from 'zod';
 import { scopes } from '../../state/tokens.ts';
 import { machineKinds } from '../requests/machines.ts';
-import { joinedAnswer } from './members.ts';
 import { answerParts } from './parts.ts';
 
 const { text, listOf } = answerParts;
@@ -17,7 +16,7 @@ export const machineTokenAnswer = z.object({ name: text, token: text });
 
 export const admissionAnswer = z.object({
   ...machineTokenAnswer.shape,
-  genesis: joinedAnswer.shape.genesis,
+  genesis: text.describe('the content of genesis.json'),
   node: z
     .object({ joinToken: text, authority: text.describe("certificate and key of the cluster's certificate authority, in PEM") })
     .optional(),
