@@ -4,6 +4,7 @@ import { chooseCluster, type ClusterInUse, learnsVoters } from '../../src/client
 import {
   contextNamed,
   contextsPath,
+  devName,
   type KnownCluster,
   type KnownClusters,
   readContexts,
@@ -34,6 +35,13 @@ export async function writeClusters(env: Environment, clusters: KnownClusters): 
   } catch (error) {
     throw new CliError(exitCodes.error, `${path} can't be written: ${messageOf(error)}`, 'let this user write this file', { cause: error });
   }
+}
+
+/** Removes a context with its learned voters. If it was the default one, `dev` becomes that. @throws CliError */
+export async function removeCluster(name: string, known: KnownClusters, env: Environment): Promise<void> {
+  const { [name]: _removed, ...clusters } = known.clusters;
+  await writeClusters(env, { current: known.current === name ? devName : known.current, clusters });
+  await forgetVoters(name, env);
 }
 
 /** Removes the voters that clients have learned for a context. */

@@ -4,7 +4,7 @@ import { devName, endpointsIn, type KnownCluster } from '../../src/client/contex
 import type { Context } from '../cli/context.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { clusterNamed, readClusters, writeClusters, forgetVoters } from '../cli/known-clusters.ts';
+import { clusterNamed, forgetVoters, readClusters, removeCluster, writeClusters } from '../cli/known-clusters.ts';
 import { printerOf } from '../cli/session.ts';
 import { checkedEndpoint, type GlobalFlags } from '../cli/settings.ts';
 
@@ -60,9 +60,7 @@ export function addContextCommands(program: Command, context: Context): void {
     .action(async (name: string, _flags: unknown, command: Command) => {
       const known = readClusters(env);
       if (clusterNamed(name, known) === undefined) throw usageError(`${devName} can't be removed`);
-      const { [name]: _removed, ...clusters } = known.clusters;
-      await writeClusters(env, { current: known.current === name ? devName : known.current, clusters });
-      await forgetVoters(name, env);
+      await removeCluster(name, known, env);
       printerOf(command, context).value({ removed: name }, () => `${name} is removed`);
     });
 }

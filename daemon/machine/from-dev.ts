@@ -1,5 +1,6 @@
 import { cp, readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { majority } from '../../src/core/quorum.ts';
 import {
   continueHistory,
   foundStore,
@@ -70,7 +71,7 @@ async function mostRecent(folder: string, genesis: Genesis): Promise<Source> {
     if (best === undefined || (log.term - best.log.term || log.index - best.log.index) > 0) best = { dataDir, log, records };
   }
   const voters = best?.log.voters ?? [];
-  if (best !== undefined && 2 * voters.filter((voter) => intact.has(voter)).length > voters.length) return best;
+  if (best !== undefined && voters.filter((voter) => intact.has(voter)).length >= majority(voters.length)) return best;
   throw new CliError(exitCodes.error, `${folder} has no intact data of a majority of its voters`, 'see docs/recovery.md');
 }
 

@@ -1,6 +1,6 @@
-import { devName, type KnownClusters } from '../../src/client/contexts/contexts-file.ts';
+import type { KnownClusters } from '../../src/client/contexts/contexts-file.ts';
 import type { Environment } from '../../src/core/environment.ts';
-import { readClusters, writeClusters, forgetVoters } from '../cli/known-clusters.ts';
+import { readClusters, removeCluster, writeClusters } from '../cli/known-clusters.ts';
 import { clusterFiles } from './home.ts';
 
 /** The name of the context of this machine's cluster. Its token file identifies it. */
@@ -24,10 +24,7 @@ export async function storeOwnContext(endpoint: string, env: Environment): Promi
 export async function removeOwnContext(env: Environment): Promise<void> {
   const known = readClusters(env);
   const name = ownContextName(env, known);
-  if (name === undefined) return;
-  const { [name]: _removed, ...clusters } = known.clusters;
-  await writeClusters(env, { current: known.current === name ? devName : known.current, clusters });
-  await forgetVoters(name, env);
+  if (name !== undefined) await removeCluster(name, known, env);
 }
 
 function unusedName({ clusters }: KnownClusters): string {

@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import { isLoopback } from '../../src/core/loopback.ts';
-import { hostPort, isWildcard } from './addresses.ts';
+import { bareHostOf, hostPort, isWildcard } from './addresses.ts';
 
 /** The address of one port. The scheme of the peer port is empty. */
 export interface PortAddress {
@@ -14,8 +14,7 @@ export function portAddressIn(text: string): PortAddress | undefined {
   const scheme = /^(https?):\/\//.exec(text)?.[1] ?? '';
   const url = scheme === '' ? `http://${text}` : text;
   if (!URL.canParse(url)) return undefined;
-  const { hostname, port } = new URL(url);
-  return { scheme, host: hostname.replace(/^\[(.*)\]$/, '$1'), port: Number(port || (scheme === 'https' ? 443 : 80)) };
+  return { scheme, host: bareHostOf(url), port: Number(new URL(url).port || (scheme === 'https' ? 443 : 80)) };
 }
 
 const textOf = ({ scheme, host, port }: PortAddress): string =>

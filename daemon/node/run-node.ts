@@ -22,7 +22,7 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { cannotListen, hostPort, localUrl, ownHostNames } from './addresses.ts';
+import { bareHostOf, cannotListen, hostPort, localUrl, ownHostNames } from './addresses.ts';
 import { urlFile } from '../cli/operator-token.ts';
 import { Announcer } from './announcer.ts';
 import { CellKeeper, recordOf } from './cells.ts';
@@ -282,7 +282,7 @@ async function findMembers(node: Node, url: string, ask: AskRoster, signal: Abor
   const known = node.peers.infoOf(found.by)?.http;
   if (known === undefined || (await ask(known, signal))?.by === found.by) return;
   logger.warn({ url, known }, 'this member has moved; dialling it at the host of --join');
-  node.peers.dialAt(found.by, new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'));
+  node.peers.dialAt(found.by, bareHostOf(url));
 }
 
 /**

@@ -23,7 +23,9 @@ describe('dashboard: conflicts between patches, compared with git', () => {
   const env = { PATH: process.env['PATH'], GIT_CONFIG_NOSYSTEM: '1' };
   const sh = (script: string) => spawnSync('sh', ['-ec', script], { cwd, env, encoding: 'utf8' });
   const footprint = (branch: string, edit: string) =>
-    conflicts.footprintOf(sh(`git checkout -qfB ${branch} main; ${edit}; git add -A; git commit -qm ${branch}; git diff --binary HEAD^ HEAD`).stdout);
+    conflicts.footprintOf(
+      sh(`git checkout -qfB ${branch} main; ${edit}; git add -A; git commit -qm ${branch}; git diff --binary HEAD^ HEAD`).stdout,
+    );
 
   before(async () => {
     conflicts = await loadConflicts();

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
+import { isTerminal, taskStates } from '../../../src/tasks/task.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { shortError } from '../../cli/facts.ts';
@@ -11,7 +12,7 @@ import { quoted } from '../../cli/suggestions.ts';
 
 type ShownLanding = z.infer<typeof startedLandingAnswer>;
 
-const taskSchema = z.object({ state: z.string(), error: z.string().nullish() });
+const taskSchema = z.object({ state: z.enum(taskStates), error: z.string().nullish() });
 
 const [pollMs, unclaimedMs] = [500, 10_000];
 
@@ -36,7 +37,7 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
     if (state !== 'pending' || items.some((item) => item.state === 'revising')) claimedMs = performance.now();
     if (performance.now() - claimedMs > unclaimedMs)
       say(id, `The landing waits for a worker; see \`quorate explain task ${taskArgument(id)}\``);
-    const hasEnded = ['succeeded', 'dead', 'cancelled', 'expired'].includes(state);
+    const hasEnded = isTerminal(state);
     if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
       printLanding({ ...started, items }, session);
       if (state === 'succeeded') return;

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import * as z from 'zod';
 import { pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
+import { isFailure, taskStates } from '../../../src/tasks/task.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
@@ -78,7 +79,7 @@ async function land(choice: Choice, { onto, wait, acceptResolutions, pullRequest
 }
 
 const pruneTaskSchema = z.object({
-  state: z.string(),
+  state: z.enum(taskStates),
   error: z.string().nullish(),
   result: z.object({ pruned: z.array(z.string()) }).nullish(),
 });
@@ -93,8 +94,7 @@ async function prune(body: Choice, { http, printer, context, settings }: Session
   const endMs = performance.now() + (settings.givenTimeoutMs ?? 60_000);
   for (let left = tasks; left[0] !== undefined; await pause(100, context.interrupt)) {
     const { state, error, result } = pruneTaskSchema.parse(await http.awaited(taskPath(left[0]), {}));
-    if (['dead', 'cancelled', 'expired'].includes(state))
-      throw new CliError(exitCodes.error, `task ${left[0]} is ${state}: ${error ?? 'nothing is pruned'}`);
+    if (isFailure(state)) throw new CliError(exitCodes.error, `task ${left[0]} is ${state}: ${error ?? 'nothing is pruned'}`);
     for (const id of result?.pruned ?? []) pruned.add(id);
     if (state === 'succeeded') left = left.slice(1);
     else if (performance.now() > endMs) throw new CliError(exitCodes.timeout, `${few(left)} will prune when a worker is free`);

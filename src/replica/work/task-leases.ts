@@ -272,9 +272,9 @@ export class TaskLeases {
     const wanted = new Set<Lease | undefined>();
     for (const id of this.#overdue.partOf(all, this.#wants.hasSeenAllOverdue)) {
       const task = state.tasks.record(id);
-      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#soft.get(id));
-      else if (task !== undefined && this.#isDropped(task, state, nowMs)) wanted.add(this.#soft.get(id));
-      else if (task !== undefined && !isWaiting) overdue.push(task);
+      if (task === undefined) continue;
+      if (isDrainOver({ registry: state.registry, ts }, task) || this.#isDropped(task, state, nowMs)) wanted.add(this.#soft.get(id));
+      else if (!isWaiting) overdue.push(task);
     }
     const timed = overdue.map((task) => ({ task, expiresMs: this.#soft.get(task.id)?.expiresMs ?? 0 }));
     const sorted = timed.toSorted((a, b) => a.expiresMs - b.expiresMs).map(({ task }) => task);
