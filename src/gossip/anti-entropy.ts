@@ -2,7 +2,7 @@ import type { NodeId } from '../core/ids.ts';
 import type { Random } from '../core/random.ts';
 import { type Budgets, prices } from '../intake/budgets.ts';
 import { type BucketHashes, bucketCount, bucketOf, differing } from './buckets.ts';
-import { bootOf, counterOf, type Dot } from './dot.ts';
+import { bootOf, counterOf } from './dot.ts';
 import type { GossipEntry } from './entry.ts';
 import { gossipLimits } from './limits.ts';
 import type { DeltaMessage, DigestMessage, OutgoingGossip, Range } from './messages.ts';
@@ -17,6 +17,10 @@ const hurryForMs = 2000;
 /** The interval once this node has seen no write for `calmAfterMs`. Nodes with a new one ask at the usual pace. */
 const calmMs = 1000;
 const calmAfterMs = 10_000;
+/** A writer is busy for one interval after a batch of so many updates has arrived in order. */
+const busyUpdates = 64;
+/** The interval of whole digests beside busy writers. Only those digests find new writers and differing buckets. */
+const besideBusyMs = 2000;
 
 /** The last comparison of whole buckets with a peer. */
 interface Comparison {
@@ -40,6 +44,8 @@ export class AntiEntropy {
   readonly #budgets: Budgets<NodeId>;
   readonly #linked: NodeId[] = [];
   readonly #comparisons = new Map<NodeId, Comparison>();
+  readonly #busyUntilMs = new Map<NodeId, number>();
+  #digestMs = Number.NEGATIVE_INFINITY;
   #epoch = 0;
   #isMember: (node: NodeId) => boolean = () => false;
   #dueMs: number;
@@ -102,15 +108,27 @@ export class AntiEntropy {
     this.#dueMs = nowMs + this.#pause(nowMs);
     const candidates = awaited.length > 0 ? awaited : this.#linked;
     const to = candidates[this.#random.below(candidates.length)];
-    return to === undefined ? undefined : this.ask(to);
+    if (to === undefined) return undefined;
+    for (const [node, untilMs] of this.#busyUntilMs) if (untilMs <= nowMs) this.#busyUntilMs.delete(node);
+    if (this.#busyUntilMs.size > 0 && awaited.length === 0 && nowMs < this.#digestMs + besideBusyMs) return this.#askForQuiet(to);
+    this.#digestMs = nowMs;
+    return this.ask(to);
+  }
+
+  onBatchInOrder(origin: NodeId, updates: number, nowMs: number): void {
+    if (updates >= busyUpdates) this.#busyUntilMs.set(origin, nowMs + intervalMs);
+  }
+
+  /** Leaves out busy writers. Their newest writes are always on the way, and their next batch reveals a loss. */
+  #askForQuiet(to: NodeId): OutgoingGossip {
+    return { to, message: { type: 'need', have: this.#store.streams.digest().filter(({ node }) => !this.#busyUntilMs.has(node)) } };
   }
 
   ask(to: NodeId): OutgoingGossip {
     return { to, message: this.#digest(false) };
   }
 
-  /** The answer leaves out the writes after `skipped`, because this node's next batch brings them. */
-  onDigest(from: NodeId, { have, buckets, isAnswer }: DigestMessage, nowMs: number, skipped: Dot | undefined): OutgoingGossip[] {
+  onDigest(from: NodeId, { have, buckets, isAnswer }: DigestMessage, nowMs: number): OutgoingGossip[] {
     this.#budgets.charge(prices.comparison + prices.item * have.length);
     const isShared = have.every(({ node, counter }) => this.#store.streams.haveOf(node, bootOf(counter)) === counter);
     const own = isShared ? this.#store.streams.digest() : undefined;
@@ -119,9 +137,7 @@ export class AntiEntropy {
       return whole === undefined ? [] : [{ to: from, message: whole }];
     }
     const answers: OutgoingGossip[] = [];
-    const places = countersOf(have);
-    if (skipped !== undefined) places.get(skipped.node)?.set(bootOf(skipped.counter), Infinity);
-    const delta = this.#delta(places, 'all');
+    const delta = this.#delta(countersOf(have), 'all');
     if (delta !== undefined) answers.push({ to: from, message: delta });
     if (!isAnswer && have.some((dot) => this.#isMember(dot.node) && !this.#store.streams.isSeen(dot)))
       answers.push({ to: from, message: this.#digest(true) });

@@ -336,8 +336,10 @@ export class Gossip {
     for (const update of fair) this.#takeEntry(from, update.key, entryOf(origin, update), now);
     this.counters.updatesTaken += fair.length;
     this.counters.batchesTaken++;
-    if (this.#store.streams.haveOf(origin, bootOf(high)) >= low - 1) this.#store.streams.advance({ node: origin, counter: high });
-    else {
+    if (this.#store.streams.haveOf(origin, bootOf(high)) >= low - 1) {
+      this.#store.streams.advance({ node: origin, counter: high });
+      this.#antiEntropy.onBatchInOrder(origin, updates.length, now.ms);
+    } else {
       this.#early.set(batchId(origin, high), true);
       this.#missed(from, header, undefined, now);
     }
@@ -376,8 +378,7 @@ export class Gossip {
     this.#hearOwn(from, message.have, now);
     this.#store.noteDigest(from, message.have, now.ms);
     this.#reunion.onDigest(from, message.have);
-    const isNext = ({ node, counter }: Dot): boolean => node === this.#self && this.#pace.isBusy && this.#outbox.continues(counter);
-    this.#messages.push(...this.#antiEntropy.onDigest(from, message, now.ms, message.have.find(isNext)));
+    this.#messages.push(...this.#antiEntropy.onDigest(from, message, now.ms));
     return taken;
   }
 

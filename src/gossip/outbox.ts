@@ -32,11 +32,6 @@ export class UpdateOutbox {
     return this.#bytes;
   }
 
-  /** True if the next flush has all of this node's writes after this counter, and there are some. */
-  continues(counter: number): boolean {
-    return this.#updates.size > 0 && counter >= this.#spentTo;
-  }
-
   /** Adds an update. Returns how many older ones were dropped to make room. */
   add(update: Update): number {
     // Deleted first, so that updates stay sorted by counter.
@@ -117,11 +112,6 @@ export class FlushPace {
   constructor(shortestMs: number) {
     this.#shortestMs = shortestMs;
     this.#intervalMs = shortestMs;
-  }
-
-  /** True while the rate of updates makes the interval longer. */
-  get isBusy(): boolean {
-    return this.#busyMs > this.#shortestMs;
   }
 
   /** The time at which an update written now is sent. */

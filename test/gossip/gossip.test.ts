@@ -348,19 +348,31 @@ describe('gossip: tombstones', () => {
     expect(circle.node(n2).size).to.equal(0);
   });
 
-  it("leaves a busy writer's unsent updates to its next batch, and repairs them if that is lost", () => {
-    const circle = new Circle([n1, n2]);
-    for (let i = 0; i < 600; i++) circle.write(n1, `k${i}`, 'v');
-    circle.give(n2, n1, circle.batches(n1));
+  it("repairs a quiet writer's updates at once, and a busy writer's when its batches stop", () => {
+    const circle = new Circle([n1, n2, n3]);
+    const flushed = (node: NodeId, prefix: string, updates: number) => {
+      for (let i = 0; i < updates; i++) circle.write(node, `${prefix}${i}`, 'v');
+      circle.nowMs += 50;
+      return circle.batches(node);
+    };
+    const repair = () => {
+      circle.node(n2).tick(circle.now);
+      circle.step(n1, n2, circle.message(n2).message);
+      for (const { message } of circle.messages(n1)) circle.step(n2, n1, message);
+      return [circle.read(n2, 'quiet0'), circle.read(n2, 'busy0')];
+    };
+    circle.give(n1, n3, flushed(n3, 'first', 1));
+    circle.meet(n2, n1);
+    circle.nowMs += 100;
+    repair();
 
-    circle.node(n2).linkUp(n1, circle.now);
-    circle.step(n1, n2, circle.message(n2).message);
-    expect([circle.node(n2).size, circle.node(n1).takeReady()]).to.deep.equal([512, undefined]);
-    circle.nowMs += 50;
-    expect(circle.batches(n1)).to.have.length(1);
-    circle.meet(n1, n2);
+    circle.give(n2, n1, flushed(n1, 'many', 100));
+    circle.give(n1, n3, flushed(n3, 'quiet', 1));
+    flushed(n1, 'busy', 100);
 
-    expect(circle.node(n2).size).to.equal(600);
+    expect(repair()).to.deep.equal(['v', undefined]);
+    circle.nowMs += 250;
+    expect(repair()).to.deep.equal(['v', 'v']);
   });
 
   it('compares a large store in parts, so that no answer holds up a node', () => {
