@@ -383,7 +383,8 @@ export class LocalService implements NodeService {
       (held?.leaseMs ?? 0) >= minGatheredMs &&
       this.#mayGather(held?.agent);
     // A handler may wait for the first renewal, and long output for the answer to each piece.
-    if (unhurried && isRunning && (output?.text.length ?? 0) <= shortOutputBytes) await this.#crowd.gather();
+    const mayWait = isRunning || (held !== undefined && this.#crowd.onStart(held));
+    if (unhurried && mayWait && (output?.text.length ?? 0) <= shortOutputBytes) await this.#crowd.gather();
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
     // The leader has confirmed the fence.
     if (output !== undefined) this.#outputKeeper.write(task, fence, output);
@@ -464,7 +465,10 @@ export class LocalService implements NodeService {
 
   claim(request: ClaimRequest, options: RequestBounds = {}): Promise<readonly HandedTask[]> {
     const traced = (answer: Answer<readonly HandedTask[]>) => (answer.ok ? { ...answer, value: answer.value.map(this.traced) } : answer);
-    return settle((done) => this.#replica.requests.claim(request, (answer) => done(traced(answer))), options.signal, false);
+    const claim = (): Promise<readonly HandedTask[]> =>
+      settle((done) => this.#replica.requests.claim(request, (answer) => done(traced(answer))), options.signal, false);
+    const mayWait = this.#crowd.isCrowded && this.#mayGather(request.agent) && this.#crowd.onClaim(request.agent, this.state());
+    return mayWait ? this.#crowd.gather().then(claim) : claim();
   }
 
   takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void {

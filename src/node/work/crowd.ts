@@ -1,22 +1,30 @@
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { Clock, Timers } from '../../core/clock.ts';
+import type { AgentId } from '../../core/ids.ts';
+import type { ClusterState } from '../../state/state.ts';
+import type { Task } from '../../tasks/task.ts';
 
 /** A node is crowded if so many running tasks have been renewed there within one window. */
 export const crowdTasks = 128;
 /** Longer than the interval of a worker's renewals. */
 const windowMs = 6000;
-/** The longest time for which a crowded node holds a heartbeat back. A lease must be long beside it. */
-const gatherMs = 100;
-export const minGatheredMs = 50 * gatherMs;
+/** The longest time for which a crowded node holds a request back. A lease or a task must be long beside it. */
+const gatherMs = 200;
+export const minGatheredMs = 25 * gatherMs;
+const maxBetweenTasks = 1024;
 
 /**
  * Notices that a node serves a fleet, and then gathers its heartbeats (decision 81). Heartbeats that go on together
- * share one turn, one round with the majority, one batch of gossip, and one entry for their output.
+ * share one turn, one round with the majority, one batch of gossip, and one entry for their output. After a long task,
+ * an agent's claim and the start of its next task are gathered too, so that many tasks share each commit.
  */
 export class Crowd {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #timers: Pick<Timers, 'after'>;
   /** The fences of this window, fewer than `crowdTasks`. */
   readonly #fences = new Set<number>();
+  /** The agents that have ended a long task, and have not started another one. */
+  readonly #betweenTasks = new BoundedMap<AgentId, true>(maxBetweenTasks);
   #windowEndsMs = 0;
   #crowdedUntilMs = 0;
   #gathering: Promise<void> | undefined;
@@ -37,6 +45,22 @@ export class Crowd {
     if (this.#fences.add(fence).size < crowdTasks) return;
     this.#beginWindow(nowMs);
     this.#crowdedUntilMs = this.#windowEndsMs;
+  }
+
+  /** Notes a claim. Returns true if it may be gathered: long tasks fill the agent's slots, so one of them is ending. */
+  onClaim(id: AgentId, { registry, tasks, ts }: Pick<ClusterState, 'registry' | 'tasks' | 'ts'>): boolean {
+    let freeSlots = registry.get(id)?.concurrency ?? 1;
+    for (const { assignedTs = ts } of tasks.assignedTo(id)) {
+      if (ts - assignedTs < minGatheredMs) return false;
+      freeSlots--;
+    }
+    if (freeSlots <= 0) this.#betweenTasks.set(id, true);
+    return freeSlots <= 0;
+  }
+
+  /** Notes the first renewal of the task. Returns true if that may be gathered. */
+  onStart({ agent }: Task): boolean {
+    return agent !== undefined && this.#betweenTasks.delete(agent);
   }
 
   /** Resolves for all callers together. */

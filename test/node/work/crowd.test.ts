@@ -1,0 +1,23 @@
+import { expect } from 'chai';
+import { BareLeader } from '../../../sim/balance/bare-leader.ts';
+import { defined } from '../../../src/core/assert.ts';
+import { systemClock, systemTimers } from '../../../src/core/system-time.ts';
+import { Crowd, minGatheredMs } from '../../../src/node/work/crowd.ts';
+
+describe('node: the requests that a crowded node may gather', () => {
+  for (const [name, concurrency, ageMs, isGathered] of [
+    ['a long task fills its slot', 1, minGatheredMs, true],
+    ['its task is quick', 1, minGatheredMs - 1, false],
+    ['it has a free slot', 2, minGatheredMs, false],
+  ] as const)
+    it(`${isGathered ? 'include' : 'exclude'} the claim and one start of an agent if ${name}`, () => {
+      const [leader, crowd] = [new BareLeader(), new Crowd(systemClock, systemTimers)];
+      const [agent, id] = [leader.register('a', { concurrency }), leader.submit()];
+      leader.assign();
+      leader.ts += ageMs;
+      leader.apply({ op: 'Tick' });
+      const task = defined(leader.state.tasks.get(id), 'it is held');
+
+      expect([crowd.onClaim(agent, leader.state), crowd.onStart(task), crowd.onStart(task)]).to.deep.equal([isGathered, isGathered, false]);
+    });
+});
