@@ -43,6 +43,7 @@ import sys
 import threading
 import time
 import traceback
+import unicodedata
 import uuid
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Coroutine, Iterable, Iterator, Sequence
@@ -84,9 +85,10 @@ _TEMPORARY = {
 _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
     *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
+    *("prompt", "answerSchema"),
     "race",
 )
-_STEPS_CAPABILITY = "quorate.steps"
+_BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields")
 _NAME = r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,256}"
 _NAME_RULE = "one line of 1 to 256 characters"
 _SECONDS_IN = {"ms": 0.001, "s": 1, "min": 60, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
@@ -229,6 +231,25 @@ def _camel(name: str) -> str:
 
 def _fields(**given: Any) -> dict[str, Any]:
     return {_camel(name): value for name, value in given.items() if value is not None}
+
+
+def _rendered(template: str, payload: Any) -> str:
+    """Replaces each {{column}} by its cell, in one pass. If the template has no placeholder, the payload follows it."""
+    placeholder, braces = re.compile(r"\{\{(?!\{)(.{0,500}?)\}\}", re.DOTALL), '"{{"'
+
+    def as_typed(name: str) -> str:
+        return " ".join(unicodedata.normalize("NFC", name).split())
+
+    def as_text(cell: Any) -> str:
+        if cell is None or isinstance(cell, str):
+            return cell or ""
+        return json.dumps(cell, ensure_ascii=False, separators=(",", ":"))
+
+    cells = payload if isinstance(payload, dict) else {}
+    typed = {"payload": payload, **{as_typed(name): cells[name] for name in reversed(cells)}, braces: "{{"}
+    text = placeholder.sub(lambda found: as_text(cells.get(found[1], typed.get(as_typed(found[1])))), template)
+    has_cells = any(name.strip() != braces for name in placeholder.findall(template))
+    return text if has_cells or not as_text(payload) else f"{text}\n\n{as_text(payload)}"
 
 
 def _path(kind: str, name: str, rest: str = "") -> str:
@@ -1095,6 +1116,8 @@ class Context:
         self.correlation: str | None = claimed.get("correlation")
         self.saved: Any = None
         self._task = Record({"id": claimed["taskId"], "queue": "default", "after": [], **claimed})
+        if "prompt" in claimed:
+            self._task["prompt"] = _rendered(claimed["prompt"], claimed["payload"])
         self._lease: float = claimed["leaseMs"] / 1000
         # The cluster takes all tasks of an agent that is silent for its ttl.
         self._ttl, self._safe = ttl, min(self._lease, ttl)
@@ -1931,9 +1954,9 @@ class Worker:
         self.name = name or f"python-{re.sub(r'[^A-Za-z0-9-]', '', socket.gethostname())[:64]}-{os.getpid()}"
         self._nodes = _Nodes(endpoints, token, tls, context, learn_voters)
         self._concurrency = concurrency
-        # An agent with all the capabilities that it may have does without steps.
+        # An agent with all the capabilities that it may have does without the built-in ones.
         if isinstance(capabilities, (list, tuple)) and len(capabilities) < _MAX_CAPABILITIES:
-            capabilities = list(dict.fromkeys([*capabilities, _STEPS_CAPABILITY]))
+            capabilities = list(dict.fromkeys([*capabilities, *_BUILT_IN_CAPABILITIES]))[:_MAX_CAPABILITIES]
         self._registration = _fields(capabilities=capabilities, concurrency=concurrency, **registration)
         self._registration.update(_fields(hold_ms=_hold_ms_of(patience, self._registration)))
         self._handlers: dict[str, Handler] = {}

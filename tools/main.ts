@@ -9,6 +9,7 @@ import { addCountsBench } from './counts.ts';
 import { addEnginesBench } from './engines.ts';
 import { addFleetBench } from './fleet.ts';
 import { addHistoryBench } from './history.ts';
+import { addModelBench } from './model.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
@@ -81,6 +82,7 @@ function createTools(main: Context): Command {
   addComparisons(bench, context, isJson);
   addEnginesBench(bench, context, isJson);
   addMcpBench(bench, context, isJson);
+  addModelBench(bench, context, isJson);
   addUpgradeBench(bench, context);
   addDoorsBench(bench, context, isJson);
   return bench;

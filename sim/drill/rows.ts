@@ -1,18 +1,22 @@
 import { agentId, taskId } from '../../src/core/ids.ts';
+import { instructionCapabilities } from '../../src/core/instructions.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
 import { progressOfRow, type Revival, revivalOf } from '../../src/state/revival.ts';
 import type { RowProgress } from '../../src/state/row-progress.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
+import { textsOf } from '../../src/tasks/handed-texts.ts';
 import { failedStates } from '../../src/tasks/task.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
 import { job } from '../clients/work/tenants.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { RowBook } from '../invariants/tables/row-book.ts';
+import { hold } from '../violation.ts';
 import { Bench } from './bench.ts';
 
 const agent = agentId('clerk');
 const [table, list] = [taskId('table'), taskId('list')];
+const instructions = { prompt: 'Rate {{n}}', answerSchema: '{}' };
 
 /** The failed rows as the history has them, by id. */
 type Failed = Map<string, Revival & { readonly progress: RowProgress }>;
@@ -39,12 +43,15 @@ export function drillRows(random: Random, steps: number): void {
   const books = [new RowBook(table), new RowBook(list)];
   const failed: Failed = new Map();
   const repeatable: Command[] = [];
-  bench.send({ ...registrationOf(agent), concurrency: 8, capabilities: ['job'] });
+  bench.send({ ...registrationOf(agent), concurrency: 8, capabilities: ['job', ...instructionCapabilities] });
   bench.onAccepted = (command, events) => {
     if (command.op === 'PutBatchBudget') books.find(({ id }) => id === command.batch)?.onBudget(command.budget['usd'] ?? Infinity);
     for (const book of books) book.take(events, command.op === 'RetryTask' || command.op === 'ReviveRows', state);
     if (command.op === 'SubmitRows' || command.op === 'ReviveRows') repeatable.push(command);
     for (const task of state.tasks) {
+      const { prompt, answerSchema } = textsOf(task, state);
+      const isInstructed = prompt === instructions.prompt && answerSchema === instructions.answerSchema;
+      hold(isInstructed === task.id.startsWith(table), 'batches-equal-their-rows', () => `${task.id} has the prompt ${prompt}`);
       const was = failedStates.find((each) => each === task.state);
       if (was === undefined) failed.delete(task.id);
       else failed.set(task.id, { ...revivalOf(task, was), progress: progressOfRow(task) });
@@ -72,7 +79,7 @@ function drawOrder(bench: Bench, failed: Failed): Command {
     return { op: 'PutBatchBudget', batch, budget: { usd: spent + 1 + bench.below(15) } };
   if (isPaused || bench.oneIn(6)) return { op: 'SteerBatch', batch, change: isPaused ? 'resume' : bench.pick(['pause', 'close']) };
   if (tasks.live > 3) return { op: bench.pick(['CancelTask', 'RetryTask']), task: bench.pick([...tasks]).id };
-  if (batch === table) return rowsLike(job(table, { type: 'row' }), submitted, 1 + bench.below(3), closings);
+  if (batch === table) return rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
   const whole = (name: string) => ({
     ...job(taskId(`${list}.${index}${name}`), { type: 'row' }),
     options: { batch, title: bench.maybe(2, name) },

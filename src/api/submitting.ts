@@ -1,6 +1,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import { requestParts } from '../contract/requests/parts.ts';
 import type { TaskRequest } from '../contract/requests/tasks.ts';
+import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { drawnId, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
@@ -15,7 +16,7 @@ import { keyConflict, submissionOf } from '../state/submission.ts';
 import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
 import { indexHeader, parsePart, resultOf, type RouteAnswer, type Submit } from './route.ts';
-import { sourceOfRequest } from './sources.ts';
+import { needsIn, sourceOfRequest } from './sources.ts';
 import { taskView } from './views.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;
@@ -101,7 +102,7 @@ export function withContext(submitter: Pick<Submitter, 'node' | 'header'>, comma
   const [traced, source] = [withTrace(submitter, command), sourceOfRequest(submitter.header)];
   return source === undefined || submitter.node.state().version < versionWith.sources
     ? traced
-    : { ...traced, options: { ...traced.options, source } };
+    : { ...traced, requires: needsIn(submitter.node, traced, source), options: { ...traced.options, source } };
 }
 
 /**
@@ -213,6 +214,7 @@ export function submissionFor(
   path = 'payload',
 ): SubmitTask {
   checkPayload(body.payload, path);
+  if (body.prompt !== undefined) checkTemplate(body.prompt, columnsOfPayload(body.payload));
   const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
   const id = body.id ?? (node.cells === undefined ? made : drawnId(made, node.cells, body.after));
   const command =

@@ -1,11 +1,12 @@
 import type { NodeService, TokenBounds } from '../node/service.ts';
 import { awaitedBy } from '../tasks/gates/after.ts';
 import { agentReasonOf, reasonsOf } from '../tasks/gates/explain.ts';
+import { instructionsOf } from '../tasks/instructions.ts';
 import { isFailure, isWaiting, type Task } from '../tasks/task.ts';
 import { findTask, type TaskFinder } from './find-task.ts';
 import { gapsView } from './history-views.ts';
 import { archivedUsage } from './races.ts';
-import { amountsView, taskView } from './views.ts';
+import { amountsView, instructionsView, taskView } from './views.ts';
 
 export type TaskReader = TaskFinder & Pick<NodeService, 'logTs' | 'progressOf'>;
 
@@ -17,7 +18,7 @@ const maxBehind = 1000;
 /** A task with the progress that its agent has reported. */
 export function liveTaskView(node: TaskReader, task: Task): Record<string, unknown> {
   const { progress, note } = node.progressOf(task.id) ?? {};
-  return Object.assign(taskView(node, task), { progress, note });
+  return Object.assign(taskView(node, task), instructionsView(instructionsOf(node.state(), task)), { progress, note });
 }
 
 /** A task with all that would take too long for a list. */
@@ -39,5 +40,11 @@ export async function taskRecord(node: TaskReader, id: string, bounds: TokenBoun
   const { task, isArchived, gaps } = await findTask(node, id, bounds);
   if (!isArchived) return wholeTaskView(node, task);
   const spent = await archivedUsage(node, task, bounds);
-  return { ...taskView(node, task), spent: spent && amountsView(spent), archived: true, gaps: gapsView(gaps) };
+  return {
+    ...taskView(node, task),
+    ...instructionsView(instructionsOf(node.state(), task)),
+    spent: spent && amountsView(spent),
+    archived: true,
+    gaps: gapsView(gaps),
+  };
 }

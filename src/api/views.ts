@@ -1,3 +1,4 @@
+import { hasInstructions, type Instructions } from '../core/instructions.ts';
 import { weightOfJson } from '../core/json-text.ts';
 import { repositoryAmong } from '../core/source.ts';
 import { stepsCapability, withoutBuiltIn } from '../core/steps.ts';
@@ -22,6 +23,9 @@ export const dateOf = (ts: number | undefined): string | undefined => (ts === un
 
 export const amountsView = (amounts: Amounts): Record<string, number> =>
   Object.fromEntries([...amounts].map(([unit, amount]) => [unit, amount / 1e6]));
+
+export const instructionsView = (given: Instructions | undefined) =>
+  hasInstructions(given) ? { prompt: given?.prompt, answerSchema: given?.answerSchema && shownJson(given.answerSchema) } : undefined;
 
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
 export function taskView(node: Viewer, task: Task): Record<string, unknown> {
@@ -85,12 +89,14 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     notBeforeAt: waits && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
     checkpoint,
     history,
+    ...instructionsView(task.extras),
   };
 }
 
 /** A task as its agent gets it. */
 export const handedView = ({ payload, after, ...task }: HandedTask): Record<string, unknown> => ({
   ...task,
+  ...instructionsView(task),
   payload: shownJson(payload),
   after: after?.map(({ result, ...before }) => ({
     ...before,

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { watchedJsonOf } from '../core/exact-json.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
@@ -56,6 +57,7 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
   if (body.after !== undefined && !Array.isArray(body.after))
     throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
+  if (typeof body.prompt === 'string') checkTemplate(body.prompt, columnsOfPayload(payload));
   const id = taskNamed(task.id ?? made);
   // The digest of a value that is nested thousands of levels deep overflows the stack.
   return named(() => submissionOf(id, body, sha256Of, text));

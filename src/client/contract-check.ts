@@ -91,7 +91,7 @@ export type CheckedAnswers = [
   Agree<Drift<Answer<typeof outputAnswer>, TaskOutput>>,
   Agree<Drift<Answer<typeof taskHeartbeatAnswer>, TaskHeartbeatAnswer>>,
   // Claims use the stream, on which payloads and results are JSON text.
-  Agree<Drift<Answer<typeof claimedAnswer>, ClaimedTask>, '.after.omitted' | '.after.result' | '.payload'>,
+  Agree<Drift<Answer<typeof claimedAnswer>, ClaimedTask>, '.after.omitted' | '.after.result' | '.payload' | '.answerSchema'>,
   // Nodes always send `load`, although the contract lets them omit it.
   Agree<
     Drift<Answer<typeof agentAnswer>, AgentRecord>,

@@ -121,6 +121,10 @@ export interface TaskSubmission {
   readonly traceparent?: string | undefined;
   /** W3C Baggage of up to 1024 characters. It reaches the handler and the task's spans. */
   readonly baggage?: string | undefined;
+  /** A template of up to 100,000 characters, in which `{{name}}` stands for that field of the payload. */
+  readonly prompt?: string | undefined;
+  /** JSON Schema of the result. The workers of `quorate agent run` check it; a handler of your own has to. */
+  readonly answerSchema?: Readonly<Record<string, unknown>> | undefined;
   /** 0 to 9, the highest first; 0 when absent. */
   readonly priority?: number | undefined;
   /** Failed or lost attempts after which the task is `dead`; 3 when absent. */
@@ -434,6 +438,10 @@ export interface ClaimedTask {
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
   readonly baggage?: string | undefined;
+  /** The template, not yet filled with the payload. */
+  readonly prompt?: string | undefined;
+  /** JSON text. */
+  readonly answerSchema?: string | undefined;
   /** Its predecessors, with their results as JSON text. One that would make all longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: string; readonly state: TaskState; readonly result?: string | undefined }[] | undefined;
 }

@@ -17,7 +17,7 @@ const typesRule = 'a type is text, int, number, bool, date, or choices such as l
 const refusal = (why: string): QuorateError => new QuorateError(failure('invalid_argument', why));
 
 /**
- * The JSON Schema for a list such as `score: int, risk: low|high, why: text`. It demands each field, and allows no other.
+ * The JSON Schema for a list such as `score: int, risk: low|high, why: text`. It demands exactly these fields.
  *
  * @throws QuorateError that names the first flaw.
  */
@@ -51,7 +51,7 @@ function schemaOfChoices(name: string, type: string): JsonSchema {
   return areNumbers ? { type: 'integer', enum: choices.map(Number) } : { type: 'string', enum: choices };
 }
 
-/** The top-level fields of an answer, in the schema's order. Free text is a string without choices, format or pattern. */
+/** The top-level fields of an answer, in order. Free text is a string without choices, format or pattern. */
 export function fieldsOfSchema(schema: unknown): { readonly name: string; readonly isFreeText: boolean }[] {
   const properties = new Map(
     partsOf(schema, schema).flatMap((part) => (isObject(part['properties']) ? Object.entries(part['properties']) : [])),

@@ -2,6 +2,8 @@
 const sameFields = [
   'type',
   'payload',
+  'prompt',
+  'answerSchema',
   'requires',
   'swarm',
   'queue',

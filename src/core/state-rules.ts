@@ -175,6 +175,8 @@ export const versionWith = {
   extendedAttempts: 7,
   /** A landing needs the scope `approve`, and a worker that can land. */
   landings: 7,
+  /** Tasks and batches have prompts and schemas of answers. A model gets only the tasks that are meant for it. */
+  instructions: 7,
   /** Tasks and batches have sources. */
   sources: 7,
   /** `RetryTask` discards every failed step that the handler has not acted on. Before, it discards only a last one. */

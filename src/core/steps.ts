@@ -1,5 +1,6 @@
 import { type Cell, drawnId } from './cell.ts';
 import { isName } from './ids.ts';
+import { instructionCapabilities, modelCapability } from './instructions.ts';
 import { isLandingCapability } from './landing.ts';
 import { isRepositoryCapability } from './source.ts';
 
@@ -8,9 +9,11 @@ import { isRepositoryCapability } from './source.ts';
 /** An agent with this capability reads a task's saved steps before it works. No other gets such a task. */
 export const stepsCapability = 'quorate.steps';
 
+const builtIn: ReadonlySet<string> = new Set([stepsCapability, modelCapability, ...instructionCapabilities]);
+
 /** Capabilities or needs as their user gave them. */
 export const withoutBuiltIn = (names: readonly string[]): string[] =>
-  names.filter((name) => name !== stepsCapability && !isRepositoryCapability(name) && !isLandingCapability(name));
+  names.filter((name) => !builtIn.has(name) && !isRepositoryCapability(name) && !isLandingCapability(name));
 
 /**
  * A `run` has a value of the handler, a `spawn` the ids of its children, and a `cleanup` the id of its clean-up task.

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { TaskHandler } from '../client/index.ts';
 import { landingType } from '../core/landing.ts';
 import { repositoryCapability } from '../core/source.ts';
+import { checkedAnswer } from './answers/checked-answer.ts';
 import { makeChange } from './change/changes.ts';
 import { changeDefaults, type ChangeOptions } from './change/options.ts';
 import { prepareChanges } from './change/preflight.ts';
@@ -36,7 +37,7 @@ export async function createExecutor(given: ExecutorOptions): Promise<Executor> 
   const { driver, folder, worktree } = given;
   const host = hostOf(given);
   // Commands start at the folder's path, so it may be deleted and made again.
-  if (worktree === undefined) return executorOf(host, [], (execution) => driver.takeTurn(execution, { workspace: { folder }, round: 1 }));
+  if (worktree === undefined) return executorOf(host, [], (execution) => checkedAnswer(driver, execution, { folder }));
   const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host, given.env);
   const capability = repositoryCapability(await parts.repository.head());
   return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], async (execution) => {

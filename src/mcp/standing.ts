@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { holdingsAnswer } from '../contract/answers/claims.ts';
 import { taskHeartbeatAnswer } from '../contract/answers/tasks.ts';
 import { itemOf, pickFields } from '../contract/lenient.ts';
+import { renderTemplate } from '../contract/template.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type Asker, hasCode, segment, unless } from './cluster.ts';
 
@@ -17,6 +18,8 @@ const heldSchema = pickFields(
   'type',
   'title',
   'payload',
+  'prompt',
+  'answerSchema',
   'attempt',
   'fence',
   'queue',
@@ -125,6 +128,8 @@ export function heldView({
   type,
   title,
   payload,
+  prompt: template,
+  answerSchema,
   attempt,
   fence,
   leaseMs,
@@ -134,5 +139,19 @@ export function heldView({
 }: HeldWork) {
   const leaseUntil = dateAfter(leaseMs);
   const after = given.map((each) => (each.omitted === true ? { ...each, read: `call work or wait with work: ${each.id}` } : each));
-  return { id, type, title, payload, attempt, fence, leaseUntil, after, traceparent, cancelRequested: cancelRequested || undefined };
+  const prompt = template && renderTemplate(template, payload);
+  return {
+    id,
+    type,
+    title,
+    payload,
+    prompt,
+    answerSchema,
+    attempt,
+    fence,
+    leaseUntil,
+    after,
+    traceparent,
+    cancelRequested: cancelRequested || undefined,
+  };
 }

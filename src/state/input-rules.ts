@@ -1,3 +1,6 @@
+import { capabilitiesFor, hasInstructions, type Instructions, instructionCapabilities } from '../core/instructions.ts';
+import { isObject } from '../core/object-of.ts';
+import { jsonIn } from '../core/parse-json.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 import { maxNameLength } from './bounds.ts';
 import type { Submission } from './work-fields.ts';
@@ -25,8 +28,20 @@ export function flawOfTags(tags: readonly (string | undefined)[]): string | unde
 /** Describes the first rule that one of these tasks breaks. */
 export function flawOfTasks(tasks: readonly Submission[]): string | undefined {
   for (const { type, requires, swarm, options = {} } of tasks) {
-    const flaw = flawOfTags([type, ...requires, swarm, ...(options.race ?? [])]) ?? (hasKeyIfInOrder(options) ? undefined : inOrderRule);
+    const flaw =
+      flawOfTags([type, ...requires, swarm, ...(options.race ?? [])]) ??
+      flawOfInstructions(options, requires) ??
+      (hasKeyIfInOrder(options) ? undefined : inOrderRule);
     if (flaw !== undefined) return flaw;
   }
   return undefined;
+}
+
+function flawOfInstructions(given: Instructions, requires: readonly string[]): string | undefined {
+  if (requires.length === 0 && !hasInstructions(given)) return undefined;
+  if (given.answerSchema !== undefined && !isObject(jsonIn(given.answerSchema))) return 'answerSchema must be an object';
+  const needed = capabilitiesFor(given);
+  const odd = instructionCapabilities.find((name) => requires.includes(name) !== needed.includes(name));
+  if (odd === undefined) return undefined;
+  return needed.includes(odd) ? `the task must require ${odd}` : `the task requires ${odd}, but its prompt or answerSchema is missing`;
 }

@@ -1,4 +1,5 @@
 import { isTaskId, type TaskId, taskId } from '../core/ids.ts';
+import { instructionsIn } from '../core/instructions.ts';
 import { linkTo } from '../tasks/children.ts';
 import { amended, type OpenWait } from '../tasks/logbook.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
@@ -51,7 +52,7 @@ function runnerOf(machine: Machine, race: StoredTask, capability: string, number
     task: runnerId(machine, race, capability, number),
     requires: [...race.requires, capability],
     deadlineMs: undefined,
-    options: { title, labels, correlation, traceparent, baggage, attemptTimeoutMs, ...results },
+    options: { title, labels, correlation, traceparent, baggage, attemptTimeoutMs, ...instructionsIn(race.extras), ...results },
   };
 }
 

@@ -1,5 +1,6 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
+import { capabilitiesFor, hasInstructions, instructionsIn } from '../core/instructions.ts';
 import { defaultSettings } from '../tasks/queues.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 import type { CommandOf } from './commands.ts';
@@ -8,7 +9,12 @@ import { hasDefault, queuedFields, type Submission } from './work-fields.ts';
 type Optional = (typeof queuedFields)[number] | 'requires' | 'swarm' | 'deadlineMs' | 'delayMs' | 'queue';
 
 /** A task as an interface accepts it. `payload` is plain JSON. */
-export type TaskBody = Omit<TaskOptions, 'batch'> & { readonly type: string; readonly payload: unknown } & {
+export type TaskBody = Omit<TaskOptions, 'batch' | 'answerSchema'> & {
+  readonly type: string;
+  readonly payload: unknown;
+  /** An object, or its JSON text. */
+  readonly answerSchema?: unknown;
+} & {
   readonly [Name in Optional]?: Submission[Name] | undefined;
 };
 
@@ -26,6 +32,8 @@ export const optionNames = [
   'attemptTimeoutMs',
   'budget',
   'race',
+  'prompt',
+  'answerSchema',
 ] as const;
 
 const noTags: readonly string[] = [];
@@ -43,9 +51,12 @@ export function submissionOf(
 ): CommandOf<'SubmitTask'> {
   const usual = defaultSettings.task;
   // One by one, because spreads would take longer than all the rest.
-  const { type, requires = noTags, swarm, deadlineMs, delayMs = 0, queue } = body;
+  const { type, requires: needs = noTags, swarm, deadlineMs, delayMs = 0, queue } = body;
   const { priority = usual.priority, maxAttempts = usual.maxAttempts, leaseMs = usual.leaseMs, backoff = usual.backoff } = body;
-  const options = optionsOf(body);
+  const options = optionsOf(hasNoSchemaObject(body) ? body : { ...body, answerSchema: JSON.stringify(body.answerSchema) });
+  // Anything but a list is refused later.
+  const requires =
+    options && hasInstructions(options) && Array.isArray(needs) ? [...new Set([...needs, ...capabilitiesFor(options)])] : needs;
   // The same as `canonical` gives for an object with these fields, in a fraction of its time.
   const sent =
     `{"backoff":${backoff === usual.backoff ? usualBackoff : canonical(backoff)}${member('deadlineMs', deadlineMs)}` +
@@ -73,13 +84,32 @@ export function submissionOf(
   };
 }
 
+const hasNoSchemaObject = (body: TaskBody): body is TaskBody & TaskOptions =>
+  body.answerSchema === undefined || typeof body.answerSchema === 'string';
+
 /** Undefined if the task has none. */
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
   const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race } = body;
   const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? race;
-  if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined) return undefined;
+  if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined && !hasInstructions(body))
+    return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
-  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race };
+  return {
+    title,
+    labels,
+    after,
+    afterFailure,
+    approval,
+    key,
+    inOrder,
+    correlation,
+    traceparent,
+    baggage,
+    attemptTimeoutMs,
+    budget,
+    race,
+    ...instructionsIn(body),
+  };
 }
 
 /**

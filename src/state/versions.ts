@@ -38,6 +38,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `ExtendAttempts`, `MoveMember` and `AdmitMachine`.
  *   `holdMs` of `RegisterAgent`, and `crashed` of `DeregisterAgent`.
  *   `NoteLanding`, `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
+ *   `prompt` and `answerSchema` of tasks.
  *   `PutNotifier`, `DeleteNotifier` and `NoteNotification`.
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
  */

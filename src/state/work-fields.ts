@@ -1,4 +1,5 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
+import { hasInstructions, maxPromptLength, maxSchemaLength } from '../core/instructions.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { maxPriority, maxUnits } from '../tasks/limits.ts';
 import { defaultSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';
@@ -79,8 +80,20 @@ export const optionsShape: Field<TaskOptions> = shape({
   race: optional(where(arrayOf(raceBounds.minRunners, raceBounds.maxRunners, tag), areDistinct, 'names a capability twice')),
   batch: optional(taskName),
   source: optional(storedSourceShape),
+  prompt: optional(text(1, maxPromptLength)),
+  answerSchema: optional(text(1, maxSchemaLength)),
 });
-const optionsField = json(64 * 1024, optionsShape);
+const [shortOptions, longOptions] = [json(64 * 1024, optionsShape), json(384 * 1024, optionsShape)];
+/** Only options with instructions may be long, because earlier state versions have the shorter limit. */
+const optionsField: Field<TaskOptions> = {
+  ...shortOptions,
+  read(values, at) {
+    const short = shortOptions.read(values, at);
+    if (!(short instanceof Flaw)) return short;
+    const long = longOptions.read(values, at);
+    return long instanceof Flaw || hasInstructions(long) ? long : short;
+  },
+};
 
 /** The fields of a task for which its queue has defaults. */
 export const queuedFields = ['priority', 'maxAttempts', 'leaseMs', 'backoff'] as const;
@@ -114,7 +127,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
-      if (options.source !== undefined) return 7;
+      if (options.source !== undefined || hasInstructions(options)) return 7;
       if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;
       return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
     },

@@ -1,4 +1,5 @@
 import type { LogIndex, TaskId } from '../core/ids.ts';
+import { type Instructions, instructionsLength } from '../core/instructions.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
@@ -34,6 +35,8 @@ export interface BatchInput {
   readonly startTs: number | undefined;
   /** `closings` of the batch when its last rows arrived. After a further one, the others are no longer expected. */
   readonly closings: number;
+  /** Of all rows, which have no copy. */
+  readonly instructions?: Instructions | undefined;
 }
 
 /** The limit on what all rows of a batch and their descendants may use. `gates/batch-budget.ts` enforces it. */
@@ -239,7 +242,10 @@ export class Batches {
 }
 
 const memoryOf = ({ input, failures }: StoredBatch): number =>
-  [...(input?.columns ?? []), ...(failures?.lastTasks ?? [])].reduce((bytes, name) => bytes + 40 + name.length, 3000);
+  [...(input?.columns ?? []), ...(failures?.lastTasks ?? [])].reduce(
+    (bytes, name) => bytes + 40 + name.length,
+    3000 + 2 * instructionsLength(input?.instructions),
+  );
 
 const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs, extras }: Task): StoredBatch => ({
   id,

@@ -1,8 +1,11 @@
 import type { TaskId } from '../core/ids.ts';
+import { type Instructions, instructionsLength } from '../core/instructions.ts';
+import type { Batches } from './batches.ts';
+import { instructionsOf } from './instructions.ts';
 import type { Task, TaskState } from './task.ts';
 
 /** The texts that go to an agent with a task, and may be long. */
-export interface HandedTexts {
+export interface HandedTexts extends Instructions {
   /** JSON text. */
   readonly payload: string;
   readonly baggage?: string | undefined;
@@ -17,26 +20,40 @@ const maxResultsText = 64 * 1024;
 export const isOmitted = (state: TaskState, result: string | null | undefined): boolean =>
   state === 'succeeded' && typeof result !== 'string';
 
-export function textsOf({ payload, extras }: Task, tasks: { get(id: TaskId): Task | undefined }): HandedTexts {
+export function textsOf(
+  task: Task,
+  tables: { readonly tasks: { get(id: TaskId): Task | undefined }; readonly batches: Batches },
+): HandedTexts {
+  const [{ payload, extras }, { tasks }] = [task, tables];
   let left = maxResultsText;
   const resultOf = ({ id, state, result }: Task) => {
     const fits = result !== undefined && result.length <= left;
     if (fits) left -= result.length;
     return { id, state, result: fits ? result : undefined };
   };
-  return { payload, baggage: extras?.baggage, after: extras?.after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf) };
+  return {
+    payload,
+    baggage: extras?.baggage,
+    after: extras?.after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf),
+    ...instructionsOf(tables, task),
+  };
 }
 
 /** The same at either end of a stream, where `undefined` arrives as `null`. */
 interface Texts {
   readonly payload: string;
   readonly baggage?: string | null | undefined;
+  readonly prompt?: string | null | undefined;
+  readonly answerSchema?: string | null | undefined;
   readonly after?: readonly { readonly id: string; readonly result?: string | null | undefined }[] | null | undefined;
 }
 
 /** Length of the text that goes to the agent with a task, but for some short fields. */
-export const handedLength = ({ payload, baggage, after }: Texts): number =>
-  (after ?? []).reduce((sum, { id, result }) => sum + id.length + (result?.length ?? 0) + 64, payload.length + (baggage?.length ?? 0));
+export const handedLength = (texts: Texts): number =>
+  (texts.after ?? []).reduce(
+    (sum, { id, result }) => sum + id.length + (result?.length ?? 0) + 64,
+    texts.payload.length + (texts.baggage?.length ?? 0) + instructionsLength(texts),
+  );
 
 /** The same for all tasks of an answer. */
 export function answerLength(tasks: readonly Texts[]): number {

@@ -1,4 +1,5 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
+import { type Instructions, instructionsLength } from '../core/instructions.ts';
 import type { TaskSource } from '../core/source.ts';
 import { maxHistory } from './limits.ts';
 import { emptyLogbook, type Logbook } from './logbook.ts';
@@ -53,7 +54,7 @@ export interface StoredSource extends Omit<TaskSource, 'commit'> {
 }
 
 /** The fields of a submission that few tasks have. docs/cli.md#task-submit describes each. */
-export interface TaskOptions {
+export interface TaskOptions extends Instructions {
   readonly title?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly after?: readonly TaskId[] | undefined;
@@ -287,7 +288,7 @@ function lengthOf(texts: readonly (string | undefined)[]): number {
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
   const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [] } = extras;
-  const own = lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, ...race]);
+  const own = instructionsLength(extras) + lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, ...race]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

@@ -1,7 +1,7 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
-import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt, servesQueue } from './gates/agent.ts';
+import { awaitedFor, holdsSuspect, isAble, isBackup, isMeantFor, mayWorkIn, roomAt, servesQueue } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
 import { handedLength, textsOf } from './handed-texts.ts';
 import { maxExcluded, maxTakerLookups } from './limits.ts';
@@ -110,7 +110,7 @@ export class Workers {
   onChosen(worker: FreeAgent, task: Task): void {
     this.#free--;
     if (worker.textLeft === undefined) return;
-    worker.textLeft -= handedLength(textsOf(task, this.#facts.work.tasks));
+    worker.textLeft -= handedLength(textsOf(task, this.#facts.work));
     if (worker.textLeft <= 0) this.#close(worker);
   }
 
@@ -149,7 +149,10 @@ export class Workers {
     // Queues that no agent names have the same agents.
     const name = `${isSuspect(task)} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${needsOf(group)}`;
     const admit = (worker: Asking): boolean =>
-      servesQueue(worker.agent, queue) && mayWorkIn(this.#facts.work, swarm, worker.agent) && stays?.(worker) !== false;
+      servesQueue(worker.agent, queue) &&
+      isMeantFor(this.#facts.work, requires, worker.agent) &&
+      mayWorkIn(this.#facts.work, swarm, worker.agent) &&
+      stays?.(worker) !== false;
     const crowd = this.#crowds.get(name) ?? { members: this.#membersOf(requires, swarm, admit), pools: new Map() };
     this.#crowds.set(name, crowd);
     return [type, undefined].flatMap((each) => this.#poolOf(crowd, each, strategy, stays) ?? []);

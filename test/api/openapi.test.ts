@@ -39,7 +39,9 @@ describe('api: a client that is generated from /openapi.json', () => {
 
     expect(successes.filter(({ contents }) => contents.length === 0)).to.deep.equal([]);
     expect(
-      found.filter((place) => !/\.(payload|result|message|data|saved)$|(steps|Steps\.items|signals)\[]\.value$/.test(place)),
+      found.filter(
+        (place) => !/\.(payload|answerSchema\.\*|result|message|data|saved)$|(steps|Steps\.items|signals)\[]\.value$/.test(place),
+      ),
     ).to.have.members(['Problem.*', 'get /v1/debug .*', 'get /openapi.json .*', 'post /v1/members/join .genesis.*']);
   });
 

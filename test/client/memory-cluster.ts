@@ -343,7 +343,7 @@ export class MemoryCluster implements Surroundings {
         if (text >= maxText || pending.length === max) break;
         if (types?.includes(task.type) === false) continue;
         pending.push(task);
-        text += handedLength(textsOf(task, this.state.tasks));
+        text += handedLength(textsOf(task, this.state));
       }
       if (pending.length > 0 && registered.state === 'up') {
         const ids = pending.map(({ id }) => id);

@@ -59,7 +59,7 @@ describe('state: ended tasks', () => {
 
     log.must({ op: 'RetryTask', task: taskId('build') });
 
-    expect(textsOf(log.task(taskId('build')), log.state.tasks).after).to.deep.equal([{ id: 'fetch', state: 'succeeded', result: '1' }]);
+    expect(textsOf(log.task(taskId('build')), log.state).after).to.deep.equal([{ id: 'fetch', state: 'succeeded', result: '1' }]);
   });
 
   it('are not advised to be submitted again after their removal, which would do nothing', () => {

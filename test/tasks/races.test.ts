@@ -77,7 +77,7 @@ describe('tasks: a race', () => {
     track.apply({ op: 'OpenGate', task: fix, gate: 'approval', open: true, who: undefined, reason: undefined });
 
     expect([early, track.go()]).to.deep.equal([[], [claude, codex]]);
-    expect(textsOf(track.task(codex), track.state.tasks).after).to.deep.equal([{ id: before, state: 'succeeded', result: '"t0"' }]);
+    expect(textsOf(track.task(codex), track.state).after).to.deep.equal([{ id: before, state: 'succeeded', result: '"t0"' }]);
   });
 
   it('stops its runners at its deadline', () => {

@@ -44,6 +44,8 @@ export const taskSchema = pickFields(
   'correlation',
   'traceparent',
   'baggage',
+  'prompt',
+  'answerSchema',
   'usage',
   'spent',
   'parent',

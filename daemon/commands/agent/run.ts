@@ -24,10 +24,11 @@ import { detachedVariable, DetachedWorker } from '../../machine/workers.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
 import { detachWorker } from './detached.ts';
 import { Judge } from './judge.ts';
+import { type ModelFlags, modelCapabilitiesOf, modelDriverOf, withModelFlags } from './model-flags.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
 import { runCommands } from './worker.ts';
 
-interface RunFlags extends RegisterFlags, ChangeFlags {
+interface RunFlags extends RegisterFlags, ChangeFlags, ModelFlags {
   readonly id?: string;
   readonly detach?: boolean;
   readonly exec?: string;
@@ -80,7 +81,7 @@ function driverOf(
   env: Environment,
 ): Driver | undefined {
   if (name === undefined) {
-    if (exec === undefined && judge === undefined) throw usageError('no command is given', 'set --exec, --preset or --judge');
+    if (exec === undefined && judge === undefined) throw usageError('no command is given', 'set --exec, --preset, --model or --judge');
     if (args.length > 0) throw usageError(`${args.join(' ')} is for the tool of a --preset`, 'put the whole command of --exec in quotes');
     if (budget !== undefined)
       throw usageError('--budget needs --preset', 'give the queue a budget: quorate queue set NAME --budget usd=20');
@@ -109,7 +110,10 @@ const withDriverFlags = (command: Command): Command =>
         .conflicts(['exec', 'stdin', 'unavailableExit']),
     )
     .addOption(
-      new Option('--stdin <format>', 'text hands a payload that is a text to the command as it is (default: json)').choices(formats),
+      new Option(
+        '--stdin <format>',
+        'text hands the command the --prompt of the task, or a payload that is a text, as it is (default: json)',
+      ).choices(formats),
     )
     .addOption(
       new Option(
@@ -137,11 +141,14 @@ const withDriverFlags = (command: Command): Command =>
 export function addRun(agent: Command, context: Context): void {
   const run = agent
     .command('run')
-    .description("run a worker: claim tasks and run a command or a coding agent for each, or cast a node's ballots")
+    .description("run a worker: claim tasks and run a command, a coding agent or a model for each, or cast a node's ballots")
     .addHelpText('after', example(`quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`))
     .argument('[args...]', 'after --: more arguments for the tool of --preset')
     .optionsGroup('The agent:')
-    .option('--id <id>', 'id of the agent (required, but TOOL-HOST-PID with --preset, and TOOL-HOST-FOLDER with --worktree or --detach)')
+    .option(
+      '--id <id>',
+      'id of the agent (required, but TOOL-HOST-PID with --preset or --model, and TOOL-HOST-FOLDER with --worktree or --detach)',
+    )
     .option('--detach', 'run in the background, and again after `quorate up`; see `agent logs` and `agent stop`');
   withRegistration(run)
     .addOption(
@@ -169,7 +176,7 @@ export function addRun(agent: Command, context: Context): void {
       'time for running tasks after SIGTERM or Ctrl-C; a second signal stops at once (default 6.5s)',
       durationFrom('0s', '7d'),
     );
-  withChangeFlags(withDriverFlags(run))
+  withChangeFlags(withModelFlags(withDriverFlags(run)))
     .addOption(new Option('--race <capabilities>').hideHelp().argParser(misplacedRace))
     .optionsGroup('Votes:')
     .option('--judge <command>', 'shell command to run for each vote of a capability opinion:KIND: vote on stdin, choice on stdout')
@@ -179,17 +186,27 @@ export function addRun(agent: Command, context: Context): void {
 
 /** With `--worktree` or `--detach` it outlasts a restart, so that a task comes back to its files. */
 function defaultIdOf(
-  { preset, worktree, detach, account, capabilities, types, queues, swarms, dir }: RunFlags,
+  { preset, model, baseUrl, worktree, detach, account, capabilities, types, queues, swarms, dir }: RunFlags,
   env: Environment,
 ): string | undefined {
   const isLasting = worktree === true || detach === true;
   const host = isLasting ? thisMachine(env).name : hostname();
-  const stem = `${preset ?? 'exec'}-${host.replaceAll(/\..*|[^\w-]/g, '')}`;
-  if (!isLasting) return preset && `${stem}-${process.pid}`;
+  const tool =
+    preset ??
+    (model &&
+      (model
+        .replaceAll(/[^\w.-]+/g, '-')
+        .slice(-32)
+        .replace(/^[_.-]+/, '') ||
+        'model'));
+  const stem = `${tool ?? 'exec'}-${host.replaceAll(/\..*|[^\w-]/g, '')}`;
+  if (!isLasting) return tool && `${stem}-${process.pid}`;
   const folder = process.cwd();
   // Two clones often have the same name, and one clone may serve two accounts or kinds of tasks.
   const digest = createHash('sha256')
-    .update(JSON.stringify([folder, account, capabilities, types, queues, swarms, ...(dir === undefined ? [] : [dir])]))
+    .update(
+      JSON.stringify([folder, account, capabilities, types, queues, swarms, ...[dir, model, baseUrl].filter((each) => each !== undefined)]),
+    )
     .digest('hex')
     .slice(0, 6);
   return `${stem}-${basename(folder)
@@ -207,7 +224,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   const session = openSession(command, context);
   const { settings, printer } = session;
   const { http } = openOperatorSession(command, context);
-  const driver = driverOf(flags, args, context.env);
+  const driver = modelDriverOf(flags, args, context.env) ?? driverOf(flags, args, context.env);
   if (opinion !== undefined && settings.endpoints.length > 1)
     throw usageError('--judge casts the ballots of one node', 'name one endpoint');
   if (opinion !== undefined && capabilities.length === 0)
@@ -233,7 +250,8 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
   // `--race` names tools as capabilities.
-  const all = worktree === undefined || preset === undefined ? capabilities : [...new Set([...capabilities, preset])];
+  const implied = worktree === undefined || preset === undefined ? modelCapabilitiesOf(flags) : [preset];
+  const all = [...new Set([...capabilities, ...implied])];
   const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };
   // The backup of a group has to take over at once.
   const { patience: patienceMs = group === undefined && driver !== undefined ? defaultPatienceMs : 0 } = flags;

@@ -10,8 +10,10 @@ import {
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
 import type { Environment } from '../../../src/core/environment.ts';
+import { modelCapability } from '../../../src/core/instructions.ts';
 import { landingType } from '../../../src/core/landing.ts';
 import { typesLabel } from '../../../src/core/source.ts';
+import { versionWith } from '../../../src/core/state-rules.ts';
 import { backgroundTime } from '../../../src/core/system-time.ts';
 import { checkVoting } from '../../../src/executor/change/approval.ts';
 import { checkStateVersion } from '../../../src/executor/change/changes.ts';
@@ -124,6 +126,9 @@ async function serve(
   );
   const start = async (): Promise<void> => {
     if (worktree !== undefined) await checkStateVersion(client, stop);
+    // An earlier cluster would give it tasks that are not meant for a model.
+    if (agent.capabilities.includes(modelCapability))
+      await checkStateVersion(client, stop, versionWith.instructions, `--model needs state version ${versionWith.instructions}`);
     if (worktree?.vote === true) await checkVoting(client, stop);
     await worker.start(stop);
   };
@@ -133,6 +138,8 @@ async function serve(
       worker.onTask(type, handler);
   }
   if (!(await hasStarted(start, stop, options))) return;
+  if (agent.capabilities.includes(modelCapability))
+    log('the model takes tasks with --prompt, --fields or --schema; start it with --types for tasks whose payload is the prompt');
   log(`agent ${agent.id} registered, generation ${worker.generation}`);
   await options.detached?.reach('registered');
   const end = anySignal(stop, refused.signal);
@@ -173,7 +180,7 @@ function watched(
     try {
       return await handler(task, context);
     } catch (error) {
-      const next = "no task has lost an attempt; fix the tool's sign-in, credit or arguments, and start the worker again";
+      const next = 'no task has lost an attempt; fix the sign-in, key, credit or arguments, and start the worker again';
       if (error instanceof WorkerBrokenError) refused.abort(new CliError(exitCodes.error, `the worker stops: ${error.message}`, next));
       throw error;
     } finally {

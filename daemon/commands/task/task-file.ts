@@ -54,7 +54,7 @@ const folded = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, 
 
 /** The fields of HTTP by their names and those of their flags, in any spelling. */
 const fieldsByName: ReadonlyMap<string, string> = new Map([
-  ...[...readings.keys(), 'payload', 'traceparent', 'baggage'].map((field) => [folded(field), field] as const),
+  ...[...readings.keys(), 'payload', 'prompt', 'answerSchema', 'traceparent', 'baggage'].map((field) => [folded(field), field] as const),
   ...durations.map((name) => [folded(name), `${name}Ms`] as const),
   ['at', 'startAt'],
 ]);

@@ -4,9 +4,10 @@ import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/ar
 import type { Context } from '../../cli/context.ts';
 import { jsonOf, textOf } from '../../cli/payload.ts';
 import { type Reader } from '../../cli/user-file.ts';
+import { instructionFieldsOf, type PromptFlags, withPromptFlags } from './prompt-flags.ts';
 
 /** The flags that aren't sent as they are. All others have the names of their fields. */
-export interface TaskFlags {
+export interface TaskFlags extends PromptFlags {
   readonly payload?: string;
   readonly lease?: number;
   readonly deadline?: number;
@@ -28,7 +29,7 @@ export const attemptTimeout = durationFrom('100ms', '365d');
 
 /** Adds the flags that describe a task, for `task submit` and `schedule set`. */
 export const withTaskFlags = (command: Command): Command =>
-  command
+  withPromptFlags(command)
     .optionsGroup('The task:')
     .option('--payload <json>', 'JSON as text, @file, or - for stdin')
     .option('--title <text>', 'a line about it for people')
@@ -83,9 +84,27 @@ export const traceHeaders = ({ env }: Pick<Context, 'env'>): Record<string, stri
 
 /** The fields of a task, as HTTP has them. */
 export async function taskFieldsOf(
-  { payload, lease: leaseMs, deadline: deadlineMs, attemptTimeout: attemptTimeoutMs, delay: delayMs, ...rest }: TaskFlags,
+  {
+    payload,
+    prompt,
+    fields,
+    schema,
+    lease: leaseMs,
+    deadline: deadlineMs,
+    attemptTimeout: attemptTimeoutMs,
+    delay: delayMs,
+    ...rest
+  }: TaskFlags,
   context: Reader,
 ): Promise<object> {
   const given = payload === undefined ? {} : { payload: jsonOf(await textOf(payload, context), '--payload') };
-  return { ...rest, leaseMs, deadlineMs, attemptTimeoutMs, delayMs, ...given };
+  return {
+    ...rest,
+    leaseMs,
+    deadlineMs,
+    attemptTimeoutMs,
+    delayMs,
+    ...given,
+    ...(await instructionFieldsOf({ prompt, fields, schema }, context)),
+  };
 }

@@ -277,6 +277,7 @@ function placeOf(task: TaskAnswer): string[] {
   const { queue, after, afterFailure = 'wait', blocks, key, inOrder } = task;
   return factLines([
     ['title', task.title],
+    ['prompt', task.prompt && shortPrompt(task.prompt)],
     ['queue', queue === 'default' ? undefined : queue],
     ['batch', task.batch && `${task.batch}, row ${task.row}`],
     ['labels', pairsText(task.labels)],

@@ -76,7 +76,7 @@ export class Market {
   /** Takes the task off the agent's claim. A drawn claim has one slot for each type that it counts. */
   give(task: Task, agent: AgentId): void {
     const { slots = 0, types, byType, maxText } = this.claims.get(agent) ?? {};
-    const textLeft = maxText === undefined ? undefined : maxText - handedLength(textsOf(task, this.#state.tasks));
+    const textLeft = maxText === undefined ? undefined : maxText - handedLength(textsOf(task, this.#state));
     const rest = byType && new Map(byType);
     if (rest?.delete(task.type) === false) rest.delete(undefined);
     this.claims.set(agent, { slots: (textLeft ?? 1) > 0 ? slots - 1 : 0, types, byType: rest, maxText: textLeft });

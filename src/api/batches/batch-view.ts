@@ -7,7 +7,7 @@ import { upgradeNeeded } from '../../state/versions.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { shortError } from '../../tasks/history-records.ts';
 import { sourceView } from '../sources.ts';
-import { amountsView, dateOf } from '../views.ts';
+import { amountsView, dateOf, instructionsView } from '../views.ts';
 
 type Viewer = Pick<NodeService, 'state' | 'cells'>;
 
@@ -37,6 +37,7 @@ export function batchView(node: Viewer, batch: StoredBatch) {
     source: batch.source && sourceView(batch.source),
     type,
     queue,
+    ...instructionsView(input?.instructions),
     columns: input?.columns ?? [],
     wholeTasks: input === undefined || undefined,
     total: input?.total ?? submitted,

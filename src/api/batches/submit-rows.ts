@@ -1,4 +1,5 @@
 import type { RowsRequest } from '../../contract/requests/batches.ts';
+import { checkTemplate, columnsOfPayload } from '../../contract/template.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import { lackInQueue } from '../../state/admission.ts';
@@ -33,6 +34,8 @@ export async function submitRows(submitter: Submitter, id: string, body: RowsReq
   const { node, submit } = submitter;
   const { task, columns, total, budget } = body;
   checkBatchId(node, id);
+  if (task.prompt !== undefined && body.cursor === undefined)
+    checkTemplate(task.prompt, columns.length > 0 ? columns : [...new Set(body.payloads.flatMap(columnsOfPayload))]);
   const batch = body.cursor === undefined ? node.state().batches.get(id) : batchNamed(node, id);
   const model = withBudget(withContext(submitter, submissionOf(taskId(id), { ...task, payload: null }, sha256)), budget);
   const cursor = body.cursor === undefined ? { sent: 0, digest: model.digest, closings: batch?.closings ?? 0 } : cursorIn(body.cursor);
@@ -97,7 +100,7 @@ function knownCount({ id, submitted, input }: StoredBatch, cursor: Cursor, rows:
 function firstStartTs(node: Submitter['node'], id: string, task: RowsRequest['task']): number | undefined {
   if (task.startAt === undefined) return undefined;
   // Throws if no task may start then.
-  submissionFor(node, { ...task, id, payload: null }, undefined);
+  submissionFor(node, { ...task, id, payload: null, prompt: undefined }, undefined);
   return Date.parse(task.startAt);
 }
 

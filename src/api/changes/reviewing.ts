@@ -4,12 +4,15 @@ import { inAnyCase, splitPayload } from '../../contract/prompt.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
 import { rerunOf } from '../../contract/rerun.ts';
 import type { ReviewRequest } from '../../contract/reviews.ts';
+import { renderTemplate } from '../../contract/template.ts';
 import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { isInstructionCapability } from '../../core/instructions.ts';
 import { landingCapabilities } from '../../core/landing.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { Submission } from '../../state/work-fields.ts';
+import { instructionsOf } from '../../tasks/instructions.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import { findTask, unlessUnknown } from '../find-task.ts';
@@ -89,15 +92,17 @@ async function revisionOf(
   // A runner lacks the budget, the deadline and the approval of its race.
   const view = taskView(node, parent?.extras?.runners?.includes(task.id) === true ? parent : task);
   const original = view['payload'] ?? task.type;
-  const { prompt } = splitPayload(original);
+  const template = instructionsOf(node.state(), task)?.prompt;
+  const prompt = template === undefined ? splitPayload(original).prompt : renderTemplate(template, view['payload']);
+  const needs = ownNeedsOf(task).filter((name) => !isInstructionCapability(name));
   const revision: Revision = { of: task.id, worktree: facts.worktree, base: facts.base, commit: facts.commit, ...wish };
   const own = {
     id: revisionId(node, found),
     payload: { ...anyFields.parse(inAnyCase('prompt')(original)), prompt, revision },
     // A worker of release 1.1.0 would ignore the new base.
-    requires: [...new Set([...ownNeedsOf(task), ...((wish.newBase ?? wish.landing) === undefined ? [] : [landingCapabilities.any])])],
+    requires: [...new Set([...needs, ...((wish.newBase ?? wish.landing) === undefined ? [] : [landingCapabilities.any])])],
   };
-  const body = { ...rerunOf(view), ...own, after: undefined, afterFailure: undefined, race: undefined };
+  const body = { ...rerunOf(view), ...own, prompt: undefined, after: undefined, afterFailure: undefined, race: undefined };
   return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);
 }
 

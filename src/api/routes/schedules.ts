@@ -3,6 +3,7 @@ import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedule
 import { emptyBody, noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { instructionsLength } from '../../core/instructions.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -12,7 +13,7 @@ import { CronDates } from '../../tasks/cron.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { submissionFor } from '../submitting.ts';
 import { shownJson } from '../text.ts';
-import { dateOf, fitting, pageByName } from '../views.ts';
+import { dateOf, fitting, instructionsView, pageByName } from '../views.ts';
 
 /** Schedules, which submit a task at each date of a cron pattern. */
 export const scheduleRoutes = (node: NodeService): Route[] => [
@@ -26,7 +27,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const page = pageByName(node.state().schedules.values(), ({ name }) => name, query);
-      const items = fitting(page.items, ({ tasks }) => weightOfJson(tasks[0]?.payload));
+      const items = fitting(page.items, ({ tasks }) => weightOfJson(tasks[0]?.payload) + instructionsLength(tasks[0]?.options));
       return { body: { items: items.map(scheduleView), cursor: items.length < page.items.length ? items.at(-1)?.name : page.cursor } };
     },
   }),
@@ -121,7 +122,7 @@ function scheduleView({ tasks, nextTs, paused, ...schedule }: Schedule): Record<
   const [task] = tasks.map(({ task: _id, digest: _digest, own = [], options, payload, ...fields }) => {
     // These get the values of their queue.
     const leftOut = queuedFields.filter((field) => !own.includes(field) && hasDefault(fields, field)).map((field) => [field, undefined]);
-    return { ...fields, ...options, ...Object.fromEntries(leftOut), payload: shownJson(payload) };
+    return { ...fields, ...options, ...instructionsView(options), ...Object.fromEntries(leftOut), payload: shownJson(payload) };
   });
   return { ...schedule, task, nextAt: dateOf(nextTs) ?? null, paused: paused || undefined };
 }

@@ -8,7 +8,7 @@ import type { CallOptions, ReadOptions, TaskSubmission, Usage } from '../types.t
 import { patientReadMs, type Requester } from './requester.ts';
 import { ColumnFinder, feedRows, roomWaitMs, type TakenRows } from './row-feed.ts';
 
-export interface BatchRecord {
+export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSchema'> {
   readonly id: string;
   readonly state: BatchState;
   readonly paused: boolean;

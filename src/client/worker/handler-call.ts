@@ -1,3 +1,4 @@
+import { renderTemplate } from '../../contract/template.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { defaultQueue } from '../../tasks/task.ts';
@@ -235,6 +236,8 @@ function workerTask({ task, news }: Attempt): WorkerTask {
       ...(isOmitted(before.state, result) && { omitted: true }),
     })),
     usage: (totals) => news.setUsage(totals),
+    ...(typeof task.prompt === 'string' && { prompt: renderTemplate(task.prompt, JSON.parse(payload)) }),
+    ...(typeof task.answerSchema === 'string' && { answerSchema: JSON.parse(task.answerSchema) }),
   };
 }
 

@@ -9,6 +9,10 @@ export interface WorkerTask {
   readonly createdIndex?: number | undefined;
   readonly type: string;
   readonly payload: unknown;
+  /** The task's prompt, with the payload's fields in place of its placeholders. */
+  readonly prompt?: string | undefined;
+  /** JSON Schema that the result should fit. The handler has to check that. */
+  readonly answerSchema?: Readonly<Record<string, unknown>> | undefined;
   readonly queue: string;
   readonly correlation: string | undefined;
   /** W3C Trace Context: the span of this attempt if the cluster sends traces, otherwise that of the submitter. */

@@ -1,6 +1,8 @@
 import { cellOf } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { instructionCapabilities, promptsCapability } from '../../core/instructions.ts';
 import { isTemporary } from '../../core/retry.ts';
+import { repositoryAmong } from '../../core/source.ts';
 import { stepsCapability } from '../../core/steps.ts';
 import { maxAhead, maxTags } from '../../state/bounds.ts';
 import { failedWith, isOfEarlierRelease } from '../answers.ts';
@@ -199,7 +201,7 @@ export class Registration {
     // With `resumes`, a process that was frozen yields to one that was started in its place.
     const resumes = before === 'registered' ? this.#generation : undefined;
     const register = async ({ holdMs, ...fields }: Partial<AgentRegistration>) => ({
-      ...(await client.agents.register({ ...withSteps(agent), ...fields, holdMs }, { signal, cell: this.#cell })),
+      ...(await client.agents.register({ ...withBuiltIn(agent), ...fields, holdMs }, { signal, cell: this.#cell })),
       holdMs,
     });
     const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) =>
@@ -297,11 +299,14 @@ export class Registration {
   }
 }
 
-/** An agent with all the capabilities that it may have does without steps. Anything but a list is refused later. */
-function withSteps(agent: AgentRegistration): AgentRegistration {
+/** An agent with all the capabilities that it may have does without the built-in ones. A bad list is refused later. */
+function withBuiltIn(agent: AgentRegistration): AgentRegistration {
   const { capabilities } = agent;
-  const hasRoom = Array.isArray(capabilities) && capabilities.length < maxTags && !capabilities.includes(stepsCapability);
-  return hasRoom ? { ...agent, capabilities: [...agent.capabilities, stepsCapability] } : agent;
+  if (!Array.isArray(capabilities) || capabilities.length >= maxTags) return agent;
+  // The result of a change is its branch, which has no fields of an answer.
+  const readable = repositoryAmong(capabilities.map(String)) === undefined ? instructionCapabilities : [promptsCapability];
+  const added = [stepsCapability, ...readable].filter((name) => !capabilities.includes(name));
+  return { ...agent, capabilities: [...agent.capabilities, ...added].slice(0, maxTags) };
 }
 
 /** The cell doesn't know the agent, or knows a newer registration of its name. */

@@ -4,6 +4,7 @@ import { taskStates } from '../../tasks/task.ts';
 import { gapsAnswer } from '../history.ts';
 import { changeSummary } from '../reviews.ts';
 import { sourceAnswer } from '../source.ts';
+import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';
 import { refusalAnswer } from './tasks.ts';
 
@@ -20,6 +21,7 @@ export const batchAnswer = named(
     source: sourceAnswer.optional().describe('the repository and the base of its rows, if they are changes'),
     type: text.describe('of its first row'),
     queue: text.describe('of its first row'),
+    ...instructionFields,
     columns: z.array(text).describe("the fields of its payloads, in the input's order; empty if that was no table"),
     wholeTasks: z.literal(true).optional().describe('its rows came as a list to POST /v1/tasks, with the header Quorate-Batch'),
     total: count.describe('rows of the input'),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { taskStates } from '../../tasks/task.ts';
+import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';
 
 const { text, ms, named, listOf, count } = answerParts;
@@ -24,6 +25,7 @@ export const claimedAnswer = named(
     correlation: text.optional(),
     traceparent: text.optional(),
     baggage: text.optional(),
+    ...instructionFields,
     after: z
       .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional(), omitted: z.literal(true).optional() }))
       .optional()

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { failureCodes } from '../../core/errors.ts';
 import { taskStates } from '../../tasks/task.ts';
+import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';
 
 const { index, text, ms, gaps, named, listOf, pageOf } = answerParts;
@@ -55,6 +56,7 @@ export const taskAnswerFields = {
   correlation: text.optional(),
   traceparent: text.optional(),
   baggage: text.optional(),
+  ...instructionFields,
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
   spent: z.record(text, z.number()).optional().describe('usage of all its attempts or runners since the last retry by hand'),
   waitsFor: z.array(closedGateAnswer).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../../core/baggage.ts';
 import { taskId } from '../../core/ids.ts';
+import { maxPromptLength, maxSchemaLength } from '../../core/instructions.ts';
 import {
   attemptTimeoutMs,
   leaseMs,
@@ -48,6 +49,12 @@ export const taskBody = z.strictObject({
     .unknown()
     .optional()
     .transform((payload) => payload ?? null),
+  prompt: z.string().min(1).max(maxPromptLength).optional().describe('a template, in which {{name}} stands for that field of the payload'),
+  answerSchema: z
+    .record(z.string(), z.unknown())
+    .refine((schema) => JSON.stringify(schema).length <= maxSchemaLength, `the limit is ${maxSchemaLength} characters of JSON`)
+    .optional()
+    .describe('JSON Schema, which the worker checks the result against'),
   requires: tags.default([]),
   swarm: tag.optional(),
   priority: z.number().int().min(0).max(9).optional().describe("highest first; by default the queue's, which is 0"),

@@ -24,15 +24,20 @@ import { errorOfAttempt, stepOf } from './run-step.ts';
 const needsUpgrade = `--worktree needs state version ${versionWith.steps}`;
 
 /** Without the scope `read`, the worker finds out at its first task. @throws SetupError if the cluster has no steps. */
-export async function checkStateVersion(client: QuorateClient, signal: AbortSignal): Promise<void> {
+export async function checkStateVersion(
+  client: QuorateClient,
+  signal: AbortSignal,
+  needed: number = versionWith.steps,
+  why = needsUpgrade,
+): Promise<void> {
   try {
     const { stateVersion = 0 } = await client.status({ signal });
-    if (stateVersion >= versionWith.steps) return;
+    if (stateVersion >= needed) return;
   } catch (error) {
     if (failedWith(error, 'forbidden')) return;
     throw error;
   }
-  throw new SetupError(needsUpgrade, 'upgrade every node, then run `quorate upgrade finish`');
+  throw new SetupError(why, 'upgrade every node, then run `quorate upgrade finish`');
 }
 
 /** Returns the task's result. */

@@ -52,7 +52,7 @@ export const summaryIn = (message: string): string =>
 /** The subject is the prompt's first line. If the prompt is longer than the subject, the body quotes it. */
 export function commitMessage(task: WorkerTask, summary: string): string {
   const { payload, type } = task;
-  const prompt = (splitPayload(payload).prompt.trim() || type).replaceAll(/\r\n?/g, '\n');
+  const prompt = ((task.prompt ?? splitPayload(payload).prompt).trim() || type).replaceAll(/\r\n?/g, '\n');
   const subject = subjectOf(prompt.replace(/\s*\n.*/s, ''));
   const quote = subject === prompt ? '' : shortenedText(prompt, maxPromptLength).replaceAll(/^/gm, '> ').replaceAll(/ +$/gm, '');
   const parts = [subject, quote, summary, `Quorate-Task: ${task.id}`];

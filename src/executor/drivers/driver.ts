@@ -3,7 +3,7 @@ import type { Execution } from '../execution/execution.ts';
 import type { SubprocessOptions } from '../process/subprocess.ts';
 import type { Confinement } from '../sandbox/sandbox.ts';
 
-/** The part of an executor that does a task's work: a shell command or a coding tool. One driver serves all tasks. */
+/** The part of an executor that does a task's work: a command, a coding tool or a model. It serves all tasks. */
 export interface Driver {
   /** The user's shell command, if the driver runs one. A worktree must have the files that it names. */
   readonly script?: string;
@@ -15,12 +15,12 @@ export interface Driver {
   takeTurn(execution: Execution, turn: Turn): Promise<unknown>;
 }
 
-/** One request to a driver. An execution has several turns if a check fails. */
+/** One request to a driver. An execution has several turns if a check fails, or an answer is wrong. */
 export interface Turn {
   readonly workspace: Workspace;
   /** From 1. A turn that was interrupted is taken again with the same number. */
   readonly round: number;
-  /** The output of a failed check or the words of a reviewer, as a message that follows the task's prompt. */
+  /** A message that follows the task's prompt: a failed check, the flaw of an answer, or the words of a reviewer. */
   readonly request?: string | undefined;
   /** A message about the work that the folder has already, for a tool that doesn't remember it. */
   readonly earlierWork?: string | undefined;

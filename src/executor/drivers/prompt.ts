@@ -4,16 +4,25 @@ import { plainTextOf, splitPayload } from '../../contract/prompt.ts';
 /** Limit of the predecessors' results in a prompt. The tools refuse or cut a prompt of some megabytes. */
 const maxResultsLength = 600_000;
 
-/** The payload as text, and then the results of the task's predecessors. A task without a payload has only its type. */
-export function promptOf({ type, payload, after }: Pick<WorkerTask, 'type' | 'payload' | 'after'>): string {
-  const { prompt, rest } = splitPayload(payload);
-  const whole = [
-    prompt.trim() === '' ? type : prompt,
+type Prompted = Pick<WorkerTask, 'type' | 'payload' | 'after' | 'prompt' | 'answerSchema'>;
+
+/** The task's prompt, or else its payload or its type, and then the results of its predecessors. */
+export function questionOf(task: Prompted): string {
+  const { prompt, rest } = splitPayload(task.prompt ?? task.payload);
+  return [
+    task.prompt ?? (prompt.trim() === '' ? task.type : prompt),
     ...(Object.keys(rest).length === 0 ? [] : [plainTextOf(rest)]),
-    ...resultsOf(after),
+    ...resultsOf(task.after),
   ].join('\n\n');
-  return asMessage(whole);
 }
+
+export const formatRuleOf = ({ answerSchema }: Pick<Prompted, 'answerSchema'>): string | undefined =>
+  answerSchema && `Answer only with JSON that fits this JSON Schema:\n${JSON.stringify(answerSchema)}`;
+
+export const paragraphsOf = (...texts: (string | undefined)[]): string => texts.filter((text) => text !== undefined).join('\n\n');
+
+/** The first message to a coding tool. */
+export const promptOf = (task: Prompted): string => asMessage(paragraphsOf(questionOf(task), formatRuleOf(task)));
 
 /**
  * The tools take a leading / or ! for a command of their own. Gemini CLI passes its stdin to its sandbox as an

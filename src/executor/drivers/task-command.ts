@@ -18,6 +18,8 @@ import type { Workspace } from './driver.ts';
 export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'> {
   /** Variables that replace those of the worker and the task. */
   readonly env?: Environment;
+  /** The text of the file `QUORATE_PROMPT_FILE`. */
+  readonly prompt?: string | undefined;
   readonly sandbox?: Workspace['sandbox'];
   /** Aborts if the command is to be killed. */
   readonly stop?: AbortSignal;
@@ -38,7 +40,7 @@ export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'
  * all its processes have. Each command reports its own totals to `task.usage`, and the execution adds them up.
  */
 export async function runTaskCommand(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
-  const files = new TaskFiles(execution.task, command.sandbox?.openHome());
+  const files = new TaskFiles(execution.task, command.sandbox?.openHome(), command.prompt);
   try {
     return await asWork(execution.context, () => runWithSteps(command, execution, workspace, files));
   } finally {

@@ -17,30 +17,34 @@ const maxUsageBytes = 4096;
 const usageSchema = z.record(z.string(), z.number());
 
 /**
- * The files that the command of one attempt shares with its worker: the results of the task's predecessors, which may
- * be too long for a variable, and its usage. A plain task needs no disk, because neither file exists unless it is used.
+ * The files that the command of one attempt shares with its worker: the prompt and the predecessors' results, which may
+ * be too long for a variable, and its usage. A plain task needs no disk, because no file exists unless it is used.
  */
 export class TaskFiles {
   /** Variables for the command. They hide those that the worker has itself. */
   readonly env: Environment;
   readonly #task: WorkerTask;
   readonly #afterFile: string | undefined;
+  readonly #promptFile: string | undefined;
   readonly #usageFile: string;
   readonly #timer: NodeJS.Timeout;
 
   /** @throws WorkerUnavailableError if the folder for temporary files is full or gone. */
-  constructor(task: WorkerTask, folder = tmpdir()) {
+  constructor(task: WorkerTask, folder = tmpdir(), prompt?: string) {
     const stem = join(folder, `quorate-task-${randomUUID()}`);
     this.#task = task;
     this.#usageFile = `${stem}-usage.json`;
     this.#afterFile = task.after.length === 0 ? undefined : `${stem}-after.json`;
-    if (this.#afterFile !== undefined) this.#writeAfter(this.#afterFile);
+    this.#promptFile = prompt === undefined ? undefined : `${stem}-prompt.txt`;
+    if (this.#afterFile !== undefined) this.#write(this.#afterFile, JSON.stringify(task.after));
+    if (this.#promptFile !== undefined) this.#write(this.#promptFile, prompt ?? '');
     this.env = {
       QUORATE_QUEUE: task.queue,
       QUORATE_CORRELATION: task.correlation,
       TRACEPARENT: task.traceparent,
       BAGGAGE: task.baggage,
       QUORATE_AFTER_FILE: this.#afterFile,
+      QUORATE_PROMPT_FILE: this.#promptFile,
       QUORATE_USAGE_FILE: this.#usageFile,
     };
     // A file that is half written is read again the next time.
@@ -51,16 +55,20 @@ export class TaskFiles {
   close(): string | undefined {
     clearInterval(this.#timer);
     const flaw = this.readUsage();
-    for (const file of [this.#usageFile, this.#afterFile])
-      if (file !== undefined && existsSync(file)) rmSync(file, { force: true, recursive: true });
+    this.#remove();
     return flaw;
   }
 
-  #writeAfter(file: string): void {
+  #remove(): void {
+    for (const file of [this.#usageFile, this.#afterFile, this.#promptFile])
+      if (file !== undefined && existsSync(file)) rmSync(file, { force: true, recursive: true });
+  }
+
+  #write(file: string, text: string): void {
     try {
-      writeFileSync(file, JSON.stringify(this.#task.after), { flag: 'wx', mode: 0o600 });
+      writeFileSync(file, text, { flag: 'wx', mode: 0o600 });
     } catch (error) {
-      if (existsSync(file)) rmSync(file);
+      this.#remove();
       throw unavailable(this.#task, `no file can be written in ${dirname(file)}: ${messageOf(error)}`);
     }
   }

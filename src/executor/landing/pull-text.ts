@@ -3,6 +3,7 @@ import type { TaskRecord } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import type { ReadyItem } from '../../contract/landing.ts';
 import { splitPayload } from '../../contract/prompt.ts';
+import { renderTemplate } from '../../contract/template.ts';
 import { summaryIn } from '../change/messages.ts';
 
 const wordsIn = (text: string): string =>
@@ -29,8 +30,9 @@ export function pullBodyOf({ id, change: { check } }: ReadyItem, tasks: readonly
           .join(', ') || 'not reported'
       }`,
   );
+  const { prompt, payload } = tasks[0] ?? {};
   return [
-    `### Prompt\n${block(splitPayload(tasks[0]?.payload).prompt)}`,
+    `### Prompt\n${block(prompt === undefined ? splitPayload(payload).prompt : renderTemplate(prompt, payload))}`,
     `### Summary\n${block(summaryIn(message) || '(none)')}`,
     `### Check\n${check === undefined ? 'The worker has no check.' : `This command has passed in round ${check.rounds}:\n${block(check.command)}`}`,
     `### Cost\n${block(costs.join('\n'))}`,

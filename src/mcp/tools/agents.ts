@@ -5,6 +5,7 @@ import { taskAnswer } from '../../contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
+import { instructionCapabilities } from '../../core/instructions.ts';
 import { stepsCapability } from '../../core/steps.ts';
 import { type Asker, hasCode, unless } from '../cluster.ts';
 import { agentPath, heldView, holdingsOf, type Me, workPath } from '../standing.ts';
@@ -54,7 +55,7 @@ export const joinTool = mcpTool({
     const name = given ?? own?.name ?? (await identity.nameFor(call.client, isTaken));
     if (!isName(name)) throw new QuorateError(failure('invalid_argument', `name: must match ${namePattern.source}`));
     const labels = { 'quorate.lease': 'ttl', ...(note === undefined ? {} : { note }) };
-    const capabilities = [...new Set([...skills, stepsCapability])].slice(0, maxToolIds);
+    const capabilities = [...new Set([...skills, stepsCapability, ...instructionCapabilities])].slice(0, maxToolIds);
     const registration = { capabilities, swarms: swarm === undefined ? [] : [swarm], labels, soft: true, ttlMs: identity.ttlMs };
     const known = await before(name);
     const isOwn = own?.name === name && own.generation === known?.generation && known.state === 'up';

@@ -414,7 +414,7 @@ const nameOf = ({ agent, generation }: Registration): string => `${generation} $
 export function claimed(
   task: Task,
   ts: number,
-  { tasks, queues, version }: Pick<ClusterState, 'tasks' | 'queues' | 'version'>,
+  { tasks, batches, queues, version }: Pick<ClusterState, 'tasks' | 'batches' | 'queues' | 'version'>,
 ): HandedTask {
   const handed = {
     taskId: task.id,
@@ -438,5 +438,5 @@ export function claimed(
     });
   // Only an attempt that has begun in the log times out.
   if (attemptTimeoutMs !== undefined) Object.assign(handed, { mustBegin: true, attemptTimeoutMs: Math.max(0, timeoutTsOf(task) - ts) });
-  return Object.assign(handed, { correlation, traceparent }, textsOf(task, tasks));
+  return Object.assign(handed, { correlation, traceparent }, textsOf(task, { tasks, batches }));
 }

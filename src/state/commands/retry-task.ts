@@ -2,6 +2,7 @@ import type { TaskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { dismiss, presentChildren } from '../../tasks/children.ts';
 import { owesCleanUp } from '../../tasks/clean-ups.ts';
+import { hasLostInstructions } from '../../tasks/instructions.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
 import { amended, type Logbook, rewound, stepNamed, unansweredFailures } from '../../tasks/logbook.ts';
 import { passedOn } from '../../tasks/passing.ts';
@@ -45,6 +46,8 @@ export const retryTask = command({
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
     const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
+    if (machine.version >= versionWith.instructions && hasLostInstructions(machine, task))
+      return refused('wrong_state', `the prompt and the fields of ${id} were removed with its batch; submit the row again`);
     if (from !== undefined && stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
     const undone = undoneRefusal(task, from) ?? (owesCleanUp(task) ? cleanUpPending(task) : undefined);
     if (undone !== undefined) return undone;

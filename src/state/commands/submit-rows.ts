@@ -1,4 +1,5 @@
 import { defined } from '../../core/assert.ts';
+import { instructionsIn } from '../../core/instructions.ts';
 import { newBudget } from '../../tasks/batches.ts';
 import { idOfRow } from '../../tasks/rows.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
@@ -67,7 +68,8 @@ export const submitRows = command({
     if (batch === undefined) return unknownBatch(model.task);
     const digest = rows.at(-1)?.digest ?? batch.input?.digest ?? '';
     const budget = given.after === 0 ? given.budget && newBudget(given.budget) : batch.budget;
-    batches.put({ ...batch, budget, input: { terms: model.digest, digest, columns, total, startTs, closings } });
+    const instructions = instructionsIn(model.options);
+    batches.put({ ...batch, budget, input: { terms: model.digest, digest, columns, total, startTs, closings, instructions } });
     return done;
   },
 });
@@ -81,7 +83,7 @@ export const maxRowsLike = ({ options }: Submission): number =>
   Math.min(maxTasksPerCommand, Math.floor(maxAfterInCommand / (options?.after?.length ?? 1)));
 
 function submissionsOf({ after, rows }: Rows, model: Submission) {
-  const shared = { ...model, options: { ...model.options, batch: model.task }, row: 0 };
+  const shared = { ...model, options: { ...model.options, prompt: undefined, answerSchema: undefined, batch: model.task }, row: 0 };
   return rows.map(({ payload, digest }, at) => ({
     ...shared,
     task: idOfRow(model.task, after + at + 1),

@@ -9,7 +9,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
   batch.type,
   batch.queue,
   batch.swarm ?? null,
-  input === undefined ? null : [input.terms, input.digest, input.columns, input.total, input.startTs ?? null, input.closings],
+  input === undefined ? null : writeInput(input),
   batch.submitted,
   [counts.waiting, counts.running, counts.succeeded, counts.dead, counts.cancelled, counts.expired],
   [...batch.usage],
@@ -52,6 +52,16 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   notified: fields.maybe(asText),
 });
 
+const writeInput = ({ instructions, ...input }: BatchInput): SnapshotRecord => [
+  input.terms,
+  input.digest,
+  input.columns,
+  input.total,
+  input.startTs ?? null,
+  input.closings,
+  ...trimmed([instructions === undefined ? null : [instructions.prompt ?? null, instructions.answerSchema ?? null]]),
+];
+
 const readInput = (fields: RecordFields): BatchInput => ({
   terms: fields.text(),
   digest: fields.text(),
@@ -59,6 +69,7 @@ const readInput = (fields: RecordFields): BatchInput => ({
   total: fields.number(),
   startTs: fields.maybe(asNumber),
   closings: fields.number(),
+  instructions: fields.within((given) => ({ prompt: given.maybe(asText), answerSchema: given.maybe(asText) })),
 });
 
 const readCounts = (fields: RecordFields): RowCounts => ({

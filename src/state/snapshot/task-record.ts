@@ -181,6 +181,8 @@ function optionsText(options: TaskOptions = {}): string {
     budget: options.budget,
     race: options.race,
     source: options.source && orderedSource(options.source),
+    prompt: options.prompt,
+    answerSchema: options.answerSchema,
   });
 }
 

@@ -1,5 +1,7 @@
 import { type AgentId, agentId } from '../../core/ids.ts';
+import { isInstructionCapability, modelCapability } from '../../core/instructions.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { withoutBuiltIn } from '../../core/steps.ts';
 import { type Agent, capacityOf } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
 import { isUnavailable, restAt } from '../resting.ts';
@@ -41,9 +43,19 @@ export const mayWorkIn = ({ tokens }: Pick<GateTables, 'tokens'>, swarm: string 
 
 export const servesQueue = ({ queues }: Agent, queue: string): boolean => queues?.includes(queue) ?? true;
 
+/** A model would answer any task with a text. So a task must have instructions, or name one of its capabilities. */
+export const isMeantFor = ({ version }: Pick<Tables, 'version'>, requires: readonly string[], { capabilities }: Agent): boolean =>
+  !capabilities.includes(modelCapability) ||
+  version < versionWith.instructions ||
+  requires.some(isInstructionCapability) ||
+  withoutBuiltIn(requires).length > 0;
+
 /** Whether the agent's capabilities, swarms, queues and token suit the task. */
 export const isAble = (tables: GateTables, { requires, swarm, queue }: Pick<Task, 'requires' | 'swarm' | 'queue'>, agent: Agent): boolean =>
-  servesQueue(agent, queue) && mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
+  servesQueue(agent, queue) &&
+  isMeantFor(tables, requires, agent) &&
+  mayWorkIn(tables, swarm, agent) &&
+  tables.registry.satisfies(agent.id, requires, swarm);
 
 /**
  * The agent to which the task was passed. It waits only for one that can take it: others may never do so. After a
@@ -69,6 +81,7 @@ export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: 
   roomAt(tables, agent, ts, isPlain) < 1 ||
   isForOther(tables, task, agent, ts) ||
   !servesQueue(agent, task.queue) ||
+  !isMeantFor(tables, task.requires, agent) ||
   // The leader may have chosen the agent for another submission of this id, which was then rejected.
   (tables.version >= versionWith.swarmOfToken && !mayWorkIn(tables, task.swarm, agent)) ||
   !tables.registry.satisfies(agent.id, task.requires, task.swarm) ||

@@ -8,7 +8,17 @@ import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
 import { type AgentRest, restAt } from '../resting.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
-import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, mayWorkIn, servesQueue, trialTsOf } from './agent.ts';
+import {
+  holdsManyNames,
+  holdsSuspect,
+  isAgentClosed,
+  isBackup,
+  isForOther,
+  isMeantFor,
+  mayWorkIn,
+  servesQueue,
+  trialTsOf,
+} from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
 import { type GateReason, type GateTables, quoted, spanText } from './gate.ts';
 
@@ -64,6 +74,7 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): 
   if (isForOther(tables, task, agent, ts)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';
   if (!servesQueue(agent, task.queue)) return `for other queues than ${task.queue}`;
+  if (!isMeantFor(tables, task.requires, agent)) return 'with a model, which takes only tasks with --prompt, --fields or --requires MODEL';
   const rest = restAt(tables, agent, ts);
   if (rest !== undefined) return `resting ${restText(rest, ts)}`;
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;

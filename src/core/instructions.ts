@@ -1,0 +1,33 @@
+// The *instructions* of a task are its prompt and the schema of its answer (docs/reference/models.md).
+
+export interface Instructions {
+  /** A template, which the worker fills with the payload. */
+  readonly prompt?: string | undefined;
+  /** JSON Schema, as JSON text. */
+  readonly answerSchema?: string | undefined;
+}
+
+/** In UTF-16 code units. A request with rows has room for both. */
+export const [maxPromptLength, maxSchemaLength] = [100_000, 32_000];
+
+/** A task requires one capability for each of its instructions, so that no agent gets it which would ignore them. */
+export const [promptsCapability, fieldsCapability] = ['quorate.prompts', 'quorate.fields'];
+export const instructionCapabilities: readonly string[] = [promptsCapability, fieldsCapability];
+
+/** An agent with this capability would answer any text, so it gets only the tasks that are meant for it. */
+export const modelCapability = 'quorate.model';
+
+export const isInstructionCapability = (name: string): boolean => instructionCapabilities.includes(name);
+
+export const hasInstructions = (given: Instructions | undefined): boolean => (given?.prompt ?? given?.answerSchema) !== undefined;
+
+export const instructionsIn = (given: Instructions | undefined): Instructions | undefined =>
+  hasInstructions(given) ? { prompt: given?.prompt, answerSchema: given?.answerSchema } : undefined;
+
+export const instructionsLength = (given: { readonly [Name in keyof Instructions]: Instructions[Name] | null } | undefined): number =>
+  (given?.prompt?.length ?? 0) + (given?.answerSchema?.length ?? 0);
+
+export const capabilitiesFor = ({ prompt, answerSchema }: Instructions): readonly string[] => [
+  ...(prompt === undefined ? [] : [promptsCapability]),
+  ...(answerSchema === undefined ? [] : [fieldsCapability]),
+];

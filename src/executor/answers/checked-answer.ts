@@ -1,0 +1,62 @@
+import { messageOf } from '../../client/answers.ts';
+import { FatalTaskError } from '../../client/index.ts';
+import { shortenedText } from '../../client/worker/outcome.ts';
+import { plainTextOf } from '../../contract/prompt.ts';
+import { parseJson } from '../../core/parse-json.ts';
+import type { Driver, Workspace } from '../drivers/driver.ts';
+import type { Execution } from '../execution/execution.ts';
+import type { SchemaCheck } from './schema-check.ts';
+
+const maxCorrections = 2;
+
+/**
+ * Returns the driver's answer. If the task has a schema, a wrong answer goes back to the driver with its flaw.
+ *
+ * @throws FatalTaskError if the last correction is wrong too, because further attempts would multiply the cost.
+ */
+export async function checkedAnswer(driver: Driver, execution: Execution, workspace: Workspace): Promise<unknown> {
+  const { answerSchema } = execution.task;
+  if (answerSchema === undefined) return await driver.takeTurn(execution, { workspace, round: 1 });
+  const check = await loadCheck(answerSchema);
+  let request: string | undefined;
+  for (let round = 1; ; round++) {
+    const answer = await driver.takeTurn(execution, { workspace, round, request });
+    execution.ended.throwIfAborted();
+    const { value, flaw } = readAnswer(answer, check);
+    if (flaw === undefined) return value;
+    if (round > maxCorrections)
+      throw new FatalTaskError(
+        `the answer doesn't fit the schema after ${maxCorrections} corrections: ${flaw}. It was: ${shortenedText(plainTextOf(answer), 500)}`,
+      );
+    execution.note(`the answer goes back: ${flaw}`);
+    request = `Your last answer was rejected: ${flaw}. Answer again, only with JSON that fits the schema.`;
+  }
+}
+
+/** Loads the validator on first use, so that other workers and commands start without it. @throws FatalTaskError */
+export async function loadCheck(schema: Readonly<Record<string, unknown>>): Promise<SchemaCheck> {
+  const { checkFor } = await import('./schema-check.ts');
+  try {
+    return checkFor(schema);
+  } catch (error) {
+    throw new FatalTaskError(`the schema is no valid JSON Schema: ${messageOf(error)}`);
+  }
+}
+
+/** A command's output arrives parsed if it is JSON, and a model's answer always as text. */
+function readAnswer(answer: unknown, check: SchemaCheck): { readonly value?: unknown; readonly flaw: string | undefined } {
+  if (typeof answer !== 'string') return { value: answer, flaw: check(answer) };
+  try {
+    const value = parseJson(withoutFence(answer).trim());
+    return { value, flaw: check(value) };
+  } catch (error) {
+    return { value: answer, flaw: check(answer) && `it is not valid JSON: ${messageOf(error)}` };
+  }
+}
+
+/** The content of the only code block. With several blocks, any choice would be a guess. */
+function withoutFence(text: string): string {
+  if (/^\s*[[{"]/.test(text)) return text;
+  const [start, end] = [text.indexOf('```'), text.lastIndexOf('```')];
+  return start === end ? text : text.slice(start + 3, end).replace(/^ ?json/i, '');
+}

@@ -1,0 +1,48 @@
+import { Ajv, type ErrorObject, type Options } from 'ajv';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import formats from 'ajv-formats';
+import { BoundedMap } from '../../core/bounded-map.ts';
+
+/** Returns what is wrong with a value, in words from which a model can correct it. */
+export type SchemaCheck = (value: unknown) => string | undefined;
+
+const maxNamedFlaws = 8;
+/** By the schema's text. Compiling takes tens of milliseconds, and all rows of a batch have one schema. */
+const checks = new BoundedMap<string, SchemaCheck>(64);
+
+/** @throws Error if the schema is not valid, or refers to another document. */
+export function checkFor(schema: Readonly<Record<string, unknown>>): SchemaCheck {
+  const text = JSON.stringify(schema);
+  const known = checks.get(text);
+  if (known !== undefined) return known;
+  const check = compiled(schema);
+  checks.set(text, check);
+  return check;
+}
+
+/** Ajv's own keyword `$async` is dropped, because the check would return a promise, which passes for true. */
+function compiled({ $schema: draft, $async: _async, ...schema }: Readonly<Record<string, unknown>>): SchemaCheck {
+  const ajv = typeof draft === 'string' && draft.includes('draft-0') ? new Ajv(options) : new Ajv2020(options);
+  formats.default(ajv);
+  const validate = ajv.compile(schema);
+  return (value) => (validate(value) ? undefined : (validate.errors ?? []).slice(0, maxNamedFlaws).map(flawText).join('; '));
+}
+
+/** A mistyped keyword would check nothing. Extensions, and the annotations of common generators, are no mistakes. */
+function refuseUnknownKeyword(warning: unknown): void {
+  const [unknown] = /unknown keyword: "(?!x-|(?:example|discriminator|propertyOrdering|\$anchor)").*/.exec(String(warning)) ?? [];
+  if (unknown !== undefined) throw new Error(unknown);
+}
+
+const options: Options = {
+  allErrors: true,
+  ownProperties: true,
+  multipleOfPrecision: 9,
+  strictSchema: 'log',
+  logger: { log() {}, warn: refuseUnknownKeyword, error() {} },
+};
+
+function flawText({ instancePath, message, params }: ErrorObject): string {
+  const detail: unknown = params['allowedValues'] ?? params['allowedValue'] ?? params['additionalProperty'];
+  return `${instancePath.slice(1) || 'the answer'} ${message}${detail === undefined ? '' : `: ${JSON.stringify(detail)}`}`;
+}

@@ -1,0 +1,144 @@
+import * as z from 'zod';
+import { shortenedText } from '../../client/worker/outcome.ts';
+import { jsonIn } from '../../core/parse-json.ts';
+import { maxRestMs } from '../../state/bounds.ts';
+import { troubleOf } from '../drivers/trouble.ts';
+import type { TokenCounts } from './bill.ts';
+
+/**
+ * Why a request has brought no answer.
+ *
+ * - `task`: the same request would fail again.
+ * - `format`: the server may accept a plainer way to ask for JSON.
+ * - `glitch`: either the server or the request is at fault.
+ * - `outage`: the server answers no request for now.
+ * - `limit`: the account has to wait.
+ * - `setup`: no request succeeds until a person acts.
+ */
+export type ChatFault = 'task' | 'format' | 'glitch' | 'outage' | 'limit' | 'setup';
+
+export interface ChatReply {
+  readonly is: 'answer' | ChatFault;
+  /** The answer, or the description of the fault. */
+  readonly text: string;
+  /** Set if the model has worked, also without success. */
+  readonly tokens?: (TokenCounts & { readonly areEstimated?: true }) | undefined;
+  readonly retryAfterMs?: number | undefined;
+}
+
+export interface ChatExchange {
+  readonly url: string;
+  readonly sent: string;
+  readonly status: number;
+  readonly headers: Readonly<Record<string, unknown>>;
+  readonly body: string;
+}
+
+const words = z.string().optional().catch(undefined);
+const count = z.int().min(0).max(1e8);
+
+const usageBody = z.object({
+  usage: z.object({
+    prompt_tokens: count,
+    completion_tokens: count.catch(0),
+    total_tokens: count.catch(0),
+    prompt_tokens_details: z.object({ cached_tokens: count }).catch({ cached_tokens: 0 }),
+  }),
+});
+
+const contentParts = z
+  .array(z.object({ type: words, text: words }))
+  .transform((parts) => parts.map(({ type, text }) => (type === 'text' ? text : '')).join(''));
+const choiceBody = z.object({
+  finish_reason: words,
+  message: z.object({ content: z.union([z.string(), contentParts]).catch(''), refusal: words }).catch({ content: '' }),
+});
+const completionBody = z.object({ choices: z.array(choiceBody) });
+
+const errorFields = z.object({ message: z.string(), code: z.unknown().optional(), param: words });
+const errorBody = z.union([
+  z.object({ error: errorFields }).transform(({ error }) => error),
+  z.object({ error: z.string() }).transform(({ error }) => errorFields.parse({ message: error })),
+  errorFields,
+]);
+
+/** The usual rule of thumb for English. */
+const bytesPerToken = 4;
+const estimate = (text: string): number => Math.ceil(Buffer.byteLength(text) / bytesPerToken);
+
+/** Reads the answer to `POST /chat/completions`. */
+export function chatReplyOf(exchange: ChatExchange): ChatReply {
+  // Google wraps an error in a list.
+  const [json] = [jsonIn(exchange.body)].flat();
+  const [choice] = exchange.status < 300 ? (completionBody.safeParse(json).data?.choices ?? []) : [];
+  const tokens = tokensIn(json);
+  if (choice === undefined) return { ...failureIn(exchange, json), tokens };
+  return {
+    ...outcomeOfChoice(choice),
+    tokens: tokens ?? { input: estimate(exchange.sent), cached: 0, output: estimate(choice.message.content), areEstimated: true },
+  };
+}
+
+function tokensIn(json: unknown): TokenCounts | undefined {
+  const usage = usageBody.safeParse(json).data?.usage;
+  if (usage === undefined) return undefined;
+  const { prompt_tokens: input, prompt_tokens_details: details } = usage;
+  // Some servers count the tokens of reasoning only in the total.
+  return { input, cached: Math.min(input, details.cached_tokens), output: Math.max(usage.completion_tokens, usage.total_tokens - input) };
+}
+
+const normalEnd = /^(stop|stop_sequence|eos|eos_token|end_turn|complete|)$/i;
+
+function outcomeOfChoice({ finish_reason: reason = '', message: { content, refusal = '' } }: z.infer<typeof choiceBody>): ChatReply {
+  if (refusal !== '') return { is: 'task', text: `the model has refused to answer: ${shortenedText(refusal, 500)}` };
+  if (/length|max_tokens/i.test(reason))
+    return {
+      is: 'task',
+      text: `the answer was cut off (finish_reason ${reason}); raise max_tokens with --params, or the server's context`,
+    };
+  if (/filter|safety|refusal/i.test(reason)) return { is: 'task', text: `the server has refused the answer (finish_reason ${reason})` };
+  if (!normalEnd.test(reason)) return { is: 'glitch', text: `the answer is unfinished (finish_reason ${reason})` };
+  // Some local servers leave the model's reasoning in the answer.
+  return { is: 'answer', text: content.replace(/^\s*<think>.*?(<\/think>|$)/s, '').trim() };
+}
+
+function failureIn({ url, status, headers, body }: ChatExchange, json: unknown): ChatReply {
+  if (status >= 300 && status < 400)
+    return { is: 'setup', text: `${url} redirects to ${String(headers['location'])}; the key follows no redirect, so correct --base-url` };
+  const { message = body, code, param } = errorBody.safeParse(json).data ?? {};
+  const details = [code, param].filter((each) => typeof each === 'string').map((each) => ` (${each})`);
+  const said = shortenedText(message.replaceAll(/\s+/g, ' ').trim(), 600) + details.join('');
+  // A gateway that has sent its headers early can report an error only in the body.
+  const meant = status < 300 && typeof code === 'number' ? code : status;
+  const retryAfterMs = retryAfterIn(headers) ?? troubleOf(said, meant).retryAfterMs;
+  const lead = meant === 404 ? 'check --base-url and --model: ' : tooLong.test(said) || meant === 413 ? 'the prompt is too long: ' : '';
+  const what = meant < 300 ? 'with no chat completion' : meant;
+  return { is: faultOf(meant, said, retryAfterMs), text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs };
+}
+
+const tooLong = /(request|prompt|input) (is )?too (large|long)|context.(window|length|size)/i;
+const aboutFormat = /response.format|json.(object|mode)|schema|grammar|structured output|system (role|message)|roles must alternate/i;
+const aboutSetup =
+  /(invalid|unknown) model|not a valid model|model.not.(found|exist)|(invalid|incorrect).api.key|(unsupported|unknown|unrecognized) (parameter|value|request argument)/i;
+
+function faultOf(status: number, said: string, retryAfterMs: number | undefined): ChatFault {
+  if (status === 401) return 'setup';
+  const { fault } = troubleOf(said, status);
+  if (status === 429 && retryAfterMs !== undefined && !tooLong.test(said)) return 'limit';
+  // The slots of llama.cpp share one context, which other requests may have filled.
+  if (status === 500 && /context size has been exceeded/i.test(said)) return 'glitch';
+  if (status === 413 || tooLong.test(said)) return 'task';
+  if ([400, 422, 500, 501].includes(status) && aboutFormat.test(said)) return 'format';
+  if ([502, 503, 529].includes(status)) return 'outage';
+  if (fault === 'setup' || [405, 407, 501].includes(status) || aboutSetup.test(said)) return 'setup';
+  if (status === 429) return 'limit';
+  return status < 300 || fault === 'passing' ? 'glitch' : 'task';
+}
+
+/** A date counts from the server's own time, because the clocks may differ. The result is at least 1. */
+function retryAfterIn(headers: ChatExchange['headers']): number | undefined {
+  const [after = '', exact = '', date = ''] = ['retry-after', 'retry-after-ms', 'date'].map((name) => words.parse(headers[name]));
+  const named = /^-?[\d.]+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - (Date.parse(date) || Date.now());
+  const ms = [named, Number.parseFloat(exact)].find(Number.isFinite);
+  return ms === undefined ? undefined : Math.min(Math.max(1, ms), maxRestMs);
+}

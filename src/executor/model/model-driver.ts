@@ -1,0 +1,121 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { FatalTaskError } from '../../client/index.ts';
+import { anySignal } from '../../core/any-signal.ts';
+import { BoundedMap } from '../../core/bounded-map.ts';
+import type { Driver, Turn } from '../drivers/driver.ts';
+import { questionOf } from '../drivers/prompt.ts';
+import type { Execution } from '../execution/execution.ts';
+import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
+import { Bill, type Prices } from './bill.ts';
+import type { ChatFault, ChatReply } from './chat-reply.ts';
+import { type ChatMessage, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
+import { ChatServer, type ChatServerOptions } from './chat-server.ts';
+
+export interface ModelOptions extends ChatServerOptions {
+  readonly model: string;
+  /** The variable from which the key comes, for messages. */
+  readonly keyVariable: string;
+  readonly prices?: Prices | undefined;
+  /** Further fields of each request, such as `temperature`. */
+  readonly params?: Readonly<Record<string, unknown>> | undefined;
+}
+
+/** The pauses before a failed request is sent again within its attempt. */
+const retryPausesMs = [200, 800];
+/** A correction waits out so many limits of up to this length, because a release would lose a paid answer. */
+const [maxLimitsInTurn, maxLimitMs] = [5, 120_000];
+/** The cluster's first rest if the server names no time. By then the cluster also knows of a longer rest. */
+const firstRestMs = 5000;
+/** For a task without a timeout of its own, so that a server which hangs can't hold it forever. */
+const maxSilenceMs = 3_600_000;
+
+/** Asks a model of an OpenAI-compatible server. The turns of an execution form one conversation. */
+export class ModelDriver implements Driver {
+  readonly #options: ModelOptions;
+  readonly #server: ChatServer;
+  readonly #bill: Bill;
+  /** The messages after each execution's prompt. */
+  readonly #conversations = new WeakMap<Execution, readonly ChatMessage[]>();
+  /** The mode that has worked for each schema. */
+  readonly #modes = new BoundedMap<string, JsonMode>(64);
+  /** The newest rate limit. */
+  #limit: { readonly reply: ChatReply; readonly sinceMs: number } | undefined;
+
+  constructor(options: ModelOptions) {
+    this.#options = options;
+    this.#server = new ChatServer(options);
+    this.#bill = new Bill(options.prices);
+  }
+
+  async takeTurn(execution: Execution, { request }: Turn): Promise<string> {
+    const { task } = execution;
+    // An attempt that reports nothing would cost the reserve of its queue.
+    execution.spend({});
+    if (questionOf(task).trim() === '') throw new FatalTaskError('the prompt is empty, because its cells are');
+    const later: readonly ChatMessage[] =
+      request === undefined ? [] : [...(this.#conversations.get(execution) ?? []), { role: 'user', content: request }];
+    const reply = await this.#askInAnyMode(execution, later);
+    if (reply.is !== 'answer') throw this.#errorOf(reply.is, reply, execution);
+    if (reply.text === '' && task.answerSchema === undefined) throw new Error("the model's answer is empty");
+    // Some servers refuse an empty message.
+    this.#conversations.set(execution, [...later, { role: 'assistant', content: reply.text || '(nothing)' }]);
+    return reply.text;
+  }
+
+  async #askInAnyMode(execution: Execution, later: readonly ChatMessage[]): Promise<ChatReply> {
+    const [{ task, host }, { model, params }] = [execution, this.#options];
+    const schema = JSON.stringify(task.answerSchema ?? null);
+    for (let mode = this.#modes.get(schema) ?? 'json_schema'; ; ) {
+      const reply = await this.#askWithRetries(execution, { ...params, model, ...chatRequestOf(task, later, mode) }, later.length > 0);
+      if (reply.is === 'answer') this.#modes.set(schema, mode);
+      const plainer = reply.is === 'format' ? plainerMode(mode, task) : undefined;
+      if (plainer === undefined) return reply;
+      host.logOnce(mode, `the server refuses ${mode}, so only the prompt has the schema; answers are still checked: ${reply.text}`);
+      mode = plainer;
+    }
+  }
+
+  async #askWithRetries(execution: Execution, request: object, isCorrection: boolean): Promise<ChatReply> {
+    const pausesMs = [...retryPausesMs];
+    for (let limits = 0; ; ) {
+      const known = this.#presentLimit();
+      const reply = known ?? (await this.#ask(execution, request));
+      const { is, retryAfterMs } = reply;
+      let pauseMs: number | undefined;
+      if (is === 'limit' && isCorrection && (known !== undefined || limits++ < maxLimitsInTurn)) pauseMs = retryAfterMs ?? firstRestMs;
+      if ((is === 'glitch' || is === 'outage') && (retryAfterMs ?? reply.tokens) === undefined) pauseMs = pausesMs.shift();
+      if (pauseMs === undefined || pauseMs > maxLimitMs) return reply;
+      await pause(pauseMs, undefined, { signal: execution.ended });
+    }
+  }
+
+  /** Holds back requests until the cluster rests the agent. From then on, `quorate agent wake` may end the rest. */
+  #presentLimit(): ChatReply | undefined {
+    if (this.#limit === undefined) return undefined;
+    const { reply, sinceMs } = this.#limit;
+    const passedMs = performance.now() - sinceMs;
+    if (passedMs >= Math.min(reply.retryAfterMs ?? Infinity, firstRestMs)) return undefined;
+    return { ...reply, retryAfterMs: reply.retryAfterMs && reply.retryAfterMs - passedMs };
+  }
+
+  /** Sends one request, and reports its cost whatever its outcome. */
+  async #ask({ context, ended, spend, host }: Execution, request: object): Promise<ChatReply> {
+    const silence = new AbortController();
+    const giveUp = (): void => silence.abort(new Error('the model has not answered within an hour; --attempt-timeout can allow more'));
+    const timer = context.attemptTimeoutMs === undefined ? setTimeout(giveUp, maxSilenceMs) : undefined;
+    const reply = await this.#server.complete(request, anySignal(ended, silence.signal)).finally(() => clearTimeout(timer));
+    if (reply.tokens !== undefined) spend(this.#bill.charge(reply.tokens));
+    if (reply.tokens?.areEstimated) host.logOnce('estimate', 'warning: the server reports no usage, so 4 bytes count as one token');
+    if (reply.is === 'limit') this.#limit = { reply, sinceMs: performance.now() };
+    return reply;
+  }
+
+  #errorOf(fault: ChatFault, { text, retryAfterMs }: ChatReply, { task }: Execution): Error {
+    const { key, keyVariable } = this.#options;
+    if (fault === 'setup')
+      return new WorkerBrokenError(`${text}; ${key === undefined ? `${keyVariable} is not set` : `the key is from ${keyVariable}`}`);
+    if (fault === 'limit' || fault === 'outage')
+      return unavailable(task, text, { retryAfterMs, scope: fault === 'limit' ? 'account' : 'agent' });
+    return fault === 'glitch' ? new Error(text) : new FatalTaskError(text);
+  }
+}

@@ -1,0 +1,168 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { createClient, createWorker, type QuorateClient, type TaskSubmission, type Worker } from '../../../src/client/index.ts';
+import { schemaOfFields } from '../../../src/contract/answer-fields.ts';
+import type { Driver } from '../../../src/executor/drivers/driver.ts';
+import { shellDriver } from '../../../src/executor/drivers/shell.ts';
+import { createExecutor } from '../../../src/executor/executor.ts';
+import { ModelDriver } from '../../../src/executor/model/model-driver.ts';
+import { type ModelCall, type ModelMove, ScriptedModel } from '../../../tools/scripted-model.ts';
+import { type LocalNode, localNode } from '../../api/local-node.ts';
+import { runWith } from '../../daemon/run.ts';
+import { json, posting, until } from '../../end-to-end/dev-cluster.ts';
+
+const key = 'sk-made-up-for-this-test';
+const answerSchema = schemaOfFields('score: int');
+const refusal = (status: number, message: string, headers = {}): ModelMove => ({ status, body: { error: { message } }, headers });
+
+describe('model: a worker @slow', () => {
+  let node: LocalNode;
+  let client: QuorateClient;
+  let worker: Worker | undefined;
+  let [url, folder, id, tests] = ['', '', '', 0];
+  let [moves, calls]: [ModelMove[], ModelCall[]] = [[], []];
+  /** Hangs once it has no move left. */
+  const model = new ScriptedModel((call) => {
+    calls.push(call);
+    return moves.shift() ?? call.closed.then(() => 'reset' as const);
+  });
+
+  before(async () => {
+    [node, url, folder] = [await localNode(), await model.start(), mkdtempSync(join(tmpdir(), 'quorate-model-'))];
+    client = createClient({ endpoints: [node.base] });
+  });
+  beforeEach(() => {
+    [id, moves, calls, worker] = [`t${++tests}`, [], [], undefined];
+  });
+  afterEach(() => worker?.drain());
+  after(async () => {
+    client.close();
+    model.stop();
+    await node.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  const quorate = (...args: string[]) => runWith({ env: { OPENAI_API_KEY: key } }, '--endpoints', node.base, ...args);
+  const submit = (fields: Partial<TaskSubmission> = {}) =>
+    client.tasks.submit({ id, type: id, prompt: 'Rate {{name}}', payload: { name: 'A' }, answerSchema, ...fields });
+  const driverAt = (base: string) => new ModelDriver({ model: 'm', baseUrl: new URL(base), key, keyVariable: 'KEY' });
+
+  async function work(driver: Driver = driverAt(url)): Promise<void> {
+    worker = createWorker({ client, agent: { id, capabilities: [], account: id } });
+    worker.onTask(id, await createExecutor({ client, driver, folder, env: process.env }));
+    await worker.start();
+  }
+
+  const ended = (task = id) =>
+    until(`the end of ${task}`, async () => {
+      const record = await client.tasks.get(task);
+      return record?.endedAt === undefined ? undefined : record;
+    });
+
+  it('sends a wrong answer back with its flaw, and reads a code block', async () => {
+    moves = [{ content: 'Three' }, { content: '{"score":"3"}' }, { content: 'Sure:\n```json\n{"score":3}\n```' }];
+
+    await Promise.all([work(), submit()]);
+
+    expect(await ended()).to.deep.include({ result: { score: 3 }, attempt: 1 });
+    expect(calls[0]).to.include({ prompt: 'Rate A', model: 'm', path: '/v1/chat/completions', authorization: `Bearer ${key}` });
+    expect(calls[0]?.response_format?.json_schema).to.deep.include({ strict: true, schema: answerSchema });
+    expect(calls[2]?.messages.map(({ content }) => content).join()).to.match(/Rate A,Three,.*not valid JSON.*"3".*score must be integer/);
+  });
+
+  it('gives up after two corrections', async () => {
+    moves = [{ content: null }, { content: '[]' }, { content: '{}' }];
+
+    await Promise.all([work(), submit()]);
+
+    expect((await ended()).error).to.include("required property 'score'");
+    expect(calls).to.have.length(3);
+  });
+
+  it('finds the route and the way to ask for JSON that the server has, and remembers both', async () => {
+    const [open, good] = [{ ...answerSchema, required: [] }, { content: '{}' }];
+    moves = [refusal(400, 'no json_schema'), refusal(422, 'no response_format'), refusal(404, ''), good, good];
+
+    await Promise.all([work(driverAt(new URL(url).origin)), submit({ answerSchema: open })]);
+    await ended();
+    await submit({ id: 'second', answerSchema: open });
+
+    expect((await ended('second')).state).to.equal('succeeded');
+    expect(calls.map((call) => call.response_format?.type).join()).to.equal('json_schema,json_object,,,');
+    expect(calls[0]?.response_format?.json_schema?.strict).to.equal(false);
+    expect(calls[4]).to.include({ path: '/chat/completions' }).and.have.property('prompt').that.includes('"score"');
+  });
+
+  it('rests the account at a limit, but keeps a paid answer through a short one', async () => {
+    moves = [{ content: '' }, refusal(429, 'wait', { 'retry-after': '0.01' }), refusal(429, 'wait', { 'retry-after': '3600' })];
+    const fromTs = Date.now();
+
+    await Promise.all([work(), submit()]);
+    const rest = await until('a rest', () => node.node.service.state().registry.accountRests.get(id));
+
+    expect(rest.untilTs - 3_600_000).to.be.within(fromTs - 1000, Date.now() + 1000);
+    expect(calls.map(({ messages }) => messages.length)).to.deep.equal([2, 4, 4]);
+    expect(await client.tasks.get(id)).to.include({ state: 'pending', attempt: 0 });
+  });
+
+  it('stops at a 401 without costing an attempt, and hides the key', async () => {
+    moves = [refusal(401, `Incorrect key ${key}`)];
+    await submit();
+
+    const { code, err } = await quorate('agent', 'run', '--model', 'org/m:7b', '--base-url', url, '--types', id);
+    const task = await client.tasks.get(id);
+
+    expect(code).to.equal(1);
+    expect(err + JSON.stringify(task))
+      .to.include('Incorrect key ***')
+      .and.not.include(key);
+    expect(task).to.include({ state: 'pending', attempt: 0 });
+  });
+
+  it('closes the request of a cancelled task', async () => {
+    await Promise.all([work(), submit({ leaseMs: 2000 })]);
+    const call = await until('the request', () => calls[0]);
+
+    await client.tasks.cancel(id);
+    await call.closed;
+
+    expect((await ended()).state).to.equal('cancelled');
+  });
+
+  it("checks a command's answer too, and gives it the prompt", async () => {
+    const command = `grep -q 'Rate A' && grep -q rejected "$QUORATE_PROMPT_FILE" && echo '{"score":1}' || echo '{}'`;
+
+    await Promise.all([work(shellDriver({ command, stdin: 'text' })), submit()]);
+
+    expect((await ended()).result).to.deep.equal({ score: 1 });
+  });
+
+  it('reads a prompt as Windows saves it, and submits nothing for a wrong column or file', async () => {
+    const [table, file] = [join(folder, 'firms.csv'), join(folder, 'my prompt.txt')];
+    writeFileSync(table, 'Firm name,City\nA,Oslo\n');
+    writeFileSync(file, '\uFEFFRate\r\n{{Firm name}}\r\n');
+    const send = (prompt: string) => quorate('task', 'submit', id, '--id', id, '--from', table, '--prompt', prompt);
+
+    expect((await send('{{Firm nam}}')).err).to.include('did you mean {{Firm name}}?');
+    expect((await send('promt.txt')).err).to.include("promt.txt can't be read");
+    expect((await send(file)).code).to.equal(0);
+    expect((await send('{{City}}')).err).to.include('choose another --id');
+    expect(await client.tasks.get(`${id}-1`)).to.include({ prompt: 'Rate\n{{Firm name}}' });
+  });
+
+  it('leaves a prompt without fields to the coding worker of its checkout', async () => {
+    const repository = 'quorate.repository.r';
+    await client.agents.register({ id, capabilities: [repository, 'quorate.prompts'] });
+    const tasks = [{ id: 'fix' }, { id: 'rate', answerSchema }].map((task) => Object.assign(task, { type: id, prompt: 'Do it' }));
+
+    await json(`${node.base}/v1/tasks`, {
+      ...posting(tasks),
+      headers: { 'content-type': 'application/json', 'quorate-source': `repository=r&name=r&commit=${'a'.repeat(40)}` },
+    });
+
+    expect((await client.tasks.get('fix'))?.requires).to.include(repository);
+    expect((await client.tasks.get('rate'))?.requires).to.not.include(repository);
+  });
+});
