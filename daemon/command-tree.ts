@@ -29,7 +29,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
       new Command('help').argument('[command]').description('display help for a command').helpOption(false).helpGroup('Other:'),
     )
     .version(ownVersion(), '--version', 'print the version')
-    .addOption(new Option('-o, --output <format>', 'table, json or ndjson; csv for `task results` (env QUORATE_OUTPUT)'))
+    .addOption(new Option('-o, --output <format>', 'table, json or ndjson; csv or xlsx for `task results` (env QUORATE_OUTPUT)'))
     .option(
       '--endpoints <urls>',
       'comma-separated node URLs (env QUORATE_ENDPOINTS; default: the cluster of `dev up` in this directory, else http://127.0.0.1:7401)',

@@ -25,7 +25,8 @@ esbuild daemon/start-main.ts \
   --outfile=dist/bundle/daemon.js --metafile=dist/metafiles/daemon.json --log-level=warning
 # The dashboard. The names of its files have a hash of their content, so that browsers may keep them.
 rm -rf dist/ui
-esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify \
+esbuild ui/main.tsx ui/style.css --bundle --splitting --format=esm --target=es2023 --minify --chunk-names=chunk-[hash] \
+  --alias:csv-parse=csv-parse/browser/esm --alias:csv-stringify=csv-stringify/browser/esm \
   --entry-names=[name]-[hash] --outdir=dist/ui --metafile=dist/metafiles/dashboard.json --log-level=warning
 # The simulator's page, in dist/ui/sim.
 node dist/tools/bundle-sim.js

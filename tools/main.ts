@@ -12,6 +12,7 @@ import { addHistoryBench } from './history.ts';
 import { addModelBench } from './model.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
+import { addWorkbookBench } from './workbook.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
 import type { FloorFlags } from './floor.ts';
@@ -78,6 +79,7 @@ function createTools(main: Context): Command {
   addCountsBench(bench, context, isJson);
   addFootprintBench(bench, context, isJson);
   addFleetBench(bench, context, isJson);
+  addWorkbookBench(bench, context, isJson);
   addHistoryBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addEnginesBench(bench, context, isJson);

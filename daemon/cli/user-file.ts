@@ -4,7 +4,8 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { boundedLines } from '../../src/client/bounded-lines.ts';
 import { maxSettingsBytes, settingsBytes } from '../../src/client/contexts/settings-file.ts';
-import { decoded, encodingOf, isWestern, wideEncodingOf } from '../../src/client/encoding.ts';
+import { decoded, encodingOf } from '../../src/client/encoding.ts';
+import { guessRemark, isWestern, unknownEncodingText, wideEncodingOf } from '../../src/core/text-encoding.ts';
 import type { Context } from './context.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
 import { noteTo } from './output.ts';
@@ -78,11 +79,8 @@ export function notUtf8({ name, bytes }: UserFile): CliError {
     return usageError(`${name} is not text in UTF-8, but seems to be ${encoding}`, 'save it as UTF-8');
   const isBinary = bytes.subarray(0, 4096).some((byte) => byte < 0x09);
   if (isBinary) return usageError(`${name} is not text in UTF-8`, 'encode it first if it is binary data, or export it as text');
-  return unknownEncoding(name);
+  return usageError(unknownEncodingText(name), 'save it as UTF-8');
 }
-
-export const unknownEncoding = (name: string): CliError =>
-  usageError(`${name} has an encoding other than UTF-8, UTF-16 and Windows-1252, or a mix of them`, 'save it as UTF-8');
 
 /** Decodes a file, and notes on stderr if its encoding is a guess. @throws CliError if that is unknown. */
 export function textIn(file: UserFile, reader: Pick<Reader, 'err'>): string {
@@ -94,9 +92,6 @@ export function textIn(file: UserFile, reader: Pick<Reader, 'err'>): string {
   noteTo(reader, guessRemark(file.name, text));
   return text;
 }
-
-export const guessRemark = (name: string, text: string): string =>
-  `${name} is read as Windows-1252; if "${/\w{0,20}\P{ASCII}+\w{0,20}/u.exec(text)?.[0]}" is wrong, save it as UTF-8`;
 
 /** The text with exactly these bytes, for what is signed or secret. @throws CliError unless they are UTF-8. */
 export function exactTextIn(file: UserFile): string {

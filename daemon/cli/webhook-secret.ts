@@ -1,4 +1,5 @@
-import { decoded, wideEncodingOf } from '../../src/client/encoding.ts';
+import { decoded } from '../../src/client/encoding.ts';
+import { wideEncodingOf } from '../../src/core/text-encoding.ts';
 import { settingsFile } from './user-file.ts';
 import { messageOf, usageError } from './errors.ts';
 

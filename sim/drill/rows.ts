@@ -47,6 +47,7 @@ export function drillRows(random: Random, steps: number): void {
   bench.onAccepted = (command, events) => {
     if (command.op === 'PutBatchBudget') books.find(({ id }) => id === command.batch)?.onBudget(command.budget['usd'] ?? Infinity);
     for (const book of books) book.take(events, command.op === 'RetryTask' || command.op === 'ReviveRows', state);
+    if (command.op === 'SubmitRows') books.find(({ id }) => id === table)?.onSubmitted(command, state);
     if (command.op === 'SubmitRows' || command.op === 'ReviveRows') repeatable.push(command);
     for (const task of state.tasks) {
       const { prompt, answerSchema } = textsOf(task, state);
@@ -79,7 +80,12 @@ function drawOrder(bench: Bench, failed: Failed): Command {
     return { op: 'PutBatchBudget', batch, budget: { usd: spent + 1 + bench.below(15) } };
   if (isPaused || bench.oneIn(6)) return { op: 'SteerBatch', batch, change: isPaused ? 'resume' : bench.pick(['pause', 'close']) };
   if (tasks.live > 3) return { op: bench.pick(['CancelTask', 'RetryTask']), task: bench.pick([...tasks]).id };
-  if (batch === table) return rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
+  if (batch === table) {
+    const command = rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
+    return command.rows.length === 3 && index % 2 === 0
+      ? { ...command, formats: ['0'], reused: [{ at: 1, from: taskId('earlier-7'), result: '7' }] }
+      : command;
+  }
   const whole = (name: string) => ({
     ...job(taskId(`${list}.${index}${name}`), { type: 'row' }),
     options: { batch, title: bench.maybe(2, name) },

@@ -55,7 +55,7 @@ export function serveDashboard(app: FastifyInstance, { ui = 'on' }: BrowserRules
         return reply
           .header('cache-control', 'no-store')
           .type('text/html; charset=utf-8')
-          .send(all.get('index.html') ?? pageOf([...all.keys()], ui));
+          .send(all.get('index.html') ?? pageOf([...all.keys()].filter(isEntry), ui));
       const file = all.get(name);
       if (file === undefined) throw new QuorateError(failure('not_found', `the dashboard has no such file; its page is /${place}/`));
       const type = name.endsWith('.css') ? 'text/css' : 'text/javascript';
@@ -91,6 +91,9 @@ async function readFiles(place: string): Promise<ReadonlyMap<string, Buffer>> {
   }
   throw new QuorateError(failure('not_found', 'this installation has no dashboard; `npm run build` makes it'));
 }
+
+/** The page's script loads the other files, most of them on demand. */
+const isEntry = (name: string): boolean => !name.startsWith('chunk-');
 
 const pageOf = (names: readonly string[], mode: string): string => `<!doctype html>
 <html lang="en" data-ui="${mode}">

@@ -183,4 +183,8 @@ export const versionWith = {
   parallelFailuresRetried: 7,
   /** Steps have attempts of their own, clean-up tasks, and names of any text. */
   stepRetries: 7,
+  /** A new row may take the answer of a row of another batch. */
+  reusedAnswers: 7,
+  /** A batch keeps the number formats of its workbook's columns. */
+  columnFormats: 7,
 } as const;

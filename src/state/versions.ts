@@ -35,6 +35,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
  *   `budget` and `race` of tasks.
  * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
+ *   `formats` and `reused` of `SubmitRows`.
  *   `ExtendAttempts`, `MoveMember` and `AdmitMachine`.
  *   `holdMs` of `RegisterAgent`, and `crashed` of `DeregisterAgent`.
  *   `NoteLanding`, `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.

@@ -31,6 +31,10 @@ export interface BatchInput {
   /** Digest of the last submitted row, which covers all rows before it. */
   readonly digest: string;
   readonly columns: readonly string[];
+  /** The number format of each column in its workbook; empty for a column of text. */
+  readonly formats?: readonly string[] | undefined;
+  /** The rows that have taken their answers from another batch. Undefined if there are none. */
+  readonly reused?: number | undefined;
   readonly total: number;
   readonly startTs: number | undefined;
   /** `closings` of the batch when its last rows arrived. After a further one, the others are no longer expected. */
@@ -242,7 +246,7 @@ export class Batches {
 }
 
 const memoryOf = ({ input, failures }: StoredBatch): number =>
-  [...(input?.columns ?? []), ...(failures?.lastTasks ?? [])].reduce(
+  [...(input?.columns ?? []), ...(input?.formats ?? []), ...(failures?.lastTasks ?? [])].reduce(
     (bytes, name) => bytes + 40 + name.length,
     3000 + 2 * instructionsLength(input?.instructions),
   );

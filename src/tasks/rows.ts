@@ -11,6 +11,9 @@ export const rowOf = ({ extras, place }: Pick<Task, 'extras' | 'place'>): number
 /** The id that a payload gets. A whole task keeps its own. */
 export const idOfRow = (batch: string, row: number): TaskId => taskId(`${batch}-${row}`);
 
+/** The task whose answer a row has taken instead of running. */
+export const reusedFromOf = ({ history }: Task): string | undefined => history.find(({ reason }) => reason === 'reused')?.note;
+
 /** Negative if the task comes before this row, in the order of `byRow`. */
 export const comparedToRow = (task: Task, batch = '', row = 0): number =>
   byText(task.extras?.batch ?? '', batch) || (rowOf(task) ?? 0) - row;

@@ -214,6 +214,11 @@ export function succeed(machine: TaskMachine, run: Run, results: readonly JsonTe
   transit(machine, run, { state: 'succeeded', changes: { endedTs: machine.ts, ...withError(run[0], undefined) }, results });
 }
 
+/** Ends a new row with the result of the task `from`. The caller then makes room for it (`purgeAfterEnds`). */
+export function succeedByReuse(machine: TaskMachine, row: StoredTask, from: string, result: JsonText): void {
+  transit(machine, [row], { state: 'succeeded', changes: { endedTs: machine.ts }, results: [result], reason: 'reused', note: from });
+}
+
 /** Ends a task without success. It keeps its last agent, so that one can see which agent ended it. */
 export function end(
   machine: TaskMachine,

@@ -39,9 +39,9 @@ const countsText = (counts: Readonly<Record<string, number>>): string =>
     .join(', ');
 
 /** Returns for example `batch spring: 198 succeeded, 2 dead; cost usd=3.1`. */
-export function summaryOf({ id, counts, total, submitted, usage, budget, paused }: BatchAnswer): string {
+export function summaryOf({ id, counts, total, submitted, usage, budget, paused, reused }: BatchAnswer): string {
   const [cost, limits] = [pairsText(usage), pairsText(budget)];
-  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
+  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${reused === undefined ? '' : `; ${reused} reused`}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
 }
 
 /** Returns for example `5 failed attempts, most often as in spring-4: 401 invalid key`. */
@@ -127,9 +127,10 @@ export async function awaitBatch(
   session: Session,
   line = new ProgressLine(session.context),
   endMs = endOfWait(session),
+  print: (batch: BatchAnswer) => Promise<void> | void = (batch) => session.printer.value(batch, () => summaryOf(batch)),
 ): Promise<void> {
   const batch = await followed(id, session, line, endMs).finally(() => line.end());
-  session.printer.value(batch, () => summaryOf(batch));
+  await print(batch);
   // The batch has ended, also if its history can't be read.
   if (batch.source !== undefined) await noteUnchanged(id, session).catch(() => {});
   const { total, counts } = batch;

@@ -1,4 +1,5 @@
-import { stringify } from 'csv-stringify/sync';
+import { cellText } from '../../../src/table/result-columns.ts';
+import { csvText } from '../../../src/table/write-csv.ts';
 import { visible } from '../../cli/output.ts';
 import type { Format } from '../../cli/settings.ts';
 
@@ -12,27 +13,7 @@ export interface TableFormat {
   readonly end: string;
 }
 
-const textOf = (value: unknown): string =>
-  typeof value === 'string' ? value : value === undefined || value === null ? '' : JSON.stringify(value);
-
-/** Some spreadsheets skip white space before a formula, or take its first character in full width. */
-const formula = /^[\t\r]|^\s*[=+\-@＝＋－＠]/;
-const negativeNumber = /^-\d+([.,]\d+)?$/;
-
-function cellOf(value: unknown): string {
-  const text = textOf(value);
-  return formula.test(text) && !negativeNumber.test(text) ? `'${text}` : text;
-}
-
-function csvFormat(names: readonly string[]): TableFormat {
-  // A spreadsheet may also split at semicolons and tabs, and a formula could begin there.
-  const rows = (all: readonly Values[]): string =>
-    stringify(
-      all.map((row) => row.map(cellOf)),
-      { quoted_match: /[;\t\r]/ },
-    );
-  return { start: () => rows([names]), rows, end: '' };
-}
+const csvFormat = (names: readonly string[]): TableFormat => ({ start: () => csvText([names]), rows: csvText, end: '' });
 
 /** By hand, because an object would move names like `2027` to its front. */
 const objectText = (names: readonly string[], row: Values): string =>
@@ -56,7 +37,7 @@ function jsonFormat(names: readonly string[]): TableFormat {
 /** A longer cell is not cut, but moves the rest of its row. */
 const maxColumnWidth = 40;
 
-const shown = (value: unknown): string => visible(textOf(value)) || '-';
+const shown = (value: unknown): string => visible(cellText(value)) || '-';
 
 function textFormat(names: readonly string[]): TableFormat {
   let widths: readonly number[] = [];

@@ -1,73 +1,76 @@
-import type * as z from 'zod';
 import { gapsText } from '../../../src/client/calls/pages.ts';
 import { rowAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
-import { isObject } from '../../../src/core/object-of.ts';
+import { columnsOfTable, type ResultColumn, type TableRow } from '../../../src/table/result-columns.ts';
 import { type BatchAnswer, batchPath, readBatch } from '../../cli/answers/batches.ts';
-import { CliError, exitCodes } from '../../cli/errors.ts';
-import { pairsText } from '../../cli/facts.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { endedIn, summaryOf } from './progress.ts';
-import { tableFormats, type Values } from './result-formats.ts';
+import { tableFormats } from './result-formats.ts';
 
 const rowSchema = lenient(rowAnswer);
-type Row = z.infer<typeof rowSchema>;
 
-const outcomeColumns = ['state', 'result', 'error', 'attempts', 'duration', 'cost'];
+export type ResultFormat = keyof typeof tableFormats | 'xlsx';
+type Pages = AsyncIterable<readonly TableRow[]>;
 
 export interface ResultFlags {
   readonly batch: string;
   readonly state?: string;
   readonly bom?: boolean;
+  readonly expand?: boolean;
 }
 
-/** The fields of a row that stand for its input, if that was no table. */
-const plainColumns = ({ columns, wholeTasks }: BatchAnswer): readonly (keyof Row)[] =>
-  wholeTasks === true ? ['id', 'payload'] : columns.length === 0 ? ['payload'] : [];
-
-/** The input keeps its names. If it has one of ours, such as `state`, ours is `task_state`. */
-function namesOf(batch: BatchAnswer): readonly string[] {
-  const taken = new Set(batch.columns.map((name) => name.toLowerCase()));
-  const free = (name: string): string => (taken.has(name) ? free(`task_${name}`) : name);
-  return [...plainColumns(batch), ...batch.columns, ...outcomeColumns.map(free)];
+/** The rows of a batch, page by page. */
+export async function* rowPages(
+  batch: string,
+  pages: HistoryPages,
+  { state, limit }: { readonly state?: string | undefined; readonly limit?: number } = {},
+): Pages {
+  for await (const items of pages.read(batchPath(batch, '/rows'), { state }, limit)) yield items.map((item) => rowSchema.parse(item));
 }
 
-/** Dollars are a number, so that a spreadsheet can add them up. */
-const costOf = (usage: Row['usage'] = {}): number | string | undefined =>
-  Object.entries(usage).find(([unit]) => unit.toLowerCase() === 'usd')?.[1] ?? (pairsText(usage) || undefined);
-
-function valuesOf(row: Row, batch: BatchAnswer): Values {
-  const { payload, state, result, error, attempts, durationMs, usage } = row;
-  const plain = plainColumns(batch).map((name) => row[name]);
-  const input = batch.columns.map((name) => (isObject(payload) && Object.hasOwn(payload, name) ? payload[name] : undefined));
-  return [...plain, ...input, state, result, error, attempts, durationMs && durationMs / 1000, costOf(usage)];
+export async function printTable(
+  columns: readonly ResultColumn[],
+  pages: Pages,
+  format: ResultFormat,
+  { context, printer }: Session,
+): Promise<void> {
+  if (format === 'xlsx') {
+    const { workbookBytes } = await import('../../../src/table/write-workbook.ts');
+    for await (const bytes of workbookBytes(columns, pages, (text) => printer.note(text))) context.outBytes(bytes);
+    return;
+  }
+  const table = tableFormats[format](columns.map(({ name }) => name));
+  const write = (text: string): void => context.out(context.stdoutIsTerminal ? visible(text, '\n') : text);
+  let printed = 0;
+  for await (const rows of pages) {
+    const values = rows.map((row) => columns.map(({ valueOf }) => valueOf(row)));
+    if (printed++ === 0) write(table.start(values));
+    write(table.rows(values));
+  }
+  write((printed === 0 ? table.start([]) : '') + table.end);
 }
 
 /** Prints the rows of a batch in constant memory. @throws CliError after the last one, if some are missing. */
-export async function printResults(
-  { batch: id, state, bom }: ResultFlags,
-  format: keyof typeof tableFormats,
-  session: Session,
-): Promise<void> {
+export async function printResults({ batch: id, state, bom, expand }: ResultFlags, format: ResultFormat, session: Session): Promise<void> {
   const { context, printer } = session;
+  if (format === 'xlsx' && context.stdoutIsTerminal)
+    throw usageError("a workbook can't be shown in a terminal", 'send it to a file: add `> results.xlsx`');
   const batch = await readBatch(id, session);
-  const table = tableFormats[format](namesOf(batch));
-  const write = (text: string): void => context.out(context.stdoutIsTerminal ? visible(text, '\n') : text);
-  const start = (first: readonly Values[]): void => write((bom === true ? '\uFEFF' : '') + table.start(first));
+  const columns = await columnsOfTable(batch, () => rowPages(id, new HistoryPages(session), { state }), expand);
   const pages = new HistoryPages(session);
   let [printed, missing] = [0, 0];
-  for await (const items of pages.read(batchPath(id, '/rows'), { state })) {
-    const rows = items.map((item) => rowSchema.parse(item));
-    const values = rows.map((row) => valuesOf(row, batch));
-    if (printed === 0) start(values);
-    write(table.rows(values));
-    printed += rows.length;
-    missing += rows.filter((row) => row.state === 'missing').length;
+  async function* counted(): Pages {
+    for await (const rows of rowPages(id, pages, { state })) {
+      printed += rows.length;
+      missing += rows.filter((row) => row.state === 'missing').length;
+      yield rows;
+    }
   }
-  if (printed === 0) start([]);
-  write(table.end);
+  if (bom === true && format !== 'xlsx') context.out('\uFEFF');
+  await printTable(columns, counted(), format, session);
   if (endedIn(batch) < batch.total) printer.note(`Not all rows have ended; ${summaryOf(batch)}`);
   if (state !== undefined && batch.state === 'ended') missing += lackOf(state, printed, batch, await readBatch(id, session));
   if (missing === 0) return pages.failOnGaps();

@@ -1,4 +1,4 @@
-import { feedRows, type PayloadList, roomWaitMs } from '../../../src/client/calls/row-feed.ts';
+import { feedRows, type ListPart, type PayloadList, roomWaitMs } from '../../../src/client/calls/row-feed.ts';
 import { submittedRowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
@@ -12,6 +12,8 @@ import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts'
 import { withListFile } from './input/list-file.ts';
 import { type InputFlags, payloadsIn } from './input/payloads.ts';
 import { awaitBatch, bar, endOfWait, ProgressLine, submittedText } from './progress.ts';
+import { type EqualRows, equalRows } from './reuse.ts';
+import { firstRows, reportTrial } from './trial.ts';
 
 const answerSchema = lenient(submittedRowsAnswer);
 /** The pause before rows are offered again to a cluster without room. */
@@ -29,6 +31,10 @@ export interface BatchOrder extends InputFlags {
   readonly batchBudget: Limits | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly wait: boolean;
+  /** The number of rows to try. */
+  readonly limit: number | undefined;
+  /** The batch whose answers equal rows take. */
+  readonly reuse: string | undefined;
   /** How long the queue may stay full. */
   readonly roomMs: number;
 }
@@ -36,25 +42,26 @@ export interface BatchOrder extends InputFlags {
 /** Submits a task for each row of a file that the batch doesn't have yet. */
 export async function submitBatch(order: BatchOrder, session: Session): Promise<void> {
   const { context, printer } = session;
-  const { id, wait } = order;
+  const { id, wait, limit, reuse } = order;
   const [line, endMs] = [new ProgressLine(context), endOfWait(session)];
   const source = await sourceOfCommand(context);
   const headers = { ...order.headers, ...sourceHeaders(source) };
   try {
-    const { total, existed } = await withListFile(order.from, context, async (file) => {
+    const { total, existed, reused, trial } = await withListFile(order.from, context, async (file) => {
       const list = await payloadsIn(file, order, (text) => printer.note(text));
       if (order.rowBudget !== undefined && order.batchBudget === undefined) printer.note(rowBudgetText(order.rowBudget, list.total));
-      return {
-        total: list.total,
-        existed: await new Feeder({ ...order, headers }, session, line, endMs).feed(list).finally(() => line.end()),
-      };
+      const equal = reuse === undefined ? undefined : await equalRows(list, reuse, session);
+      const sent = limit === undefined ? list : await firstRows(list, limit, id, session);
+      const fed = await new Feeder({ ...order, headers }, session, line, endMs).feed(sent, equal).finally(() => line.end());
+      const unpaid = equal?.rows.slice(sent.total).filter((row) => row === 0).length ?? list.total - sent.total;
+      return { ...fed, total: sent.total, trial: limit === undefined ? undefined : { limit, total: list.total, unpaid } };
     });
     await noteSource({ source, type: order.task.type, after: order.task.after, batch: id }, session);
-    const text = `batch ${id}: ${submittedText(total - existed, existed)}`;
+    const text = `batch ${id}: ${submittedText(total - existed, existed)}${reuse === undefined ? '' : `; ${count(reused ?? 0, 'answer')} reused from batch ${reuse}`}`;
     if (wait) {
       printer.note(text);
-      await awaitBatch(id, session, line, endMs);
-    } else printer.value({ id, submitted: total, refused: 0, existed }, () => text);
+      await awaitBatch(id, session, line, endMs, trial && ((batch) => reportTrial(batch, trial, session)));
+    } else printer.value({ id, submitted: total, refused: 0, existed, reused }, () => text);
   } catch (error) {
     throw error instanceof CliError ? withAdvice(error, id) : error;
   }
@@ -71,7 +78,7 @@ function withAdvice(error: CliError, id: string): CliError {
     return new CliError(
       exitCode,
       message,
-      'choose another --id; with the same one, rows can only be added at the end, and `quorate batch budget` changes the budget',
+      `choose another --id; with the same one, rows can only be added at the end, and \`quorate batch budget\` changes the budget. With --reuse ${taskArgument(id)}, a new batch keeps the answers of unchanged rows`,
     );
   if (exitCode !== exitCodes.interrupted && exitCode !== exitCodes.timeout && exitCode !== exitCodes.unavailable) return error;
   return withStep(error, `submitted rows go on; run the same command with --id ${taskArgument(id)} to continue`);
@@ -92,12 +99,16 @@ class Feeder {
     this.#endMs = endMs;
   }
 
-  /** Returns how many rows the batch had before. */
-  async feed(list: PayloadList): Promise<number> {
+  /** Returns how many rows the batch had before, and how many of all its rows are reused. */
+  async feed(list: PayloadList, equal: EqualRows | undefined) {
     let [sent, existed] = [0, 0];
-    for await (const { batch, ...taken } of feedRows(list, (part) => this.#send(part))) {
+    let reused: number | undefined;
+    const send = (part: ListPart) =>
+      this.#send({ ...part, reuse: equal && { ...equal, rows: equal.rows.slice(sent, sent + part.payloads.length) } });
+    for await (const { batch, ...taken } of feedRows(list, send)) {
       sent += taken.created + taken.existed;
       existed += taken.existed;
+      reused = batch.reused;
       if (batch.startAt !== undefined) this.#noteOnce(`It starts at ${batch.startAt}`);
       if (sent === list.total) break;
       if (this.#order.wait && performance.now() >= this.#endMs)
@@ -105,7 +116,7 @@ class Feeder {
       if (this.#order.wait) this.#line.show(batch);
       else this.#line.write(`${bar(sent, list.total)} submitted`);
     }
-    return existed;
+    return { existed, reused };
   }
 
   async #send(part: object) {

@@ -31,6 +31,8 @@ export interface SubmitFlags extends TaskFlags, InputFlags {
   readonly waitForRoom?: number;
   readonly budget?: Limits;
   readonly batchBudget?: Limits;
+  readonly limit?: number;
+  readonly reuse?: string;
 }
 
 function delimiterNamed(text: string): string {
@@ -45,7 +47,10 @@ export const withInputFlags = (command: Command): Command =>
       new Option('--format <format>', 'of the file (default: by its name and content)').choices(['csv', 'text', 'markdown', 'json']),
     )
     .option('--delimiter <character>', 'between the cells of a table, or tab (default: detected)', delimiterNamed)
+    .option('--sheet <name>', 'the sheet of a workbook, by name or number (default: the only visible one with rows)')
     .option('--header-line <n>', "the line with the names of a table's columns (default: detected)", wholeNumber(1, 1000))
+    .option('--limit <n>', 'run only the first rows, print their answers, and estimate the cost and time of all', wholeNumber(1, 1_000_000))
+    .option('--reuse <batch>', 'take the answers of equal rows from this earlier batch, and run only the other rows')
     .option('--batch-budget <amounts>', 'limit for all rows together, such as usd=20; --budget is for each row', amounts(Number));
 
 /** With cells, a batch needs a part in braces: that of its predecessors, if it has any. */
@@ -69,21 +74,30 @@ export async function submitPayloads(type: string, from: string, flags: SubmitFl
     format,
     delimiter,
     headerLine,
+    sheet,
     batchBudget,
+    limit,
+    reuse,
     ...fields
   } = flags;
   if (fields.payload !== undefined) throw usageError('--from goes with no --payload, because each row is one', 'add its fields as columns');
+  if (limit !== undefined && id === undefined)
+    throw usageError('--limit needs --id, so that the run of all rows keeps the answers of the first', 'add for example --id spring');
+  if (reuse !== undefined && reuse === id) throw usageError(`batch ${id} can't reuse itself`, 'give the corrected file a new --id');
   const task = { type, ...(await taskFieldsOf(fields, session.context)), startAt };
   const order = {
     from,
     task,
     rowBudget: flags.budget,
     batchBudget,
-    wait,
+    wait: wait || limit !== undefined,
+    limit,
+    reuse,
     roomMs,
     format,
     delimiter,
     headerLine,
+    sheet,
     headers: traceHeaders(session.context),
   };
   const { submitBatch } = await import('../batch/submit.ts');
@@ -114,6 +128,7 @@ export async function submitWholeTasks(from: string, flags: SubmitFlags, session
 export const withResultFlags = (command: Command): Command =>
   command
     .addOption(new Option('--state <state>', 'only rows in this state').choices([...taskStates, 'missing']))
+    .option('--expand', 'give each field of the results a column, as a batch with --fields or --schema has')
     .option('--bom', 'begin with a byte-order mark, by which Excel knows UTF-8');
 
 export function addResults(task: Command, context: Context): void {
@@ -124,10 +139,11 @@ export function addResults(task: Command, context: Context): void {
 }
 
 export async function showResults(flags: ResultFlags, command: Command, context: Context): Promise<void> {
-  // No other command knows this format.
-  const isCsv = keyword(command.optsWithGlobals<GlobalFlags>().output ?? context.env['QUORATE_OUTPUT'] ?? '') === 'csv';
-  if (isCsv) command.parent?.parent?.setOptionValue('output', 'table');
+  // No other command knows these formats.
+  const asked = keyword(command.optsWithGlobals<GlobalFlags>().output ?? context.env['QUORATE_OUTPUT'] ?? '');
+  const own = (['csv', 'xlsx'] as const).find((format) => format === asked);
+  if (own !== undefined) command.parent?.parent?.setOptionValue('output', 'table');
   const session = openSession(command, context);
   const { printResults } = await import('../batch/results.ts');
-  await printResults(flags, isCsv ? 'csv' : session.printer.format, session);
+  await printResults(flags, own ?? session.printer.format, session);
 }

@@ -1,8 +1,9 @@
 import { taskId } from '../../../src/core/ids.ts';
+import type { CommandOf } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { StoredBatch } from '../../../src/tasks/batches.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
-import { rowOf } from '../../../src/tasks/rows.ts';
+import { idOfRow, rowOf } from '../../../src/tasks/rows.ts';
 import { isHeld, isTerminal, isWaiting, type TaskState } from '../../../src/tasks/task.ts';
 import { costOfRow } from '../../../src/tasks/usage.ts';
 import { hold } from '../../violation.ts';
@@ -18,6 +19,7 @@ export class RowBook {
   readonly #states = new Map<string, TaskState>();
   /** The cost of each row's attempts that have ended. */
   readonly #usd = new Map<string, number>();
+  #reused = 0;
   #limitUsd = Infinity;
   /** The dearest attempt that has ended under the budget. */
   #peakUsd: number | undefined;
@@ -28,6 +30,17 @@ export class RowBook {
 
   onBudget(usd: number): void {
     this.#limitUsd = usd;
+  }
+
+  /** After the events of a submission: exactly its reused rows have succeeded, and the batch has counted them. */
+  onSubmitted({ after, rows, reused = [] }: CommandOf<'SubmitRows'>, { batches }: ClusterState): void {
+    this.#reused += reused.length;
+    const succeeded = [...rows.keys()].filter((at) => this.#states.get(idOfRow(this.id, after + at + 1)) === 'succeeded');
+    const difference = differenceOf(
+      { succeeded, reused: batches.get(this.id)?.input?.reused ?? 0 },
+      { succeeded: reused.map(({ at }) => at), reused: this.#reused },
+    );
+    hold(difference === undefined, 'batches-equal-their-rows', () => `batch ${this.id}${difference}`);
   }
 
   /** Takes the events of one command. `isRetry`: it may requeue failed rows. */

@@ -39,6 +39,8 @@ export function batchView(node: Viewer, batch: StoredBatch) {
     queue,
     ...instructionsView(input?.instructions),
     columns: input?.columns ?? [],
+    formats: input?.formats,
+    reused: input?.reused,
     wholeTasks: input === undefined || undefined,
     total: input?.total ?? submitted,
     submitted,

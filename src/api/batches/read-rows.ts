@@ -2,7 +2,7 @@ import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isRowOf, type StoredBatch } from '../../tasks/batches.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
-import { idOfRow, lastInGroup, rowGroup, rowOf } from '../../tasks/rows.ts';
+import { idOfRow, lastInGroup, reusedFromOf, rowGroup, rowOf } from '../../tasks/rows.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { durationMsOf, isFailure, type Task } from '../../tasks/task.ts';
 import { costOfRow } from '../../tasks/usage.ts';
@@ -138,5 +138,6 @@ function rowView(row: number, task: StoredTask): object {
     attempts,
     durationMs: durationMsOf(task),
     usage: spent && amountsView(spent),
+    reusedFrom: reusedFromOf(task),
   };
 }

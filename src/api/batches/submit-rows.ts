@@ -2,6 +2,8 @@ import type { RowsRequest } from '../../contract/requests/batches.ts';
 import { checkTemplate, columnsOfPayload } from '../../contract/template.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import type { NodeService } from '../../node/service.ts';
 import { lackInQueue } from '../../state/admission.ts';
 import { maxRowsLike, queueOfRows } from '../../state/commands/submit-rows.ts';
 import type { CommandOutcome } from '../../state/machine.ts';
@@ -12,6 +14,7 @@ import type { StoredBatch } from '../../tasks/batches.ts';
 import { burstOf, tokensIn } from '../../tasks/bucket.ts';
 import { checkPayload, sha256, submissionFor, type Submitter, withContext } from '../submitting.ts';
 import { batchNamed, batchView, checkBatchId } from './batch-view.ts';
+import { EarlierAnswers } from './reuse-rows.ts';
 
 // A client always sends its list from the beginning, and keeps nothing but the cursor. The digest of each row covers
 // all rows before it. So the batch's last digest shows whether the list begins with exactly the rows that it has.
@@ -30,15 +33,16 @@ interface Row {
 }
 
 /** Passes over the payloads that the batch has, and submits as many of the others as its queue has room for. */
-export async function submitRows(submitter: Submitter, id: string, body: RowsRequest): Promise<unknown> {
+export async function submitRows(submitter: Submitter & { readonly node: NodeService }, id: string, body: RowsRequest): Promise<unknown> {
   const { node, submit } = submitter;
-  const { task, columns, total, budget } = body;
+  const { task, columns, total, budget, reuse } = body;
   checkBatchId(node, id);
   if (task.prompt !== undefined && body.cursor === undefined)
     checkTemplate(task.prompt, columns.length > 0 ? columns : [...new Set(body.payloads.flatMap(columnsOfPayload))]);
   const batch = body.cursor === undefined ? node.state().batches.get(id) : batchNamed(node, id);
   const model = withBudget(withContext(submitter, submissionOf(taskId(id), { ...task, payload: null }, sha256)), budget);
   const cursor = body.cursor === undefined ? { sent: 0, digest: model.digest, closings: batch?.closings ?? 0 } : cursorIn(body.cursor);
+  const earlier = reuse && new EarlierAnswers(node, reuse.batch, model, submitter);
   const { sent, closings } = cursor;
   const rows = chained(body, cursor);
   if (batch !== undefined) throwIfRefused(inputConflict(batch, model.digest, total, closings));
@@ -53,8 +57,29 @@ export async function submitRows(submitter: Submitter, id: string, body: RowsReq
   // A list may have lost all rows that were still expected. Then only its total is new.
   if (existed === rows.length && (after < total || batch?.input?.total === total)) return answer(0);
   const startTs = batch === undefined ? firstStartTs(node, id, task) : batch.input?.startTs;
-  const added = rows.slice(existed, existed + (await roomFor(submitter, model, rows.length - existed)));
-  const result = await submit({ op: 'SubmitRows', tasks: [model], columns, total, startTs, closings, after, rows: added, budget });
+  if (sent === 0) await earlier?.checkFirstRow();
+  const fitting = rows.slice(existed, existed + (await roomFor(submitter, model, rows.length - existed)));
+  const { count, reused } =
+    (await earlier?.take(
+      fitting.map(({ payload }) => payload),
+      reuse?.rows.slice(existed) ?? [],
+    )) ?? {};
+  const added = fitting.slice(0, count);
+  // Without its formats, a workbook's numbers come back as text, which is no reason to refuse it during an upgrade.
+  const formats = node.state().version < versionWith.columnFormats ? undefined : body.formats;
+  const result = await submit({
+    op: 'SubmitRows',
+    tasks: [model],
+    columns,
+    total,
+    startTs,
+    closings,
+    after,
+    rows: added,
+    budget,
+    formats,
+    reused,
+  });
   // Another copy of the request was faster. The next request compares the rows.
   if (!result.ok && result.failure.code === 'version_mismatch') return answer(0);
   throwIfRefused(result);

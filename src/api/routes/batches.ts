@@ -64,6 +64,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { id }, query: { wait = 0 }, body, header, submit, by, check, read, signal }) => {
       await read('linearizable');
       check({ batch: id, swarms: [body.task.swarm], queues: [body.task.queue] });
+      if (body.reuse !== undefined) check({ batch: body.reuse.batch });
       return { body: await submitRows({ node, submit, by, key: undefined, header, waitMs: wait, signal }, id, body) };
     },
   }),

@@ -18,6 +18,10 @@ export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSche
   readonly queue: string;
   /** The fields of its payloads, in the input's order. */
   readonly columns: readonly string[];
+  /** The number format of each column in its workbook; empty for a column of text. */
+  readonly formats?: readonly string[];
+  /** The succeeded rows that have their answers from another batch. */
+  readonly reused?: number;
   /** Its rows were submitted with their own ids and types. */
   readonly wholeTasks?: true;
   /** Rows of the input, and those that have become tasks. */
@@ -51,6 +55,8 @@ export interface RowRecord {
   readonly durationMs?: number;
   /** Of all its attempts, retries and descendants. */
   readonly usage?: Usage;
+  /** The task whose answer the row has taken instead of running. */
+  readonly reusedFrom?: string;
 }
 
 export interface ChangedRows {

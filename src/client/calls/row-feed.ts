@@ -10,8 +10,15 @@ export const roomWaitMs = 1000;
 
 export interface PayloadList {
   readonly columns: readonly string[];
+  /** The number format of each column in its workbook; empty for a column of text. */
+  readonly formats?: readonly string[] | undefined;
   readonly total: number;
   readonly payloads: Iterable<unknown> | AsyncIterable<unknown>;
+}
+
+export interface ListPart extends Omit<PayloadList, 'payloads'> {
+  readonly payloads: readonly unknown[];
+  readonly cursor: string | undefined;
 }
 
 export interface TakenRows {
@@ -22,13 +29,13 @@ export interface TakenRows {
 
 /** Sends a list to `POST /v1/batches/ID/rows` part by part, and yields each answer. A node may take less. */
 export async function* feedRows<Answer extends TakenRows>(
-  { columns, total, payloads }: PayloadList,
-  send: (part: object) => Promise<Answer>,
+  { columns, formats, total, payloads }: PayloadList,
+  send: (part: ListPart) => Promise<Answer>,
 ): AsyncGenerator<Answer> {
   let cursor: string | undefined;
   for await (const part of partsOf(payloads))
     while (part.length > 0) {
-      const answer = await send({ columns, total, payloads: part, cursor });
+      const answer = await send({ columns, formats, total, payloads: part, cursor });
       part.splice(0, answer.existed + answer.created);
       cursor = answer.cursor;
       yield answer;
@@ -36,10 +43,11 @@ export async function* feedRows<Answer extends TakenRows>(
 }
 
 async function* partsOf(payloads: PayloadList['payloads']): AsyncGenerator<unknown[]> {
+  const encoder = new TextEncoder();
   let part: unknown[] = [];
   let bytes = 0;
   for await (const payload of payloads) {
-    bytes += Buffer.byteLength(JSON.stringify(payload ?? null));
+    bytes += encoder.encode(JSON.stringify(payload ?? null)).length;
     if (part.push(payload) < maxTasksPerCommand && bytes < fullBytes) continue;
     yield part;
     [part, bytes] = [[], 0];

@@ -23,6 +23,8 @@ export const batchAnswer = named(
     queue: text.describe('of its first row'),
     ...instructionFields,
     columns: z.array(text).describe("the fields of its payloads, in the input's order; empty if that was no table"),
+    formats: z.array(text).optional().describe('the number format of each column in its workbook; empty for a column of text'),
+    reused: count.optional().describe('succeeded rows that have their answers from another batch; absent if there are none'),
     wholeTasks: z.literal(true).optional().describe('its rows came as a list to POST /v1/tasks, with the header Quorate-Batch'),
     total: count.describe('rows of the input'),
     submitted: count.describe('rows that have become tasks'),
@@ -59,6 +61,7 @@ export const rowAnswer = named(
     attempts: count.optional(),
     durationMs: ms.optional().describe('of its last attempt'),
     usage: usage.optional().describe('of all its attempts, retries and descendants'),
+    reusedFrom: text.optional().describe('the task whose answer it has taken instead of running'),
     change: changeSummary.optional().describe('with changes=true, if it has ended with one'),
   }),
 );

@@ -29,6 +29,15 @@ export const rowsBody = z.strictObject({
     .max(inputBounds.columns)
     .refine((names) => names.join('').length <= inputBounds.columnText, `the limit is ${inputBounds.columnText} characters in all`)
     .default([]),
+  formats: z
+    .array(z.string().max(inputBounds.formatLength))
+    .max(inputBounds.columns)
+    .optional()
+    .describe('the number format of each column in its workbook; empty for a column of text'),
+  reuse: z
+    .strictObject({ batch: taskName, rows: z.array(whole(0, inputBounds.rows)).max(maxTasksPerCommand) })
+    .optional()
+    .describe('for each payload, a row of that batch or 0. If the row is equal and has succeeded, the new row takes its result'),
   budget: taskBody.shape.budget.describe('the limit for all rows together, by unit'),
   total: whole(1, inputBounds.rows).describe('rows of the whole list'),
   payloads: z.array(z.unknown()).min(1).max(maxTasksPerCommand),

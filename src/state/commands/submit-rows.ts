@@ -3,16 +3,21 @@ import { instructionsIn } from '../../core/instructions.ts';
 import { newBudget } from '../../tasks/batches.ts';
 import { idOfRow } from '../../tasks/rows.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
+import { purgeAfterEnds, succeedByReuse } from '../../tasks/transitions.ts';
 import { admit, routeOf } from '../admission.ts';
-import { inputBounds, maxAfterInCommand } from '../bounds.ts';
+import { inputBounds, maxAfterInCommand, maxResultLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { list, optional, since, texts, type ValuesOf, where, whole } from '../field.ts';
+import { list, optional, since, text, texts, type ValuesOf, where, whole } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { inputConflict, lackOfBatchRoom, unknownBatch } from '../row-rules.ts';
 import { dateField } from '../schedules.ts';
 import { needsSteps } from '../steps.ts';
 import { type Submission, taskFields, usageField } from '../work-fields.ts';
+
+/** `at`: the position among the rows of the command. */
+const reusedFields = { at: whole(0, maxTasksPerCommand), from: taskFields.task, result: text(0, maxResultLength) };
+export type ReusedAnswer = ValuesOf<typeof reusedFields>;
 
 const fields = {
   /** The one task of which each row is a copy. It has the id of the batch. */
@@ -30,6 +35,9 @@ const fields = {
   rows: list(maxTasksPerCommand, { payload: taskFields.payload, digest: taskFields.digest }),
   /** Of the whole batch. Only its first rows set it. */
   budget: since(7, usageField),
+  formats: since(7, texts(inputBounds.columns, 0, inputBounds.formatLength)),
+  /** The rows that succeed at once. Their results are copied, because `apply` can't read the history. */
+  reused: since(7, list(maxTasksPerCommand, reusedFields)),
 };
 type Rows = ValuesOf<typeof fields>;
 
@@ -58,18 +66,25 @@ export const submitRows = command({
   audited: (rows) => ({ taskIds: submissionsOf(rows, modelOf(rows)).map(({ task }) => task) }),
   apply(machine, given) {
     const { batches, ts } = machine;
-    const { columns, total, startTs, closings, rows } = given;
+    const { columns, formats, total, startTs, closings, rows, reused: answers = [] } = given;
     const model = modelOf(given);
     const delayMs = startTs === undefined ? model.delayMs : Math.max(0, startTs - ts);
     const added =
       obstacleOf(machine, given) ?? admit(machine, submissionsOf(given, { ...model, queue: queueOfRows(machine, model), delayMs }));
     if ('ok' in added) return added;
+    for (const { at, from, result } of answers) succeedByReuse(machine, defined(added[at], 'a reused row is new'), from, result);
+    purgeAfterEnds(machine, answers.length);
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);
     const digest = rows.at(-1)?.digest ?? batch.input?.digest ?? '';
     const budget = given.after === 0 ? given.budget && newBudget(given.budget) : batch.budget;
     const instructions = instructionsIn(model.options);
-    batches.put({ ...batch, budget, input: { terms: model.digest, digest, columns, total, startTs, closings, instructions } });
+    const reused = (batch.input?.reused ?? 0) + answers.length || undefined;
+    batches.put({
+      ...batch,
+      budget,
+      input: { terms: model.digest, digest, columns, formats, reused, total, startTs, closings, instructions },
+    });
     return done;
   },
 });
@@ -95,7 +110,7 @@ function submissionsOf({ after, rows }: Rows, model: Submission) {
 
 function obstacleOf(machine: Machine, given: Rows): CommandOutcome | undefined {
   const { tasks, batches } = machine;
-  const { total, closings, after, rows } = given;
+  const { total, closings, after, rows, reused = [] } = given;
   const model = modelOf(given);
   const batch = batches.get(model.task);
   const conflict = batch === undefined ? lackOfBatchRoom(machine, 1) : inputConflict(batch, model.digest, total, closings);
@@ -103,6 +118,10 @@ function obstacleOf(machine: Machine, given: Rows): CommandOutcome | undefined {
   if (after !== (batch?.submitted ?? 0)) return refused('version_mismatch', `row ${after + 1} is not the next one of the batch`);
   const most = Math.min(maxRowsLike(model), total - after);
   if (rows.length > most) return refused('too_large', `${rows.length} rows; the limit is ${most}`);
+  if (reused.some(({ at }, k) => at >= rows.length || at <= (reused[k - 1]?.at ?? -1)))
+    return refused('invalid_argument', 'reused answers must name rows of the command, in their order');
+  if (reused.length > 0 && (model.options?.after ?? model.options?.approval) !== undefined)
+    return refused('invalid_argument', "a row that waits for a task or an approval can't reuse an answer");
   const taken = rows.map((_, at) => idOfRow(model.task, after + at + 1)).find((id) => (tasks.get(id) ?? tasks.purged(id)) !== undefined);
   return taken && refused('id_conflict', `the task id ${taken} stands for another task`);
 }

@@ -59,7 +59,11 @@ const writeInput = ({ instructions, ...input }: BatchInput): SnapshotRecord => [
   input.total,
   input.startTs ?? null,
   input.closings,
-  ...trimmed([instructions === undefined ? null : [instructions.prompt ?? null, instructions.answerSchema ?? null]]),
+  ...trimmed([
+    instructions === undefined ? null : [instructions.prompt ?? null, instructions.answerSchema ?? null],
+    input.formats ?? null,
+    input.reused ?? null,
+  ]),
 ];
 
 const readInput = (fields: RecordFields): BatchInput => ({
@@ -70,6 +74,8 @@ const readInput = (fields: RecordFields): BatchInput => ({
   startTs: fields.maybe(asNumber),
   closings: fields.number(),
   instructions: fields.within((given) => ({ prompt: given.maybe(asText), answerSchema: given.maybe(asText) })),
+  formats: fields.maybe(() => fields.texts()),
+  reused: fields.maybe(asNumber),
 });
 
 const readCounts = (fields: RecordFields): RowCounts => ({

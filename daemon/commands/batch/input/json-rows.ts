@@ -1,7 +1,7 @@
+import type { ListFile } from '../../../../src/table/text-file.ts';
 import { usageError } from '../../../cli/errors.ts';
 import { type Item, jsonAt } from '../../../cli/json-items.ts';
 import { maxValueBytes, tooLarge } from '../../../cli/user-file.ts';
-import type { ListFile } from './list-file.ts';
 
 type Part = Omit<Item<string>, 'place'>;
 

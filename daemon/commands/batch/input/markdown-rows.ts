@@ -1,6 +1,6 @@
+import { headLength, type ListFile } from '../../../../src/table/text-file.ts';
 import { usageError } from '../../../cli/errors.ts';
 import { count, few } from '../../explain/explanations.ts';
-import { headLength, type ListFile } from './list-file.ts';
 import { type ListEntry, readMarkdownList } from './markdown-list.ts';
 
 /** With more lines of plain text for each item, a file may be a list of lines of which some begin with a dash. */

@@ -1,15 +1,23 @@
 import { extname } from 'node:path';
-import { ColumnFinder, type PayloadList } from '../../../../src/client/calls/row-feed.ts';
-import { isObject } from '../../../../src/core/object-of.ts';
-import { maxPayloadLength } from '../../../../src/state/bounds.ts';
+import type { PayloadList } from '../../../../src/client/calls/row-feed.ts';
+import { csvRows } from '../../../../src/table/csv-rows.ts';
+import type { FileBytes } from '../../../../src/table/file-bytes.ts';
+import type { Remark } from '../../../../src/table/list-error.ts';
+import { readList } from '../../../../src/table/read-list.ts';
+import {
+  isFilled,
+  isIndexedColumn,
+  type LayoutFlags,
+  looksLikeNames,
+  namedDelimiter,
+  csvReadingsOf,
+} from '../../../../src/table/table-layout.ts';
+import type { ListRow, ListRows } from '../../../../src/table/table-rows.ts';
+import type { ListFile } from '../../../../src/table/text-file.ts';
 import { usageError } from '../../../cli/errors.ts';
-import type { Item } from '../../../cli/json-items.ts';
 import { linesIn, maxValueBytes } from '../../../cli/user-file.ts';
 import { jsonRows } from './json-rows.ts';
-import type { ListFile } from './list-file.ts';
 import { isMarkdownList, openItemsOf } from './markdown-rows.ts';
-import { isFilled, type LayoutFlags, layoutOf, looksLikeNames, namedDelimiter, readingsOf } from './table-layout.ts';
-import { columnsOf, tableRows } from './table-rows.ts';
 
 type ListFormat = 'csv' | 'text' | 'markdown' | 'json';
 
@@ -17,47 +25,13 @@ export interface InputFlags extends LayoutFlags {
   readonly format?: ListFormat | undefined;
 }
 
-interface Rows {
-  readonly columns?: readonly string[];
-  readonly read: () => AsyncIterable<Omit<Item, 'place'>> | Iterable<Omit<Item, 'place'>>;
-}
+/** Reads and checks a list in any format. @throws ListError or CliError that names the first flaw. */
+export const payloadsIn = (file: FileBytes, flags: InputFlags, note: Remark): Promise<PayloadList> =>
+  readList(file, flags, note, (text) => rowsIn(text, flags, note));
 
-/** Checks the whole list, so that a bad one submits nothing. @throws CliError that names the first flaw. */
-export async function payloadsIn(file: ListFile, flags: InputFlags, note: (text: string) => void): Promise<PayloadList> {
-  if (!isFilled(file.head)) throw usageError(`${file.name} is empty: it has no rows`);
+function rowsIn(file: ListFile, flags: InputFlags, note: Remark): ListRows {
   if (flags.format !== 'text' && /^\s*```/.test(file.head))
     throw usageError(`${file.name} begins with a code fence`, 'delete the lines with ```');
-  const { columns, read } = rowsIn(file, flags, note);
-  const found = new ColumnFinder();
-  let total = 0;
-  let last: Omit<Item, 'place'> | undefined;
-  for await (const { line, value } of read()) {
-    const bytes = Buffer.byteLength(JSON.stringify(value));
-    if (bytes > maxPayloadLength)
-      throw usageError(
-        `${file.name}: the payload of line ${line} is ${Math.ceil(bytes / 1024)} KiB; the limit is ${maxPayloadLength / 1024} KiB`,
-        'hand over a path or URL in place of large data',
-      );
-    if (columns === undefined) found.add(value);
-    else if (total === 0 && hasOnlyUnits(value)) note(`${file.name}: line ${line} looks like units, but is a row like the others`);
-    last = { line, value };
-    total++;
-  }
-  if (columns !== undefined && isSum(last?.value))
-    note(`${file.name}: line ${last?.line} looks like a total, but is a row like the others`);
-  if (total === 0) throw usageError(`${file.name} has no rows${columns === undefined ? '' : ' below its header'}`);
-  return { columns: columns ?? found.columns, total, payloads: valuesOf(read()) };
-}
-
-const cellsIn = (row: unknown): readonly string[] => (isObject(row) ? Object.values(row).map(String).filter(isFilled) : []);
-const hasOnlyUnits = (row: unknown): boolean => cellsIn(row).every((cell) => /^([\p{Sc}%]|[[(]\D{1,8}[)\]])$/u.test(cell));
-const isSum = (row: unknown): boolean => /^((grand )?totals?|sum):?$/i.test(cellsIn(row)[0] ?? '');
-
-async function* valuesOf(rows: ReturnType<Rows['read']>): AsyncGenerator {
-  for await (const { value } of rows) yield value;
-}
-
-function rowsIn(file: ListFile, flags: InputFlags, note: (text: string) => void): Rows {
   const named = flags.format ?? ((flags.delimiter ?? flags.headerLine) === undefined ? formatByName(file) : 'csv');
   const format = named ?? formatByContent(file);
   if (format === 'text') return { read: () => textRows(file) };
@@ -66,16 +40,10 @@ function rowsIn(file: ListFile, flags: InputFlags, note: (text: string) => void)
     return { read: () => rows };
   }
   if (format === 'json') return { read: () => jsonRows(file) };
-  const layout = layoutOf(file, flags);
-  const { header, title } = layout;
-  const columns = columnsOf(file, layout);
-  if (title !== undefined) note(`${file.name}: the header is line ${header.line}, and the title above it is left out`);
-  if (named === undefined || columns.length === 1 || !looksLikeNames(header))
-    note(`${file.name} is read as a table with the header ${columns.join(', ')}`);
-  return { columns, read: () => tableRows(file, layout) };
+  return csvRows(file, flags, note, named === undefined);
 }
 
-async function* textRows({ name, texts }: ListFile): AsyncGenerator<Omit<Item, 'place'>> {
+async function* textRows({ name, texts }: ListFile): AsyncGenerator<ListRow> {
   let line = 0;
   for await (const text of linesIn(texts(), name, maxValueBytes)) {
     line++;
@@ -97,7 +65,7 @@ function formatByContent(file: ListFile): ListFormat {
   const isNamedText = /\.(txt|md|markdown)$/i.test(file.name);
   if (namedDelimiter(file) !== undefined) return 'csv';
   if (!isNamedText && /^\s*(\{\s*["}]|\[\s*([{["]|-?[\d.]+\s*,|\]\s*$))/.test(file.head)) return 'json';
-  const reading = readingsOf(file).find(({ delimiter }) => !isNamedText || delimiter === '\t');
+  const reading = csvReadingsOf(file).find(({ delimiter }) => !isNamedText || delimiter === '\t');
   const split = reading?.rows.filter(({ cells }) => cells.filter(isFilled).length > 1) ?? [];
   const [header] = split;
   const isEven = reading !== undefined && reading.evenRows > 1 && reading.evenRows === reading.rows.length;
@@ -106,7 +74,7 @@ function formatByContent(file: ListFile): ListFormat {
   if (!isTable && isMarkdownList(file)) return 'markdown';
   if (reading === undefined || header === undefined) return 'text';
   const isSaved = reading.delimiter === '\t' && file.encoding.startsWith('UTF-16') && reading.evenRows > 1;
-  if (isSaved || (!isNamedText && looksLikeNames(header))) return 'csv';
+  if (isSaved || (!isNamedText && (looksLikeNames(header) || isIndexedColumn(reading.rows)))) return 'csv';
   if (!isEven) return 'text';
   throw usageError(
     `${file.name} is ambiguous: each line has ${JSON.stringify(reading.delimiter)}, so it may be a table or lines of text`,

@@ -51,6 +51,15 @@ describe('the payloads of a file', () => {
     ['a,b\r\n\r\n{"c": 1}\r\n 007', 'list.txt', ['a,b', '{"c": 1}', ' 007']],
     ['[bug] fix it, please\nand this', 'stdin', ['[bug] fix it, please', 'and this']],
     ['[1,"a\\",]",[2],null]', 'list.json', [1, 'a",]', [2], null]],
+    [
+      ',name\n0,Jo\n1,Al\n',
+      'list.csv',
+      [
+        { '': '0', name: 'Jo' },
+        { '': '1', name: 'Al' },
+      ],
+    ],
+    ['"","a","b"\n"Fiat",1,2\n', 'list.csv', [{ '': 'Fiat', a: '1', b: '2' }]],
     ['[1]\n[2]\n', 'list.jsonl', [[1], [2]]],
   ] as const)
     it(`of ${JSON.stringify(content)} in ${name} stay as they are`, async () => {
@@ -77,7 +86,7 @@ describe('the payloads of a file', () => {
   for (const [content, why, name] of [
     [' \n', 'is empty'],
     ['a,b\n', 'no rows below its header'],
-    ['PK\u0003\u0004', 'a workbook (xlsx, ods)'],
+    ['PK\u0003\u0004', 'a damaged workbook'],
     [Buffer.from('d0cf11e0a1b11ae1', 'hex'), 'a workbook (xls)'],
     ['a\0\0\0', 'is not text'],
     [Buffer.from('a\n\u00cf\u00f0\u00e8\u00e2\u00e5\u00f2', 'latin1'), 'an encoding other than'],

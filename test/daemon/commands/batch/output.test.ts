@@ -15,6 +15,12 @@ describe('the table of a batch', () => {
     expect(printed('csv', ['=a'], cells)).to.equal(`'=a\n'=1,'+49,'-1+2,'@a,' =1,"a;=1",-5,"{""a"":1}",\n`);
   });
 
+  it('needs no apostrophe as CSV for a negative amount or percentage', () => {
+    const cells = ['-3.5%', '-3,5 %', '-1,200.50', '-$4', -1e-7, '-.5', '-3%+A1', '-1-1', '-E1'];
+
+    expect(printed('csv', ['a'], cells)).to.equal(`a\n-3.5%,"-3,5 %","-1,200.50",-$4,-1e-7,-.5,'-3%+A1,'-1-1,'-E1\n`);
+  });
+
   it('keeps the order of its columns as JSON', () => {
     expect(printed('ndjson', ['b', '1'], ['=x', undefined])).to.equal('{"b":"=x","1":null}\n');
     expect(JSON.parse(printed('json', ['a'], ['\u{e0041}\u009b'], [2]))).to.deep.equal({ items: [{ a: '\u{e0041}\u009b' }, { a: 2 }] });

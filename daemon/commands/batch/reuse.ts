@@ -1,0 +1,39 @@
+import { createHash } from 'node:crypto';
+import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
+import { rowContent } from '../../../src/contract/row-content.ts';
+import { readBatch } from '../../cli/answers/batches.ts';
+import { HistoryPages } from '../../cli/history-pages.ts';
+import type { Session } from '../../cli/session.ts';
+import { count } from '../explain/explanations.ts';
+import { rowPages } from './results.ts';
+
+/** For each row of a list, the number of an equal row of the batch that has succeeded, or 0. */
+export interface EqualRows {
+  readonly batch: string;
+  readonly rows: readonly number[];
+}
+
+/** Matches rows by their content, wherever they stand. Rows that are equal to each other are matched in their order. */
+export async function equalRows(list: PayloadList, batch: string, session: Session): Promise<EqualRows> {
+  const { prompt, counts } = await readBatch(batch, session);
+  const digestOf = (payload: unknown): string => createHash('sha256').update(rowContent(payload, prompt)).digest('binary');
+  const earlier = new Map<string, number[]>();
+  let lost = counts.succeeded;
+  for await (const page of rowPages(batch, new HistoryPages(session), { state: 'succeeded' }))
+    for (const { row, payload } of page) {
+      const digest = digestOf(payload);
+      if (earlier.get(digest)?.push(row) === undefined) earlier.set(digest, [row]);
+      lost--;
+    }
+  const unfinished = counts.waiting + counts.running;
+  if (unfinished > 0) session.printer.note(`batch ${batch} has ${count(unfinished, 'unfinished row')}, which can't be reused`);
+  if (lost > 0)
+    session.printer.note(`The cluster no longer has ${count(lost, 'answer')} of batch ${batch}; see \`quorate history status\``);
+  for (const equal of earlier.values()) equal.reverse();
+  const rows: number[] = [];
+  for await (const payload of list.payloads) {
+    const equal = earlier.get(digestOf(payload)) ?? [];
+    rows.push((equal.length > 1 ? equal.pop() : equal[0]) ?? 0);
+  }
+  return { batch, rows };
+}

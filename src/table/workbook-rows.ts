@@ -1,0 +1,116 @@
+import { damagedWorkbook, type FileBytes } from './file-bytes.ts';
+import { ListError, type Remark } from './list-error.ts';
+import { layoutAmong, type LayoutFlags, type LineCells, sampledRows } from './table-layout.ts';
+import { type ListRows, namedColumns, tableRows } from './table-rows.ts';
+import { headLength } from './text-file.ts';
+import { WorkbookFlaw } from './workbook/flaws.ts';
+import { mergedCellsOf, withMergedCells } from './workbook/merged-cells.ts';
+import { SheetSurvey } from './workbook/sheet-survey.ts';
+import { shownRows } from './workbook/shown-rows.ts';
+import { storedRows } from './workbook/stored-rows.ts';
+import { openWorkbook, type Workbook, type Worksheet } from './workbook/workbook.ts';
+
+/** The rows of one sheet of a workbook, with the texts that its cells show. @throws ListError */
+export async function workbookRows(file: FileBytes, flags: LayoutFlags, note: Remark): Promise<ListRows> {
+  try {
+    const workbook = await openWorkbook(file);
+    const sheet = await chosenSheet(file.name, workbook, flags.sheet);
+    if (flags.sheet === undefined && workbook.sheets.length > 1)
+      note(`${file.name}: the sheet ${JSON.stringify(sheet.name)} is read, because the others are empty or hidden`);
+    return await rowsOfSheet(file.name, workbook, sheet, flags, note);
+  } catch (error) {
+    throw explained(file.name, error);
+  }
+}
+
+async function rowsOfSheet(
+  name: string,
+  workbook: Workbook,
+  sheet: Worksheet,
+  { headerLine }: LayoutFlags,
+  note: Remark,
+): Promise<ListRows> {
+  const part = sheet.part();
+  const merged = await mergedCellsOf(part);
+  const rows = () => shownRows(merged.size === 0 ? storedRows(part) : withMergedCells(storedRows(part), merged), workbook);
+  const sample = await sampleOf(rows(), headerLine);
+  if (sample.length === 0 && headerLine === undefined) throw new ListError(`${name}: the sheet ${JSON.stringify(sheet.name)} is empty`);
+  const layout = layoutAmong(sample, { name, kind: 'sheet' }, headerLine);
+  let survey = new SheetSurvey();
+  async function* below(): AsyncGenerator<LineCells> {
+    survey = new SheetSurvey();
+    try {
+      for await (const row of rows()) {
+        if (row.line <= layout.header.line) continue;
+        survey.add(row);
+        yield row;
+      }
+      survey.checkFormulas(workbook);
+    } catch (error) {
+      throw explained(name, error);
+    }
+  }
+  const finish = () => {
+    for (const remark of survey.remarks) note(`${name}: ${remark}`);
+    const formats = namedColumns(layout).map(([at]) => survey.formatOf(at));
+    return formats.some((format) => format !== '') ? { formats } : {};
+  };
+  return { ...tableRows({ name }, layout, below, note), finish };
+}
+
+async function sampleOf(rows: AsyncIterable<LineCells>, firstLine = 1): Promise<readonly LineCells[]> {
+  const sample: LineCells[] = [];
+  let length = 0;
+  for await (const { line, cells } of rows) {
+    if (line < firstLine) continue;
+    if (sample.push({ line, cells }) >= sampledRows || (length += cells.join().length) > headLength) break;
+  }
+  return sample;
+}
+
+/** The named sheet, or else the only visible sheet with content. */
+async function chosenSheet(file: string, { sheets }: Workbook, wanted: string | undefined): Promise<Worksheet> {
+  const choice = (why: string, among: readonly Worksheet[]): ListError => {
+    const list = among.map(({ name, isHidden }) => JSON.stringify(name) + (isHidden ? ' (hidden)' : '')).join(', ');
+    return new ListError(
+      `${file} ${why} ${list}`,
+      'name one with --sheet',
+      among.map(({ name }) => name),
+    );
+  };
+  if (wanted !== undefined) {
+    const named =
+      sheets.find(({ name }) => name === wanted) ??
+      sheets.find(({ name }) => loosely(name) === loosely(wanted)) ??
+      sheets.filter(({ isHidden }) => !isHidden)[Number(wanted) - 1];
+    if (named === undefined) throw choice(`has no sheet ${JSON.stringify(wanted)}; its sheets are`, sheets);
+    return named;
+  }
+  const filled: Worksheet[] = [];
+  for (const sheet of sheets) if (!sheet.isHidden && (await hasContent(sheet))) filled.push(sheet);
+  if (filled.length > 1) throw choice('is ambiguous: it has the sheets', filled);
+  if (filled[0] !== undefined) return filled[0];
+  if (sheets.some(({ isHidden }) => isHidden)) throw choice('has no visible sheet with rows; its sheets are', sheets);
+  throw new ListError(`${file} is empty: it has no rows`);
+}
+
+const loosely = (name: string): string => name.normalize().trim().toLowerCase();
+
+async function hasContent(sheet: Worksheet): Promise<boolean> {
+  const rows = storedRows(sheet.part());
+  const { done } = await rows.next();
+  await rows.return(undefined);
+  return done !== true;
+}
+
+const refusals: Readonly<Record<WorkbookFlaw['kind'], (name: string, why: string) => ListError>> = {
+  damaged: damagedWorkbook,
+  oversized: (name, why) => new ListError(`${name} is too large a workbook: ${why}`, 'split it, or save the sheet as CSV'),
+  encrypted: (name, why) => new ListError(`${name} is encrypted: ${why}`, 'save a copy without a password'),
+  foreign: (name, why) => new ListError(`${name} is ${why}`, 'save the table as xlsx or CSV, and name that file'),
+  uncalculated: (name, why) =>
+    new ListError(`${name} was saved without calculating it: ${why}`, 'open it in a spreadsheet program, recalculate it, and save it'),
+};
+
+const explained = (name: string, error: unknown): unknown =>
+  error instanceof WorkbookFlaw ? refusals[error.kind](name, error.message) : error;

@@ -1,0 +1,37 @@
+import type { WorkbookPart } from './archive.ts';
+import { limitCount, workbookBounds } from './flaws.ts';
+import { cellAddress, columnOfCell, type StoredCell, type StoredRow } from './stored-rows.ts';
+
+/** The last line of each cell that is merged over several rows, by the cell's address. */
+export type MergedCells = ReadonlyMap<string, number>;
+
+/** Covers a tag that two pieces of text share. */
+const overlap = 200;
+
+/** A sheet lists its merged cells after its rows. A search finds them in a fraction of the time of a parser. */
+export async function mergedCellsOf(sheet: WorkbookPart): Promise<MergedCells> {
+  const merged = new Map<string, number>();
+  let text = '';
+  for await (const piece of sheet.texts()) {
+    text = text.slice(-overlap) + piece;
+    if (!text.includes('mergeCell')) continue;
+    for (const [, letters = '', first, last] of text.matchAll(/<(?:\w+:)?mergeCell\s+ref=["']([A-Z]{1,3})(\d{1,7}):[A-Z]+(\d+)["']/g))
+      if (first !== last) merged.set(cellAddress(columnOfCell(letters), Number(first)), Number(last));
+    limitCount(merged.size, workbookBounds.merges, 'cells that are merged over several rows');
+  }
+  return merged;
+}
+
+/** Repeats a merged cell in each row that it spans, because a reader sees it beside each. */
+export async function* withMergedCells(rows: AsyncIterable<StoredRow>, merged: MergedCells): AsyncGenerator<StoredRow> {
+  const open = new Map<number, { readonly cell: StoredCell; readonly last: number }>();
+  for await (const row of rows) {
+    for (const [column, { last }] of open) if (last < row.line) open.delete(column);
+    const own = row.cells.filter(({ column }) => !open.has(column));
+    if (own.length > 0) yield { ...row, cells: [...own, ...Array.from(open.values(), ({ cell }) => cell)] };
+    for (const cell of own) {
+      const last = merged.get(cellAddress(cell.column, row.line));
+      if (last !== undefined) open.set(cell.column, { cell, last });
+    }
+  }
+}

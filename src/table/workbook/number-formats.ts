@@ -1,0 +1,49 @@
+import { format, getFormatFromId, isDateFormat, isValidFormat, parseValue } from 'numfmt';
+
+export const generalFormat = 'General';
+
+/**
+ * A format that a workbook names only by number (ECMA-376 §18.8.30). Its short date and its currency follow the
+ * settings of the reader's computer, which the file doesn't have. So the date is as in ISO 8601, and `$` is left out.
+ */
+const builtIn = (id: number): string => (getFormatFromId(id) || generalFormat).replace('m/d/yyyy', 'yyyy-mm-dd').replaceAll('$', '');
+
+export interface NumberFormat {
+  readonly pattern: string;
+  /** `date`: it shows a day of the calendar. `unknown`: it can't be applied, so the plain number is shown. */
+  readonly kind: 'number' | 'date' | 'unknown';
+}
+
+/** Excel's limit. */
+const maxPatternLength = 255;
+
+/** The format with this id, and with this pattern if the workbook defines one. */
+export function numberFormatOf(id: number, pattern = builtIn(id)): NumberFormat {
+  if (/^(general|@|)$/i.test(pattern)) return { pattern: generalFormat, kind: 'number' };
+  if (pattern.length > maxPatternLength || !isValidFormat(pattern)) return { pattern: generalFormat, kind: 'unknown' };
+  const codes = pattern.replaceAll(/"[^"]*"|\\.|\[(?![hms]+\])[^\]]*\]/gi, '');
+  return { pattern, kind: isDateFormat(pattern) && (/[dy]/i.test(codes) || !/[hs[]/i.test(codes)) ? 'date' : 'number' };
+}
+
+/** The text of a number in a cell. Without a format it has all 15 digits, of which a narrow column would hide some. */
+export const shownNumber = (pattern: string, value: number): string =>
+  pattern === generalFormat
+    ? String(Number.isSafeInteger(value) ? value : Number(value.toPrecision(15)))
+    : format(pattern, value, { nbsp: false }).trim();
+
+const readings: readonly ((text: string) => unknown)[] = [
+  Number,
+  (text) => parseValue(text)?.value,
+  (text) => parseValue(text.replace(/^(\d\d?)[./-](\d\d?)[./-]/, '$2/$1/'))?.value,
+  (text) => Number(text.replaceAll(/[^\d.-]/g, '')),
+];
+
+/** A number that the format shows as exactly this text, if one is found. */
+export function numberShownAs(pattern: string, text: string): number | undefined {
+  if (!/\d/.test(text)) return undefined;
+  for (const reading of readings) {
+    const value = reading(text);
+    if (typeof value === 'number' && Number.isFinite(value) && shownNumber(pattern, value) === text) return value;
+  }
+  return undefined;
+}

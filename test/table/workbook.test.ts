@@ -1,0 +1,164 @@
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { parse } from 'csv-parse/sync';
+import { readXlsx } from 'hucre/xlsx';
+import { messageOf } from '../../src/client/answers.ts';
+import { columnsOfTable, type TableBatch, type TableRow } from '../../src/table/result-columns.ts';
+import { workbookBytes } from '../../src/table/write-workbook.ts';
+import { saved, tableIn, workbookWith, zipOf } from './workbooks.ts';
+
+/** The cells as LibreOffice shows them. */
+const shown = parse<Record<string, string>>(saved('libreoffice.csv'), { columns: true });
+const refusalOf = (bytes: Uint8Array, sheet?: string): Promise<string> => tableIn(bytes, { sheet }).then(() => 'accepted', messageOf);
+
+describe('the rows of a workbook', () => {
+  for (const [file, sheet] of [
+    ['libreoffice.xlsx'],
+    ['openpyxl-1904.xlsx'],
+    ['libreoffice.csv'],
+    ['sheets.xlsx', 'Titled'],
+    ['sheets.xlsx', ' merged'],
+    ['sheets.xlsx', '1'],
+    ['sheets.xlsx', 'Old'],
+  ] as const)
+    it(`are what LibreOffice shows, for ${file} ${sheet ?? ''}`, async () => {
+      expect((await tableIn(saved(file), { sheet })).rows).to.deep.equal(shown);
+    });
+
+  it('keep the unnamed index of pandas', async () => {
+    expect((await tableIn(saved('pandas.xlsx'))).rows).to.deep.equal([
+      { '': '0', zip: '00037', share: '0.3' },
+      { '': '1', zip: '00074', share: '' },
+    ]);
+  });
+
+  for (const [form, cell, text, strings] of [
+    ['rich text', '<c t="s"><v>1</v></c>', 'to be', '<si/><si><r><t>to </t></r>\n<r><t>be</t></r><rPh><t>x</t></rPh></si>'],
+    ['inline text with prefixes', '<x:c t="inlineStr"><x:is><x:t>&#128512;&amp;lt;<![CDATA[<]]></x:t></x:is></x:c>', '😀&lt;<'],
+    ['escapes', '<c t="str"><v>a_x000D_\r\n_x005F_x000D_</v></c>', 'a\r\n_x000D_'],
+    ['a long number', '<c><v>4006381333931</v></c>', '4006381333931'],
+  ] as const)
+    it(`have the text of ${form}`, async () => {
+      expect((await tableIn(await workbookWith(`<row>${cell}</row>`, strings))).rows).to.deep.equal([{ a: text }]);
+    });
+
+  it('include hidden rows and error values, with a remark', async () => {
+    const { rows, notes } = await tableIn(await workbookWith('<row hidden="1"><c t="e"><f>1/0</f><v>#DIV/0!</v></c></row>'));
+
+    expect(rows).to.deep.equal([{ a: '#DIV/0!' }]);
+    expect(notes.join()).to.contain('hidden rows are read like the others: row 2').and.contain('#DIV/0! in A2');
+  });
+
+  for (const [file, why, sheet] of [
+    ['sheets.xlsx', 'ambiguous: it has the sheets "Titled", "Merged", "Formulas"'],
+    ['sheets.xlsx', 'has no sheet "Firms"', 'Firms'],
+    ['sheets.xlsx', 'the formula in cell E2 has no saved value', 'Formulas'],
+    ['xlsxwriter.xlsx', 'each formula has 0 as its saved value'],
+    ['encrypted.xlsx', 'is an encrypted workbook'],
+    ['libreoffice.xls', 'a workbook (xls)'],
+    ['libreoffice.ods', 'a workbook (ods)'],
+    ['libreoffice.csv', 'has no sheets', 'Firms'],
+  ] as const)
+    it(`are refused with: ${why}`, async () => {
+      expect(await refusalOf(saved(file), sheet)).to.contain(why);
+    });
+
+  for (const [rows, why] of [
+    ['<row><c t="s"><v>7</v></c></row>', 'cell A2 has no valid value'],
+    ['<row><c><v>7</c></row>', 'cut off or malformed'],
+    ['<row r="1"/>', 'out of order'],
+    ['<row r="1048577"/>', 'the limit is 1048576 rows'],
+    ['<row><c r="ZZZZ2"/></row>', 'the limit is 16384 columns'],
+    ['<a>'.repeat(70), 'the limit is 64 levels'],
+    [`<row><c><v>${'7'.repeat(2 ** 20 + 2 ** 17)}`, 'characters in one element'],
+  ] as const)
+    it(`are refused with: ${why}`, async () => {
+      expect(await refusalOf(await workbookWith(rows))).to.contain(why);
+    });
+
+  it('are refused if the archive is cut off, has a changed byte, or holds something else', async () => {
+    const bytes = await workbookWith('<row><c><v>7777</v></c></row>');
+
+    expect(await refusalOf(bytes.subarray(0, -30))).to.contain('damaged workbook: its ZIP archive is cut off');
+    bytes.write('8', bytes.indexOf('7777'));
+    expect(await refusalOf(bytes)).to.contain("damaged workbook: its part xl/s.xml can't be unpacked");
+    expect(await refusalOf(await zipOf({ 'a.csv': 'a' }))).to.contain('a ZIP archive, but no workbook');
+  });
+
+  it('are refused if the archive is a bomb, whatever size it declares @slow', async () => {
+    const bomb = await workbookWith(' '.repeat(17 * 2 ** 20), '', 6);
+    const declaring = (size: number): Promise<string> => {
+      bomb.writeUInt32LE(size, bomb.lastIndexOf('PK\u0001\u0002') + 24);
+      return refusalOf(bomb);
+    };
+
+    expect(await refusalOf(bomb)).to.contain('the limit is 200 unpacked bytes for each packed byte');
+    expect(await declaring(2 ** 31)).to.contain('has 2048 MiB; the limit is 512 MiB');
+    expect(await declaring(1000)).to.contain('damaged workbook');
+  });
+});
+
+async function written(batch: Omit<TableBatch, 'state'>, given: readonly Partial<TableRow>[]) {
+  const pages = () => Readable.from([given.map((row, at) => ({ row: at + 1, state: 'succeeded', ...row }))]);
+  const notes: string[] = [];
+  const bytes = await buffer(
+    workbookBytes(await columnsOfTable({ ...batch, state: 'ended' }, pages, true), pages(), (text) => notes.push(text)),
+  );
+  return { bytes, notes, cells: (await readXlsx(bytes)).sheets[0]?.rows ?? [] };
+}
+
+describe('the workbook of a batch', () => {
+  it("shows the input's cells unchanged, and has its numbers and dates as such", async () => {
+    const { columns, formats = [], rows } = await tableIn(saved('libreoffice.xlsx'));
+
+    const { bytes, cells } = await written(
+      { columns: [...columns], formats: [...formats] },
+      rows.map((payload) => ({ payload })),
+    );
+
+    expect((await tableIn(bytes)).rows.map((row) => columns.map((name) => row[name]))).to.deep.equal(shown.map(Object.values));
+    expect(cells[1]?.slice(0, 6)).to.deep.equal(['Zoë & Co 😀', 37, new Date('1999-03-04'), -0.035, 1234.5, '1001']);
+  });
+
+  it('keeps text as text', async () => {
+    const texts = ['=1+1', '-3.5%', '007', '12', ' a\r\nb ', '_x000D_', '_x0041_x0042_', '\u0000\u001b\uFFFF'];
+
+    const { cells } = await written(
+      { columns: [] },
+      texts.map((payload) => ({ payload })),
+    );
+
+    expect(cells.slice(1).map(([text]) => text)).to.deep.equal(texts);
+  });
+
+  it('cuts a text that Excel would refuse, and says so', async () => {
+    const { cells, notes } = await written({ columns: [] }, [{ payload: `a${'😀'.repeat(20_000)}` }]);
+
+    expect(cells[1]?.[0]).to.equal(`a${'😀'.repeat(16_379)}… [cut]`);
+    expect(notes.join()).to.contain('cut: payload of row 1');
+  });
+
+  it('gives each field a column with a name of its own, and keeps other results', async () => {
+    const { cells } = await written({ columns: ['Score', 'error'] }, [
+      { result: { score: 1, state: true } },
+      { result: { tags: ['a'] } },
+      { result: 'none' },
+    ]);
+
+    expect(cells.map((row) => row.slice(2, 8))).to.deep.equal([
+      ['answer_score', 'answer_state', 'tags', 'state', 'result', 'task_error'],
+      [1, true, null, 'succeeded', null, null],
+      [null, null, '["a"]', 'succeeded', null, null],
+      [null, null, null, 'succeeded', 'none', null],
+    ]);
+  });
+
+  it('fails if the rows break off', async () => {
+    const pages = Readable.from([0, 1]).map((at: number) =>
+      at === 0 ? [] : new Promise((_, reject) => setImmediate(reject, new Error('no leader'))),
+    );
+
+    expect(await buffer(workbookBytes([], pages, () => {})).then(() => 'written', messageOf)).to.equal('no leader');
+  });
+});
