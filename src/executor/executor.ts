@@ -66,5 +66,5 @@ function hostOf(options: ExecutorOptions): ExecutorHost {
     if (!topics.has(topic)) log(text);
     topics.add(topic);
   };
-  return { client, env: withoutForgeToken(env, worktree?.forge), rules, maySpawn, stop, hurry, log, logOnce };
+  return { client, env: withoutForgeToken(env, worktree?.forge), rules, files: options.driver.files, maySpawn, stop, hurry, log, logOnce };
 }

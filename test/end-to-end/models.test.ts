@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/index.ts';
+import { secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { type ModelCall, type ModelMove, ScriptedModel } from '../../tools/scripted-model.ts';
 import { tinyModel } from '../executor/model/tiny-model.ts';
 import { logTo } from './daemon-logs.ts';
-import { DevCluster, executable, freePorts, json, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, until } from './dev-cluster.ts';
 
 const key = 'sk-made-up-for-this-test';
 const question = `--prompt 'How exposed is {{Firm name}} to interest rates?' --fields 'score: int, risk: low|high, why: text'`;
@@ -62,7 +63,10 @@ describe('end to end: a table and a model', () => {
     const flags = `--host 127.0.0.1 --port ${port} --offline --chat-template chatml --threads 1 --parallel 1 --seed 1 --api-key ${key}`;
     const server = spawn('llama-server', ['--model', file, ...flags.split(' ')], { stdio: logTo(cluster.directory, 'llama') });
     try {
-      await until('the model', async () => (await json(`http://127.0.0.1:${port}/health`))?.['status']);
+      // In tests, `fetch` takes each server for a node.
+      const health = () =>
+        secureFetch()(`http://127.0.0.1:${port}/health`, { method: 'GET', headers: {}, signal: AbortSignal.timeout(10_000) });
+      await until('the model', async () => (await health().catch(() => undefined))?.ok || undefined);
 
       await shell(`
         quorate agent run --model tiny --base-url http://127.0.0.1:${port}/v1 --concurrency 8 --detach
@@ -111,5 +115,5 @@ describe('end to end: a table and a model', () => {
       expect(counts).to.include({ waiting: 0, running: 0 });
       expect(usage['tokens']).to.equal(input + output);
       expect(usage['usd']).to.be.closeTo((0.15 * input + 0.6 * output) / 1e6, 0.6e-6);
-    });
+    }).timeout(60_000 + 100 * total);
 });

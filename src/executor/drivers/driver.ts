@@ -7,6 +7,8 @@ import type { Confinement } from '../sandbox/sandbox.ts';
 export interface Driver {
   /** The user's shell command, if the driver runs one. A worktree must have the files that it names. */
   readonly script?: string;
+  /** Set if it starts no process. Its tasks then need no folder for attachments, and never wait for the disk. */
+  readonly files?: 'none';
   /**
    * Returns the answer to one request. The turns of an execution never overlap.
    *

@@ -23,7 +23,7 @@ export interface Execution extends UsageMeter {
   readonly ended: AbortSignal;
   /** The variables of the worker and of the task. */
   readonly env: Environment;
-  /** The folder whose files are attached at the end. */
+  /** The folder whose files are attached at the end. Empty for a driver without files. */
   readonly filesFolder: string;
   /** The values of the steps that commands have execution, by name. Later turns reuse them. */
   readonly stepValues: Map<string, Promise<unknown>>;
@@ -76,9 +76,11 @@ async function execute(
     stepValues: new Map<string, Promise<unknown>>(),
   };
   try {
-    const value = await withAttachments(execution, (folder) =>
-      work({ ...execution, filesFolder: folder, env: { ...host.env, ...about, QUORATE_FILES_DIR: folder } }),
-    );
+    const value = await (host.files === 'none'
+      ? work({ ...execution, filesFolder: '', env: host.env })
+      : withAttachments(execution, (folder) =>
+          work({ ...execution, filesFolder: folder, env: { ...host.env, ...about, QUORATE_FILES_DIR: folder } }),
+        ));
     execution.ended.throwIfAborted();
     say('done');
     return value;

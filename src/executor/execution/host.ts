@@ -10,6 +10,8 @@ export interface ExecutorHost {
   /** The variables that commands inherit. */
   readonly env: Environment;
   readonly rules: ResultRules;
+  /** As the driver's. */
+  readonly files?: 'none' | undefined;
   /** Commands may submit children. */
   readonly maySpawn: boolean;
   /** Aborted once the worker is told to stop. */

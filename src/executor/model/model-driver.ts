@@ -31,6 +31,7 @@ const maxSilenceMs = 3_600_000;
 
 /** Asks a model of an OpenAI-compatible server. The turns of an execution form one conversation. */
 export class ModelDriver implements Driver {
+  readonly files = 'none';
   readonly #options: ModelOptions;
   readonly #server: ChatServer;
   readonly #bill: Bill;
