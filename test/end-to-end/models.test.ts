@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
@@ -45,7 +45,7 @@ describe('end to end: a table and a model', () => {
 
   function shell(line: string) {
     const { directory: cwd, endpoints } = cluster;
-    const env = { ...process.env, QUORATE_HOME: join(cwd, 'home'), QUORATE_ENDPOINTS: endpoints.join(), OPENAI_API_KEY: key };
+    const env = { ...process.env, HOME: cwd, XDG_DATA_HOME: cwd, QUORATE_ENDPOINTS: endpoints.join(), OPENAI_API_KEY: key };
     return promisify(execFile)('sh', ['-ec', `quorate() { '${process.execPath}' '${executable}' "$@"; }\n${line}`], { cwd, env });
   }
 
@@ -58,7 +58,7 @@ describe('end to end: a table and a model', () => {
   it("rates a workbook with llama.cpp's server", async () => {
     const [port, file] = [await freePorts(1), join(cluster.directory, 'tiny.gguf')];
     writeFileSync(file, tinyModel());
-    writeFileSync(join(cluster.directory, 'firms.csv'), 'Firm name,Zip\nAcme,01234\nMüller & Co,00501\n');
+    copyFileSync(new URL('../../../test/fixtures/workbooks/libreoffice.xlsx', import.meta.url), join(cluster.directory, 'firms.xlsx'));
     // The seed and the single slot fix the random answers.
     const flags = `--host 127.0.0.1 --port ${port} --offline --chat-template chatml --threads 1 --parallel 1 --seed 1 --api-key ${key}`;
     const server = spawn('llama-server', ['--model', file, ...flags.split(' ')], { stdio: logTo(cluster.directory, 'llama') });
@@ -70,12 +70,16 @@ describe('end to end: a table and a model', () => {
 
       await shell(`
         quorate agent run --model tiny --base-url http://127.0.0.1:${port}/v1 --concurrency 8 --detach
-        quorate task submit rate --from firms.csv --id spring --wait ${question}
-        quorate task results --batch spring -o csv > rated.csv`);
+        quorate task submit rate --from firms.xlsx --id spring --wait ${question}
+        quorate task results --batch spring -o xlsx > rated.xlsx
+        quorate task submit read --from rated.xlsx --id table`);
       await client.tasks.submit({ id: 'long', type: 'rate', prompt: 'word '.repeat(1000) });
 
       const rows = await rowsOf('spring');
-      expect(rows).to.have.length(2);
+      expect(rows).to.have.length(3);
+      expect((await rowsOf('table')).map(({ payload }) => Object(payload).risk)).to.deep.equal(
+        rows.map(({ result }) => Object(result).risk),
+      );
       for (const { result, usage } of rows) {
         expect(result).to.have.keys('score', 'risk', 'why');
         expect(usage?.['tokens']).to.be.above(100);

@@ -5,7 +5,7 @@ import { type BatchAnswer, batchPath, batchSchema, readBatch } from '../../cli/a
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
-import { factLines, pairsText } from '../../cli/facts.ts';
+import { factLines, pairsText, shortPrompt } from '../../cli/facts.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { listChanges } from './changes.ts';
 import { awaitBatch, endedIn, failedIn, failuresText, summaryOf, unreportedText } from './progress.ts';
@@ -76,6 +76,7 @@ function show(batch: BatchAnswer, { printer }: Session): void {
     ['repository', batch.source?.name],
     ['base', batch.source?.commit],
     ['columns', batch.columns.join(', ')],
+    ['prompt', batch.prompt && shortPrompt(batch.prompt)],
     ['created', batch.createdAt],
     ['start', batch.startAt],
     ['ended', batch.endedAt],
