@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/index.ts';
-import { secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { type ModelCall, type ModelMove, ScriptedModel } from '../../tools/scripted-model.ts';
 import { tinyModel } from '../executor/model/tiny-model.ts';
 import { logTo } from './daemon-logs.ts';
@@ -63,11 +62,7 @@ describe('end to end: a table and a model', () => {
     const flags = `--host 127.0.0.1 --port ${port} --offline --chat-template chatml --threads 1 --parallel 1 --seed 1 --api-key ${key}`;
     const server = spawn('llama-server', ['--model', file, ...flags.split(' ')], { stdio: logTo(cluster.directory, 'llama') });
     try {
-      // In tests, `fetch` takes each server for a node.
-      const health = () =>
-        secureFetch()(`http://127.0.0.1:${port}/health`, { method: 'GET', headers: {}, signal: AbortSignal.timeout(10_000) });
-      await until('the model', async () => (await health().catch(() => undefined))?.ok || undefined);
-
+      // The worker waits for a server that is still loading.
       await shell(`
         quorate agent run --model tiny --base-url http://127.0.0.1:${port}/v1 --concurrency 8 --detach
         quorate task submit rate --from firms.xlsx --id spring --wait ${question}

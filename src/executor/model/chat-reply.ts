@@ -11,11 +11,12 @@ import type { TokenCounts } from './bill.ts';
  * - `task`: the same request would fail again.
  * - `format`: the server may accept a plainer way to ask for JSON.
  * - `glitch`: either the server or the request is at fault.
+ * - `crowded`: the running requests have filled the one context that they share in llama.cpp.
  * - `outage`: the server answers no request for now.
  * - `limit`: the account has to wait.
  * - `setup`: no request succeeds until a person acts.
  */
-export type ChatFault = 'task' | 'format' | 'glitch' | 'outage' | 'limit' | 'setup';
+export type ChatFault = 'task' | 'format' | 'glitch' | 'crowded' | 'outage' | 'limit' | 'setup';
 
 export interface ChatReply {
   readonly is: 'answer' | ChatFault;
@@ -108,6 +109,8 @@ function failureIn({ url, status, headers, body }: ChatExchange, json: unknown):
   const { message = body, code, param } = errorBody.safeParse(json).data ?? {};
   const details = [code, param].filter((each) => typeof each === 'string').map((each) => ` (${each})`);
   const said = shortenedText(message.replaceAll(/\s+/g, ' ').trim(), 600) + details.join('');
+  if (status === 500 && /context size has been exceeded/i.test(said))
+    return { is: 'crowded', text: `${url} answers 500: ${said} Lower --concurrency, or give the server a larger context` };
   // A gateway that has sent its headers early can report an error only in the body.
   const meant = status < 300 && typeof code === 'number' ? code : status;
   const retryAfterMs = retryAfterIn(headers) ?? troubleOf(said, meant).retryAfterMs;
@@ -125,8 +128,6 @@ function faultOf(status: number, said: string, retryAfterMs: number | undefined)
   if (status === 401) return 'setup';
   const { fault } = troubleOf(said, status);
   if (status === 429 && retryAfterMs !== undefined && !tooLong.test(said)) return 'limit';
-  // The slots of llama.cpp share one context, which other requests may have filled.
-  if (status === 500 && /context size has been exceeded/i.test(said)) return 'glitch';
   if (status === 413 || tooLong.test(said)) return 'task';
   if ([400, 422, 500, 501].includes(status) && aboutFormat.test(said)) return 'format';
   if ([502, 503, 529].includes(status)) return 'outage';

@@ -21,7 +21,11 @@ export interface ModelOptions extends ChatServerOptions {
 }
 
 /** The pauses before a failed request is sent again within its attempt. */
-const retryPausesMs = [200, 800];
+const retryPausesMs: { readonly [Fault in ChatReply['is']]?: readonly number[] } = {
+  glitch: [200, 800],
+  outage: [200, 800],
+  crowded: [200, 800, 2000, 4000, 8000],
+};
 /** A correction waits out so many limits of up to this length, because a release would lose a paid answer. */
 const [maxLimitsInTurn, maxLimitMs] = [5, 120_000];
 /** The cluster's first rest if the server names no time. By then the cluster also knows of a longer rest. */
@@ -77,16 +81,16 @@ export class ModelDriver implements Driver {
   }
 
   async #askWithRetries(execution: Execution, request: object, isCorrection: boolean): Promise<ChatReply> {
-    const pausesMs = [...retryPausesMs];
-    for (let limits = 0; ; ) {
+    for (let [limits, retries] = [0, 0]; ; ) {
       const known = this.#presentLimit();
       const reply = known ?? (await this.#ask(execution, request));
       const { is, retryAfterMs } = reply;
       let pauseMs: number | undefined;
       if (is === 'limit' && isCorrection && (known !== undefined || limits++ < maxLimitsInTurn)) pauseMs = retryAfterMs ?? firstRestMs;
-      if ((is === 'glitch' || is === 'outage') && (retryAfterMs ?? reply.tokens) === undefined) pauseMs = pausesMs.shift();
+      if (is !== 'limit' && (retryAfterMs ?? reply.tokens) === undefined) pauseMs = retryPausesMs[is]?.[retries++];
       if (pauseMs === undefined || pauseMs > maxLimitMs) return reply;
-      await pause(pauseMs, undefined, { signal: execution.ended });
+      // Requests that have failed together must not return together.
+      await pause(pauseMs + Math.random() * Math.min(pauseMs / 2, 1000), undefined, { signal: execution.ended });
     }
   }
 
@@ -117,6 +121,6 @@ export class ModelDriver implements Driver {
       return new WorkerBrokenError(`${text}; ${key === undefined ? `${keyVariable} is not set` : `the key is from ${keyVariable}`}`);
     if (fault === 'limit' || fault === 'outage')
       return unavailable(task, text, { retryAfterMs, scope: fault === 'limit' ? 'account' : 'agent' });
-    return fault === 'glitch' ? new Error(text) : new FatalTaskError(text);
+    return fault === 'glitch' || fault === 'crowded' ? new Error(text) : new FatalTaskError(text);
   }
 }

@@ -22,7 +22,7 @@ describe('model: the reply of a server', () => {
     [400, 'This response_format type is unavailable now', 'format'],
     [400, 'anything else', 'task'],
     [500, 'oops', 'glitch'],
-    [500, 'Context size has been exceeded.', 'glitch'],
+    [500, 'Context size has been exceeded.', 'crowded'],
     [200, 'oops', 'glitch'],
     [503, 'Loading model', 'outage'],
   ] as const)
