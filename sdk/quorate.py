@@ -86,7 +86,7 @@ _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
     *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
     *("prompt", "answerSchema"),
-    "race",
+    *("race", "agree", "agreeOn"),
 )
 _BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields")
 _NAME = r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,256}"

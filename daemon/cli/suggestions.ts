@@ -11,6 +11,7 @@ export const voteIdSchema = z.string().regex(/^[0-9a-f]+(\.\d+)?$/);
 
 const gateSteps = [
   'agent run --help',
+  'answer NAME',
   'answer NAME TEXT',
   'approve NAME',
   'batch budget NAME NAME=\\d+',

@@ -6,6 +6,7 @@ import { KeyClients } from './key-clients.ts';
 import type { Burst } from '../plan/load.ts';
 import type { Clients } from '../plan/plan.ts';
 import type { SessionChecks } from '../invariants/sessions.ts';
+import { startModels } from './models.ts';
 import { SessionClients } from './session-clients.ts';
 import { TaskClients } from './task-clients.ts';
 import { QueueClients } from './work/queue-clients.ts';
@@ -32,6 +33,7 @@ export class Workload {
   #queues: QueueClients | undefined;
   readonly #ports: ClientPorts;
   #stopClaimers: (() => void) | undefined;
+  #stopModels: (() => void) | undefined;
 
   constructor(ports: ClientPorts, tenantsRandom: Random, sessionsRandom: Random, sessionChecks: SessionChecks) {
     this.#sessions = new SessionClients({ ...ports, random: sessionsRandom }, sessionChecks);
@@ -42,7 +44,19 @@ export class Workload {
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0, claimers = 0, keys, areJoined = false }: Clients): void {
+  start({
+    writers,
+    readers,
+    agents,
+    people,
+    tenants = 0,
+    sessions = 0,
+    rivals = 0,
+    claimers = 0,
+    models = 0,
+    keys,
+    areJoined = false,
+  }: Clients): void {
     this.#connection.joins = areJoined;
     if (keys !== undefined) this.#keys.size = keys;
     this.#sessions.start(sessions);
@@ -51,10 +65,11 @@ export class Workload {
     for (let client = 0; client < readers; client++) soon(100_000, () => this.#keys.read(writers + client));
     if (tenants > 0) (this.#queues = this.#makeQueueClients()).start(tenants);
     this.#stopClaimers = startClaimers(this.#ports, claimers);
+    if (models > 0) this.#stopModels = startModels(this.#ports, models);
     if (agents === 0) return;
     // If all agents here have lost a task without requirements, it would wait for the workers of `People`, which never
     // claim its type. The agents of tenants would take it, and not tell the history.
-    soon(200_000, () => this.#tasks.submit(people + tenants + rivals + claimers === 0 ? [] : ['a']));
+    soon(200_000, () => this.#tasks.submit(people + tenants + rivals + claimers + models === 0 ? [] : ['a']));
     soon(200_000, () => this.#tasks.read());
     for (let i = 0; i < agents; i++) soon(100_000, () => this.#tasks.register(i));
   }
@@ -72,6 +87,7 @@ export class Workload {
     this.#sessions.drain();
     this.#queues?.drain();
     this.#stopClaimers?.();
+    this.#stopModels?.();
   }
 
   /** The basic client submits tasks again. */

@@ -285,6 +285,8 @@ export interface Clients {
   readonly sessions?: number;
   /** Agents that have several claims at once, withdraw them and lose answers. */
   readonly claimers?: number;
+  /** Agents that answer races with `agree`. A person picks where they don't agree. */
+  readonly models?: number;
   /** The keys of the writers and readers; 8 by default. */
   readonly keys?: number;
   /** Writers and agents send their commands in batches. */

@@ -80,6 +80,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'PutBatchBudget',
   'PurgeTask',
   'OpenGate',
+  'PickAnswer',
   'PutTaskBudget',
   'PutQueue',
   'DeleteQueue',

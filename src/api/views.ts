@@ -13,7 +13,7 @@ import { isOmitted } from '../tasks/handed-texts.ts';
 import { raceOf } from '../tasks/races.ts';
 import { restAt } from '../tasks/resting.ts';
 import { rowOf } from '../tasks/rows.ts';
-import { type Amounts, durationMsOf, isHeld, isWaiting, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
+import { type Amounts, durationMsOf, isDisputed, isHeld, isWaiting, logbookOf, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
 import { spentBy } from '../tasks/usage.ts';
 import { shownJson } from './text.ts';
 
@@ -62,6 +62,11 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     race: task.extras?.race,
     runners: task.extras?.runners,
     winner: task.extras?.winner,
+    agree: task.extras?.agree,
+    agreeOn: task.extras?.agreeOn,
+    agreed: task.extras?.agreed,
+    pickedBy: task.extras?.pickedBy,
+    answers: isDisputed(task) ? answersView(task) : undefined,
     runnerOf: task.extras?.parent && raceOf(node.state(), task)?.id,
     attemptsBefore: task.extras?.attemptsBefore,
     budget: task.extras?.budget,
@@ -91,6 +96,13 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     history,
     ...instructionsView(task.extras),
   };
+}
+
+function answersView(race: Task): readonly object[] | undefined {
+  return race.extras?.runners?.map((runner, at) => {
+    const { agent, result, error = 'the cluster had no room for its outcome' } = logbookOf(race).ends.find(({ id }) => id === runner) ?? {};
+    return { runner, capability: race.extras?.race?.[at], agent, ...(result === undefined ? { error } : { result: shownJson(result) }) };
+  });
 }
 
 /** A task as its agent gets it. */

@@ -52,6 +52,7 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   for (const name of Object.keys(task)) if (optionalFields.has(name)) Reflect.set(body, name, Reflect.get(task, name) ?? undefined);
   if (Array.isArray(body.requires)) body.requires = [...body.requires];
   if (Array.isArray(body.race)) body.race = [...body.race];
+  if (Array.isArray(body.agreeOn)) body.agreeOn = [...body.agreeOn];
   if (body.labels !== undefined) body.labels = copied(body.labels);
   if (body.budget !== undefined) body.budget = copied(body.budget);
   if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };

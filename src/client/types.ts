@@ -116,6 +116,10 @@ export interface TaskSubmission {
   readonly inOrder?: boolean | undefined;
   /** Capabilities. An agent of each gets a copy of the task, and the first success is its result. */
   readonly race?: readonly string[] | undefined;
+  /** The race succeeds once so many different agents give equal answers. Otherwise it waits for `tasks.pick`. */
+  readonly agree?: number | undefined;
+  /** The fields that must be equal. The default is all fields of `answerSchema` but free text, or the whole answer. */
+  readonly agreeOn?: readonly string[] | undefined;
   /** Both stay with the task, and reach its events and its handler. */
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
@@ -257,6 +261,19 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   /** The tasks that run its `race`, and the one whose result it has. */
   readonly runners?: readonly string[] | undefined;
   readonly winner?: string | undefined;
+  /** With `agree`: the agents that gave equal answers, or the one agent whose answer `pickedBy` has picked. */
+  readonly agreed?: readonly { readonly capability: string; readonly agent: string }[] | undefined;
+  readonly pickedBy?: string | undefined;
+  /** The result or the error of each runner, while the task waits for `tasks.pick`. */
+  readonly answers?:
+    | readonly {
+        readonly runner: string;
+        readonly capability: string;
+        readonly agent?: string;
+        readonly result?: unknown;
+        readonly error?: string;
+      }[]
+    | undefined;
   /** Its parent, while that is a race in the state. Only the race can be retried. */
   readonly runnerOf?: string | undefined;
   /** Attempts before the one that saved its newest step. They don't count towards `maxAttempts`. */

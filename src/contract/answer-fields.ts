@@ -1,8 +1,6 @@
 import { nearest } from '../core/edit-distance.ts';
 import { failure, QuorateError } from '../core/errors.ts';
-import { isObject } from '../core/object-of.ts';
-
-type JsonSchema = Readonly<Record<string, unknown>>;
+import type { JsonSchema } from '../core/schema-fields.ts';
 
 const schemasByType: ReadonlyMap<string, JsonSchema> = new Map<string, JsonSchema>([
   ...['text', 'string', 'str'].map((name) => [name, { type: 'string' }] as const),
@@ -49,31 +47,4 @@ function schemaOfChoices(name: string, type: string): JsonSchema {
     throw refusal(`"${type}" would offer these words as choices; a field that may be null needs a JSON Schema`);
   const areNumbers = choices.every((choice) => /^(0|-?[1-9]\d{0,14})$/.test(choice));
   return areNumbers ? { type: 'integer', enum: choices.map(Number) } : { type: 'string', enum: choices };
-}
-
-/** The top-level fields of an answer, in order. Free text is a string without choices, format or pattern. */
-export function fieldsOfSchema(schema: unknown): { readonly name: string; readonly isFreeText: boolean }[] {
-  const properties = new Map(
-    partsOf(schema, schema).flatMap((part) => (isObject(part['properties']) ? Object.entries(part['properties']) : [])),
-  );
-  return [...properties].map(([name, field]) => ({ name, isFreeText: partsOf(field, schema, ['items']).some(isPlainString) }));
-}
-
-const isPlainString = (schema: JsonSchema): boolean =>
-  [schema['type']].flat().includes('string') && !['enum', 'const', 'format', 'pattern'].some((keyword) => keyword in schema);
-
-/** The schema with those that it refers to or combines, and those under the `further` keywords. */
-function partsOf(schema: unknown, root: unknown, further: readonly string[] = []): JsonSchema[] {
-  const parts = new Set([schema].filter(isObject));
-  for (const part of parts) {
-    const inner = ['allOf', 'anyOf', 'oneOf', ...further].flatMap((keyword) => part[keyword]);
-    for (const each of [targetOf(part['$ref'], root), ...inner]) if (isObject(each)) parts.add(each);
-  }
-  return [...parts];
-}
-
-function targetOf(reference: unknown, root: unknown): unknown {
-  if (typeof reference !== 'string' || !reference.startsWith('#/')) return undefined;
-  const path = reference.split('/').slice(1);
-  return path.reduce((value, name) => (isObject(value) ? value[name] : undefined), root);
 }

@@ -19,6 +19,8 @@ const sameFields = [
   'approval',
   'budget',
   'race',
+  'agree',
+  'agreeOn',
   'key',
   'inOrder',
   'correlation',

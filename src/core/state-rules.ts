@@ -177,6 +177,8 @@ export const versionWith = {
   landings: 7,
   /** Tasks and batches have prompts and schemas of answers. A model gets only the tasks that are meant for it. */
   instructions: 7,
+  /** A race may need equal answers of several agents. Without them, a person picks an answer. */
+  agreement: 7,
   /** Tasks and batches have sources. */
   sources: 7,
   /** `RetryTask` discards every failed step that the handler has not acted on. Before, it discards only a last one. */

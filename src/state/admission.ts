@@ -14,6 +14,7 @@ import type { StoredTask } from '../tasks/stored-task.ts';
 import { defaultQueue, historyItem, type ParentLink, type Task } from '../tasks/task.ts';
 import { enqueue } from '../tasks/transitions.ts';
 import { raceBounds } from './bounds.ts';
+import { flawOfAgreement } from './input-rules.ts';
 import { accepted, type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
 import { RowNumbers } from './row-rules.ts';
 import { TaskMaker } from './task-maker.ts';
@@ -161,6 +162,8 @@ export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infin
 
 /** The rejection of a task that can't be a race. */
 export function raceConflict({ task, requires, options }: Submission): CommandOutcome | undefined {
+  const flaw = options && flawOfAgreement(options);
+  if (flaw !== undefined) return refused('invalid_argument', flaw);
   if (options?.race === undefined) return undefined;
   if (options.key !== undefined)
     return refused('invalid_argument', "a race can't have a key, because its runners work at the same time; order races with after");

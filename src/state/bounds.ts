@@ -16,7 +16,7 @@ export const batchBounds = { commands: 1000, textLength: 1024 * 1024 };
 /** Limits of a list of payloads. The id of its batch leaves room for the number of a row. */
 export const inputBounds = { rows: 100_000_000, idLength: 118, columns: 1000, columnText: 32 * 1024, formatLength: 80 };
 /** The id of a race leaves room for the ends of its runners' ids. */
-export const raceBounds = { minRunners: 2, maxRunners: 8, idLength: 110 };
+export const raceBounds = { minRunners: 2, maxRunners: 8, idLength: 110, comparedFields: 256, fieldLength: 256 };
 /** JSON text of a payload. */
 export const maxPayloadLength = 256 * 1024;
 /** JSON text of a result. */

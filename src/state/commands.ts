@@ -4,6 +4,7 @@ import type { AgentId } from '../core/ids.ts';
 import { moveMember } from './commands/move-member.ts';
 import { admitMachine } from './commands/admit-machine.ts';
 import { noteLanding } from './commands/note-landing.ts';
+import { pickAnswer } from './commands/pick-answer.ts';
 import { putBatchBudget } from './commands/put-batch-budget.ts';
 import { bindTask } from './commands/bind-task.ts';
 import { moveSource } from './commands/move-source.ts';
@@ -129,6 +130,7 @@ const types = [
   waitTask,
   signalTask,
   putTaskBudget,
+  pickAnswer,
   completeTask,
   failTask,
   releaseTask,

@@ -1,6 +1,8 @@
+import { nearest } from '../core/edit-distance.ts';
 import { capabilitiesFor, hasInstructions, type Instructions, instructionCapabilities } from '../core/instructions.ts';
 import { isObject } from '../core/object-of.ts';
 import { jsonIn } from '../core/parse-json.ts';
+import { fieldsOfSchema } from '../core/schema-fields.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 import { maxNameLength } from './bounds.ts';
 import type { Submission } from './work-fields.ts';
@@ -31,6 +33,8 @@ export function flawOfTasks(tasks: readonly Submission[]): string | undefined {
     const flaw =
       flawOfTags([type, ...requires, swarm, ...(options.race ?? [])]) ??
       flawOfInstructions(options, requires) ??
+      flawOfAgreement(options) ??
+      unknownComparedField(options) ??
       (hasKeyIfInOrder(options) ? undefined : inOrderRule);
     if (flaw !== undefined) return flaw;
   }
@@ -44,4 +48,22 @@ function flawOfInstructions(given: Instructions, requires: readonly string[]): s
   const odd = instructionCapabilities.find((name) => requires.includes(name) !== needed.includes(name));
   if (odd === undefined) return undefined;
   return needed.includes(odd) ? `the task must require ${odd}` : `the task requires ${odd}, but its prompt or answerSchema is missing`;
+}
+
+/** Describes why no agents could agree on this task, or why any would. `apply` checks this too. */
+export function flawOfAgreement({ race = [], agree, agreeOn }: TaskOptions): string | undefined {
+  if (agree === undefined) return agreeOn && 'agreeOn (--agree-on) needs agree (--agree), the number of agents that must give equal fields';
+  if (agree > race.length) return `${agree} agents must agree, so race (--race) needs ${agree} capabilities or more; it has ${race.length}`;
+  return agreeOn?.length === 0
+    ? 'there is nothing to agree on, because free text is not compared; add a field with choices or a number, or name fields in agreeOn (--agree-on)'
+    : undefined;
+}
+
+function unknownComparedField({ agreeOn, answerSchema }: TaskOptions): string | undefined {
+  if (agreeOn === undefined || answerSchema === undefined) return undefined;
+  const names = fieldsOfSchema(jsonIn(answerSchema)).map(({ name }) => name);
+  const unknown = agreeOn.find((name) => !names.includes(name));
+  if (unknown === undefined || names.length === 0) return undefined;
+  const near = nearest(unknown, names);
+  return `the answer has no field ${unknown} to agree on; ${near === undefined ? `it has ${names.join(', ')}` : `did you mean ${near}?`}`;
 }

@@ -1,5 +1,6 @@
 import { isTaskId, type TaskId, taskId } from '../core/ids.ts';
 import { instructionsIn } from '../core/instructions.ts';
+import { dueCapabilitiesOf } from '../tasks/agreement.ts';
 import { linkTo } from '../tasks/children.ts';
 import { amended, type OpenWait } from '../tasks/logbook.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
@@ -12,7 +13,7 @@ import type { Machine } from './machine.ts';
 import { termsOf } from './task-maker.ts';
 import type { Submission } from './work-fields.ts';
 
-// How a `Tick` begins races. `src/tasks/transitions.ts` ends them.
+// How a `Tick` begins races, and adds further runners. `src/tasks/transitions.ts` ends races.
 
 /** The name of a race's children and wait in its logbook. */
 const name = 'race';
@@ -24,18 +25,19 @@ export function beginRaces(machine: Machine): void {
     const race = tasks.nextRace;
     if (race?.extras?.race === undefined || race.notBeforeTs > ts) return;
     moved += race.extras.race.length * movesOfEnd(machine, race);
-    begin(machine, race, race.extras.race);
+    addRunners(machine, race, dueCapabilitiesOf(race));
   }
 }
 
-function begin(machine: Machine, race: StoredTask, capabilities: readonly string[]): void {
-  const submissions = capabilities.map((capability, at) => runnerOf(machine, race, capability, at + 1));
+function addRunners(machine: Machine, race: StoredTask, capabilities: readonly string[]): void {
+  const earlier = race.extras?.runners ?? [];
+  const submissions = capabilities.map((capability, at) => runnerOf(machine, race, capability, earlier.length + at + 1));
   const added = readmit(machine, submissions, { link: linkTo(machine, race), turnTs: race.notBeforeTs });
   if ('failure' in added) {
     end(machine, race, 'dead', { error: `its runners were refused: ${added.failure.detail}` }, 'no_winner');
     return;
   }
-  const runners = submissions.map(({ task }) => task);
+  const runners = [...earlier, ...submissions.map(({ task }) => task)];
   const wait: OpenWait = { name, kind: 'race', names: [name], fence: 0, startedTs: machine.ts, untilTs: undefined };
   const logbook = amended(logbookOf(race), { wait, children: runners.map((id) => ({ id, spawn: name })) });
   become(machine, race, 'blocked', { extras: { ...race.extras, logbook, runners } }, 'racing');

@@ -1,6 +1,9 @@
+import { canonical } from '../core/canonical-json.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
 import { capabilitiesFor, hasInstructions, instructionsIn } from '../core/instructions.ts';
+import { jsonIn } from '../core/parse-json.ts';
+import { comparableFieldsOf } from '../core/schema-fields.ts';
 import { defaultSettings } from '../tasks/queues.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 import type { CommandOf } from './commands.ts';
@@ -32,6 +35,8 @@ export const optionNames = [
   'attemptTimeoutMs',
   'budget',
   'race',
+  'agree',
+  'agreeOn',
   'prompt',
   'answerSchema',
 ] as const;
@@ -90,7 +95,7 @@ const hasNoSchemaObject = (body: TaskBody): body is TaskBody & TaskOptions =>
 /** Undefined if the task has none. */
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
   const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race } = body;
-  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? race;
+  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? race ?? body.agree ?? body.agreeOn;
   if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined && !hasInstructions(body))
     return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
@@ -108,8 +113,14 @@ export function optionsOf(body: TaskOptions): TaskOptions | undefined {
     attemptTimeoutMs,
     budget,
     race,
+    ...agreementIn(body),
     ...instructionsIn(body),
   };
+}
+
+/** The log names the compared fields, so that `apply` never reads a schema. */
+function agreementIn({ agree, agreeOn, answerSchema = '{}' }: TaskOptions): Pick<TaskOptions, 'agree' | 'agreeOn'> {
+  return (agree ?? agreeOn) === undefined ? {} : { agree, agreeOn: agreeOn ?? comparableFieldsOf(jsonIn(answerSchema)) };
 }
 
 /**
@@ -128,15 +139,4 @@ function isSorted(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return true;
   if (Array.isArray(value)) return value.every((item) => isSorted(item));
   return Object.keys(value).every((name, at, names) => (at === 0 || (names[at - 1] ?? '') < name) && isSorted(Reflect.get(value, name)));
-}
-
-/** JSON with sorted fields, so that equal bodies give equal text. */
-function canonical(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`;
-  if (typeof value === 'number' && Number.isFinite(value)) return String(value);
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
-  let fields = '';
-  const names = Object.keys(value).filter((name) => Reflect.get(value, name) !== undefined);
-  for (const name of names.toSorted()) fields += `${fields && ','}${JSON.stringify(name)}:${canonical(Reflect.get(value, name))}`;
-  return `{${fields}}`;
 }

@@ -37,6 +37,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
  *   `formats` and `reused` of `SubmitRows`.
  *   `ExtendAttempts`, `MoveMember` and `AdmitMachine`.
+ *   `PickAnswer`, and `agree` and `agreeOn` of tasks.
  *   `holdMs` of `RegisterAgent`, and `crashed` of `DeregisterAgent`.
  *   `NoteLanding`, `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
  *   `prompt` and `answerSchema` of tasks.

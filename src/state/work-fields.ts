@@ -1,5 +1,6 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { hasInstructions, maxPromptLength, maxSchemaLength } from '../core/instructions.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { maxPriority, maxUnits } from '../tasks/limits.ts';
 import { defaultSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';
@@ -78,6 +79,8 @@ export const optionsShape: Field<TaskOptions> = shape({
   attemptTimeoutMs: attemptTimeout,
   budget: optional(mapOf(maxUnits, unit, amount)),
   race: optional(where(arrayOf(raceBounds.minRunners, raceBounds.maxRunners, tag), areDistinct, 'names a capability twice')),
+  agree: optional(whole(raceBounds.minRunners, raceBounds.maxRunners)),
+  agreeOn: optional(arrayOf(0, raceBounds.comparedFields, text(1, raceBounds.fieldLength))),
   batch: optional(taskName),
   source: optional(storedSourceShape),
   prompt: optional(text(1, maxPromptLength)),
@@ -127,6 +130,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
+      if ((options.agree ?? options.agreeOn) !== undefined) return versionWith.agreement;
       if (options.source !== undefined || hasInstructions(options)) return 7;
       if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;
       return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));

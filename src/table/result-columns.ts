@@ -1,8 +1,8 @@
 import type * as z from 'zod';
 import { fitAsColumns } from '../client/calls/row-feed.ts';
-import { fieldsOfSchema } from '../contract/answer-fields.ts';
 import type { batchAnswer, rowAnswer } from '../contract/answers/batches.ts';
 import { isObject } from '../core/object-of.ts';
+import { fieldsOfSchema } from '../core/schema-fields.ts';
 
 // The columns of a batch's table, for the CLI and the dashboard alike.
 

@@ -45,7 +45,7 @@ export function waitsForOther(facts: RoundFacts, task: StoredTask, agent: Agent,
 
 const failuresOf = ({ breaker }: Agent): number => breaker?.failures ?? 0;
 
-function isAtWork({ work, demand, memory, ts }: RoundFacts, agent: Agent): boolean {
+export function isAtWork({ work, demand, memory, ts }: RoundFacts, agent: Agent): boolean {
   const { id } = agent;
   const isBetweenTasks = ts < memory.ofAgent(id).activeTs + nextClaimMs;
   return agent.load > 0 || isBetweenTasks || restAt(work, agent, ts - nextClaimMs) !== undefined || (demand.get(id)?.slots ?? 0) > 0;

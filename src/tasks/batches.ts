@@ -89,6 +89,8 @@ export interface StoredBatch {
   readonly budget: BatchBudget | undefined;
   readonly failures: BatchFailures | undefined;
   readonly isPaused: boolean;
+  /** True if a row has `agree`. */
+  readonly hasAgreements: boolean;
   /** The repository and the base of its rows, if they are changes. */
   readonly source: StoredSource | undefined;
   /** The occasion of its last summary that a receiver has accepted. */
@@ -188,7 +190,8 @@ export class Batches {
     if ((rowOf(task) ?? 0) <= batch.submitted) return;
     const counts = { ...batch.counts, waiting: batch.counts.waiting + run.length };
     const swarm = batch.swarm === task.swarm ? batch.swarm : undefined;
-    this.put({ ...batch, submitted: batch.submitted + run.length, counts, swarm, changedTs: task.createdTs });
+    const hasAgreements = batch.hasAgreements || task.extras?.agree !== undefined;
+    this.put({ ...batch, submitted: batch.submitted + run.length, counts, swarm, hasAgreements, changedTs: task.createdTs });
   }
 
   /** Counts a run that has changed its state. */
@@ -263,6 +266,7 @@ const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs, e
   budget: undefined,
   failures: undefined,
   isPaused: false,
+  hasAgreements: false,
   source: extras?.source,
   notified: undefined,
   closings: 0,

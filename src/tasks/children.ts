@@ -63,7 +63,8 @@ export function tellParent(machine: TaskMachine, child: StoredTask): StoredTask 
   const { length } = result ?? error ?? '';
   // Half of the room stays for the parent's own steps.
   const fits = logbook.length + length <= stepLimits.length / 2 && hasRoomForSteps(machine, length);
-  const end = fits ? { id, state, result, error } : { id, state, result: undefined, error: undefined };
+  const agent = parent.extras?.agree === undefined ? undefined : child.agent;
+  const end = fits ? { id, state, result, error, agent } : { id, state, result: undefined, error: undefined, agent };
   machine.tasks.move(parent, { extras: { ...parent.extras, logbook: amended(logbook, { ends: [...logbook.ends, end] }) } });
   return parent;
 }

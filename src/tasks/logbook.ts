@@ -1,4 +1,4 @@
-import type { TaskId } from '../core/ids.ts';
+import type { AgentId, TaskId } from '../core/ids.ts';
 import { type StepKind, stepLimits, withdrawalOf } from '../core/steps.ts';
 
 export interface SavedStep {
@@ -62,6 +62,8 @@ export interface ChildEnd {
   /** JSON text; absent if there was no room for it. */
   readonly result: string | undefined;
   readonly error: string | undefined;
+  /** The child's last agent. Only a race with `agree` keeps it. */
+  readonly agent?: AgentId | undefined;
 }
 
 export interface SavedCheckpoint {

@@ -1,7 +1,7 @@
 import { parentOf, presentChildren } from './children.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskMachine } from './task-machine.ts';
-import { isHeld, logbookOf, type Task, type TaskState } from './task.ts';
+import { isHeld, isWaiting, logbookOf, type Task, type TaskState } from './task.ts';
 
 // A *race* is a task that no agent holds. Once it could start, a `Tick` gives it one child for each capability, its
 // *runners*. It waits for their first success, and ends with that (docs/decisions/0067-the-cluster-runs-a-race.md).
@@ -19,7 +19,7 @@ export function raceOf(tables: Tables, task: Task): StoredTask | undefined {
 
 /** The state under which a batch counts the task. A race runs while an agent holds one of its runners. */
 export function countedStateOf(tables: Tables, task: Task): TaskState {
-  if (task.state !== 'blocked' || task.extras?.runners === undefined) return task.state;
+  if (task.extras?.runners === undefined || !isWaiting(task.state)) return task.state;
   return presentChildren(tables, task, logbookOf(task).children).some(({ state }) => isHeld(state)) ? 'running' : task.state;
 }
 

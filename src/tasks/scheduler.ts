@@ -15,6 +15,7 @@ import { maxReturns } from './limits.ts';
 import { maxGroups, type PendingGroup, type PendingView } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { Queue } from './queues.ts';
+import { RunnerSpread } from './runner-spread.ts';
 import { areSiblings } from './runs.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
@@ -124,10 +125,12 @@ class Round {
   #coming: Map<string, number> | undefined;
   #skipped = 0;
   readonly #chosen: Choices;
+  readonly #spread: RunnerSpread;
 
   constructor(facts: RoundFacts, groups: readonly PendingGroup[], chosen: Choices) {
     this.#facts = facts;
     this.#chosen = chosen;
+    this.#spread = new RunnerSpread(facts);
     this.#workers = new Workers(facts, new Set(groups.map(({ type }) => type)));
     const hasManyLanes = groups.reduce((sum, { lanes }) => sum + lanes.size, 0) > lanesPerAgent * facts.demand.size;
     for (const pending of groups) {
@@ -245,7 +248,10 @@ class Round {
     const chosen = this.#take(line, task, group, (worker) => {
       const { agent, byType } = worker;
       if (byType !== undefined && !hasSlot(byType, task.type)) return false;
-      const isAvoided = (mayAvoid && isPassedOver(task, agent, ts, takers)) || waitsForOther(this.#facts, task, agent, takers);
+      const isAvoided =
+        (mayAvoid && isPassedOver(task, agent, ts, takers)) ||
+        waitsForOther(this.#facts, task, agent, takers) ||
+        this.#spread.avoids(task, agent, takers);
       wasAvoided ||= isAvoided;
       if (isAvoided || !needsSlot || worker.load < agent.concurrency) return !isAvoided;
       busy.push(worker);
@@ -311,6 +317,7 @@ class Round {
     line.highest = Math.max(line.highest, task.priority);
     line.room--;
     this.#workers.onChosen(worker, task);
+    this.#spread.onChosen(task, agent.id);
     this.#noteTaken(task, agent.id);
   }
 }

@@ -24,6 +24,7 @@ import {
   byCreation,
   byTurn,
   errorLength,
+  isDisputed,
   isFailure,
   isHeld,
   isPendingRace,
@@ -107,6 +108,9 @@ export class TaskTable {
   readonly #names = new SteadyMap<AgentId, number>();
   /** How many rows of each batch are held, and how many of their descendants. Batches without any are absent. */
   readonly #heldByBatch = { rows: new SteadyMap<string, number>(), children: new SteadyMap<string, number>() };
+  /** Races that wait for a person to pick an answer, and how many rows of each batch do. */
+  readonly #disputed = inOrder();
+  readonly #disputedByBatch = new SteadyMap<string, number>();
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */
@@ -265,6 +269,15 @@ export class TaskTable {
   /** The oldest tasks that an approval or a predecessor has blocked. */
   undecided(limit: number): readonly Task[] {
     return this.#undecided.leading(limit);
+  }
+
+  /** The oldest races without agreement. */
+  disputed(limit: number): readonly Task[] {
+    return this.#disputed.leading(limit);
+  }
+
+  disputedOf(batch: StoredBatch): number {
+    return this.#disputedByBatch.get(batch.id) ?? 0;
   }
 
   /** The rows of a batch that are here, in their order, from this one on. */
@@ -547,6 +560,7 @@ export class TaskTable {
     if (isPendingRace(task)) this.#races.add(task);
     else if (task.state === 'pending') this.#pending.add(run, this.#nowTs);
     if (task.state === 'blocked' && (task.extras?.asked ?? task.extras?.waitsFor?.[0]) !== undefined) this.#undecided.add(task);
+    if (isDisputed(task)) this.#countDisputed(task, 1);
     if (task.state === 'assigned') this.#pending.onAssigned(task);
     const payer = task.extras && this.payerOf(task);
     if (payer !== undefined) this.families.review(task, payer);
@@ -576,6 +590,7 @@ export class TaskTable {
     if (isPendingRace(task)) this.#races.delete(task);
     else if (task.state === 'pending') this.#pending.remove(run);
     if (task.state === 'blocked') this.#undecided.delete(task);
+    if (isDisputed(task)) this.#countDisputed(task, -1);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');
@@ -593,6 +608,11 @@ export class TaskTable {
       this.#countLiveText(run, -1);
       if (this.#timerOf(task) !== Infinity) this.#timers.deleteAll(run);
     }
+  }
+
+  #countDisputed(race: StoredTask, change: 1 | -1): void {
+    this.#disputed[change > 0 ? 'add' : 'delete'](race);
+    if (race.extras?.batch !== undefined) addToCount(this.#disputedByBatch, race.extras.batch, change);
   }
 
   #countLiveText(run: Run, change: 1 | -1): void {

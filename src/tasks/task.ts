@@ -5,7 +5,7 @@ import { maxHistory } from './limits.ts';
 import { emptyLogbook, type Logbook } from './logbook.ts';
 import { textHash } from './text-hash.ts';
 
-/** JSON text of a payload or a result. The state machine never parses it. */
+/** JSON text of a payload or a result. The state machine parses only the results that it compares (`agreement.ts`). */
 export type JsonText = string;
 
 /** Unfinished states first; the last four are final. */
@@ -69,6 +69,10 @@ export interface TaskOptions extends Instructions {
   readonly budget?: Readonly<Record<string, number>> | undefined;
   /** The capabilities that race for it. No agent gets such a task itself (`races.ts`). */
   readonly race?: readonly string[] | undefined;
+  /** The number of different agents whose answers must be equal for the race to succeed (`agreement.ts`). */
+  readonly agree?: number | undefined;
+  /** The fields of the answers that are compared. If undefined, whole answers are. */
+  readonly agreeOn?: readonly string[] | undefined;
   readonly source?: StoredSource | undefined;
   /** The batch of which it is a row. */
   readonly batch?: string | undefined;
@@ -100,6 +104,9 @@ export interface TaskExtras extends TaskOptions {
   /** The children that run its `race`, one for each capability. Unlike its logbook, they outlast its success. */
   readonly runners?: readonly TaskId[] | undefined;
   readonly winner?: TaskId | undefined;
+  /** The agents whose equal answers have ended its race, or the one agent whose answer a person has picked. */
+  readonly agreed?: readonly { readonly capability: string; readonly agent: AgentId }[] | undefined;
+  readonly pickedBy?: string | undefined;
   /** If set, the next `Tick` cancels the task. */
   readonly dismissal?: Dismissal | undefined;
   /** Usage of the task and its descendants in the units of its `budget`. No retry resets it. */
@@ -260,6 +267,13 @@ export const dueTsOf = ({ notBeforeTs, createdTs, extras }: Task): number => Mat
 /** True for a race that waits only for its time, and then gets its runners. */
 export const isPendingRace = (task: Task): boolean => task.extras?.race !== undefined && task.state === 'pending';
 
+/** True for a race whose runners have all ended without agreement. It waits for a person. */
+export const isDisputed = ({ state, extras }: Task): boolean =>
+  state === 'blocked' &&
+  extras?.agree !== undefined &&
+  extras.logbook?.ends.length === extras.race?.length &&
+  extras.logbook?.wait === undefined;
+
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';
 
@@ -287,8 +301,9 @@ function lengthOf(texts: readonly (string | undefined)[]): number {
 /** Length of the capabilities that the task requires, and of its options. */
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
-  const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [] } = extras;
-  const own = instructionsLength(extras) + lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, ...race]);
+  const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [], agreeOn = [] } = extras;
+  const own =
+    instructionsLength(extras) + lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, ...race, ...agreeOn]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

@@ -4,6 +4,7 @@ import { merged } from '../core/merged.ts';
 import { patientLeaseMs } from '../core/patient-lease.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
+import { answersOf, dueCapabilitiesOf, largestAgreementOf, type RunnerAnswer } from './agreement.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import { dismiss, tellParent } from './children.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
@@ -103,7 +104,8 @@ function endInFamily(machine: TaskMachine, task: StoredTask): void {
     machine.tasks.move(task, { extras: { ...task.extras, logbook: kept } });
   }
   const parent = tellParent(machine, task);
-  if (parent !== undefined) wakeIfDue(machine, parent);
+  if (parent?.extras?.agree !== undefined) compareAnswers(machine, parent, parent.extras.agree);
+  else if (parent !== undefined) wakeIfDue(machine, parent);
 }
 
 /** Ends the task's wait if that has its outcome. The task keeps its turn. */
@@ -130,6 +132,29 @@ function endRace(machine: TaskMachine, race: StoredTask): void {
   const changes = { endedTs: machine.ts, extras: { ...race.extras, winner } };
   const result = defined(machine.tasks.get(winner)?.result, 'the winner has a result');
   transit(machine, [race], { state: 'succeeded', changes, results: [result], reason: 'won', note: winner });
+}
+
+/** Decides how a race with `agree` goes on after the end of a runner. */
+function compareAnswers(machine: TaskMachine, race: StoredTask, agree: number): void {
+  const logbook = logbookOf(race);
+  // The race has ended, or can't agree without the runners that a `Tick` is about to add.
+  if (logbook.wait === undefined) return;
+  const equal = largestAgreementOf(race);
+  const woken = { extras: { ...race.extras, logbook: amended(logbook, { wait: undefined }) } };
+  if (equal.length >= agree) adoptAnswer(machine, race, equal, undefined);
+  else if (dueCapabilitiesOf(race).length > 0) become(machine, race, 'pending', woken, 'needs_runner');
+  else if (logbook.ends.length < logbook.children.length) return;
+  else if (answersOf(race).length > 0) become(machine, race, 'blocked', woken, 'no_agreement');
+  else end(machine, race, 'dead', { error: defeatText(race) }, 'no_winner');
+}
+
+/** Ends a race with the first of these answers. */
+export function adoptAnswer(machine: TaskMachine, race: StoredTask, equal: readonly RunnerAnswer[], pickedBy: string | undefined): void {
+  const { runner: winner, result } = defined(equal[0], 'a race succeeds with an answer');
+  const agreed = equal.map(({ capability, agent }) => ({ capability, agent }));
+  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner, agreed, pickedBy } };
+  const reason = pickedBy === undefined ? 'agreed' : 'picked';
+  transit(machine, [race], { state: 'succeeded', changes, results: [result], reason, note: pickedBy });
 }
 
 /** Ends a waiting task at once. If an agent holds the task, it is asked to stop. */

@@ -1,6 +1,7 @@
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import { afterGate } from './gates/after.ts';
+import { agreementGate } from './gates/agreement.ts';
 import { approvalGate } from './gates/approval.ts';
 import { taskBudgetGate } from './gates/task-budget.ts';
 import { waitGate } from './gates/wait.ts';
@@ -11,7 +12,7 @@ import { become, end } from './transitions.ts';
 
 const namesPerMove = 16;
 
-const blockingGates = [afterGate, approvalGate, waitGate, taskBudgetGate];
+const blockingGates = [afterGate, approvalGate, waitGate, agreementGate, taskBudgetGate];
 
 /** Whether a gate is closed behind which tasks are `blocked`. */
 export const isBlocked = (machine: TaskMachine, task: Task): boolean =>

@@ -120,6 +120,7 @@ const ops: readonly Step['op'][] = [
   'WaitTask',
   'SignalTask',
   'PutTaskBudget',
+  'PickAnswer',
   'CompleteTask',
   'FailTask',
   'FailTask',
@@ -503,6 +504,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       };
     case 'SignalTask':
       return { op: step.op, task, name: 's0', value: '1' };
+    case 'PickAnswer':
+      return { op: step.op, task, runner: task, who: undefined };
     case 'PutTaskBudget':
       return { op: step.op, task, budget: { usd: step.small } };
     case 'CheckpointTask':

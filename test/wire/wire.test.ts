@@ -213,6 +213,7 @@ const commands: readonly Command[] = [
   { op: 'SpawnTasks', task, fence: 1, usage: undefined, name: 'a', detached: true, tasks: [] },
   { op: 'WaitTask', task, fence: 1, usage: undefined, name: 'a', kind: 'race', names: ['b'], ms: 5 },
   { op: 'SignalTask', task, name: 'a', value: '1' },
+  { op: 'PickAnswer', task, runner: taskId('t.claude'), who: 'kim' },
   { op: 'PutTaskBudget', task, budget: { usd: 5 } },
   { op: 'CheckpointTask', task, fence: 1, seq: 2, digest: 'd', ref: 'r' },
   { op: 'CompleteTask', task, fence: 1, result: 'null' },

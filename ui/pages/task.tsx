@@ -7,6 +7,7 @@ import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
 import { hasEnded } from '../data/search.ts';
 import { GateActions, TaskActions } from '../parts/actions.tsx';
+import { Dispute } from '../parts/answers.tsx';
 import { Attempts, attemptsOf, Files } from '../parts/attempts.tsx';
 import { AgentLink, Card, Command, Facts, GapNote, Heading, Loaded, Pill, Progress, Since, Table, Text } from '../parts/basics.tsx';
 import { Fault } from '../parts/causes.tsx';
@@ -73,7 +74,7 @@ function Whole({ task }: { readonly task: Task }) {
       <GapNote gaps={past?.gaps} />
       {refusal !== undefined && <p class="remark">Its earlier attempts and its files can't be read: {refusal.message}</p>}
       {past?.isCut && <p class="remark">Only its newest attempts are shown.</p>}
-      <Why task={task} />
+      {task.answers === undefined ? <Why task={task} /> : <Dispute task={task} />}
       <Race task={task} runners={runners} />
       <TaskFlow id={id} />
       <div class="sides">
@@ -171,6 +172,7 @@ const Details = ({ task }: { readonly task: Task }) => (
         Priority: task.priority,
         Requires: task.requires.join(', '),
         Race: task.race?.join(', '),
+        Agreement: task.agree && `${task.agree} agents, on ${task.agreeOn?.join(', ') ?? 'the whole answer'}`,
         Swarm: task.swarm,
         Key: task.key,
         Labels:

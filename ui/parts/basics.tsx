@@ -24,6 +24,7 @@ const statesByTone = {
     'suspect',
     'open',
     'no_consensus',
+    'disputed',
     'no_changes',
     'reject',
     'paused',

@@ -11,6 +11,7 @@ import { Command, shownTitle } from './basics.tsx';
 const labels = {
   approval: 'Approval',
   agent: 'Question',
+  agreement: 'No agreement',
   after: 'Stuck',
   budget: 'Budget',
   'task-budget': 'Budget',
@@ -70,6 +71,14 @@ export function WaitingNeed({ item }: { readonly item: Waiting }) {
       <Need label={labels[gate]} title={item.prompt ?? shownTitle(item.title) ?? `${task}`} href={href} about={`${task}: ${detail}`} />
     );
   }
+  if (gate === 'agreement')
+    return (
+      <Need label={labels[gate]} title={shownTitle(item.title) ?? `${task}`} href={linkTo('tasks', task)} about={sentence(detail)}>
+        <a class="button" href={linkTo('tasks', task)}>
+          Compare the answers
+        </a>
+      </Need>
+    );
   if (task !== undefined) return <TaskNeed item={item} id={task} />;
   const [title, href] = batch === undefined ? [`Queue ${queue}`, linkTo('queues', queue)] : [`Batch ${batch}`, linkTo('batches', batch)];
   return (

@@ -1,3 +1,4 @@
+import { agreedText } from '../../src/contract/agreement.ts';
 import type { Task } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
@@ -12,9 +13,9 @@ export function useRunners({ runners = [] }: Task): readonly Task[] {
   return data.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
 }
 
-export const Race = ({ task: { winner }, runners }: { readonly task: Task; readonly runners: readonly Task[] }) =>
+export const Race = ({ task, runners }: { readonly task: Task; readonly runners: readonly Task[] }) =>
   runners.length === 0 ? null : (
-    <Card title="Race" aside={winner && `won by ${winner}`}>
+    <Card title="Race" aside={task.agreed === undefined ? task.winner && `won by ${task.winner}` : `the answer of ${agreedText(task)}`}>
       <Table
         heads={['Runner', 'State', 'Agent', 'Cost']}
         items={runners}

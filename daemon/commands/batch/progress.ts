@@ -39,9 +39,10 @@ const countsText = (counts: Readonly<Record<string, number>>): string =>
     .join(', ');
 
 /** Returns for example `batch spring: 198 succeeded, 2 dead; cost usd=3.1`. */
-export function summaryOf({ id, counts, total, submitted, usage, budget, paused, reused }: BatchAnswer): string {
+export function summaryOf({ id, counts, total, submitted, usage, budget, paused, reused, disputed = 0 }: BatchAnswer): string {
+  const rows = { ...counts, waiting: counts.waiting - disputed, 'without agreement': disputed, 'not submitted': total - submitted };
   const [cost, limits] = [pairsText(usage), pairsText(budget)];
-  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText({ ...counts, 'not submitted': total - submitted })}${reused === undefined ? '' : `; ${reused} reused`}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
+  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText(rows)}${reused === undefined ? '' : `; ${reused} reused`}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
 }
 
 /** Returns for example `5 failed attempts, most often as in spring-4: 401 invalid key`. */
@@ -54,6 +55,13 @@ export function failuresText({ failedAttempts, commonestError: example }: BatchA
 export function unreportedText({ budget = {}, usage, counts }: BatchAnswer): string | undefined {
   const unit = Object.keys(budget).find((each) => !Object.keys(usage).some((name) => name.toLowerCase() === each.toLowerCase()));
   return unit === undefined || counts.succeeded === 0 ? undefined : `no row has reported ${unit}, so the budget doesn't limit the batch`;
+}
+
+const needsOnlyPicks = ({ disputed = 0, counts }: BatchAnswer): boolean => disputed > 0 && disputed === counts.waiting + counts.running;
+
+function disputedText(batch: BatchAnswer): string | undefined {
+  if (!needsOnlyPicks(batch)) return undefined;
+  return `The agents don't agree on ${count(batch.counts.waiting, 'row')}. The batch ends once a person has picked the answers: see \`quorate waiting\` or \`quorate ui\``;
 }
 
 /** Shows how far a batch is on stderr: as one line that changes on a terminal, and otherwise as a line now and then. */
@@ -73,9 +81,10 @@ export class ProgressLine {
     const cause = batch.commonestError?.cause;
     if (cause !== undefined && this.#causes.add(cause).size <= maxToldCauses) this.tellOnce(`cause ${cause}`, failuresText(batch));
     this.tellOnce('unreported', unreportedText(batch));
+    this.tellOnce('disputed', disputedText(batch));
     const parts = [
       bar(endedIn(batch), batch.total, 20),
-      countsText({ failed: failedIn(batch), cancelled, running }),
+      countsText({ failed: failedIn(batch), cancelled, running, 'without agreement': batch.disputed ?? 0 }),
       batch.failedAttempts === undefined ? '' : count(batch.failedAttempts, 'failed attempt'),
       this.#outlook(batch, nowMs),
       pairsText(batch.usage),
@@ -113,7 +122,7 @@ export class ProgressLine {
     if (this.#samples.at(-1)?.ended !== ended && this.#samples.push({ ms, ended }) > maxSamples) this.#samples.shift();
     const [first] = this.#samples;
     if (batch.paused) return 'paused';
-    if (first === undefined || ended === first.ended || batch.state === 'ended') return '';
+    if (first === undefined || ended === first.ended || batch.state === 'ended' || needsOnlyPicks(batch)) return '';
     return `${spanText(Math.max(1000, ((batch.total - ended) * (ms - first.ms)) / (ended - first.ended)))} left`;
   }
 }

@@ -1,3 +1,4 @@
+import { agreedText } from '../../../src/contract/agreement.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
 import type { AgentAnswer, GroupAnswer } from '../../cli/answers/agents.ts';
@@ -144,7 +145,7 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
     reasons: [
       ...gateLines(task.waitsFor),
       ...(task.waitsFor?.some(({ gate }) => gate !== 'agent') === true ? [] : because(task, agents, nowMs)),
-      ...(task.winner === undefined ? [] : [`its runner ${task.winner} has won the race`]),
+      ...winnerOf(task),
       ...silenceOf(agents.holder),
       ...leaseOf(task, agents.holder),
       ...placeInLine(task),
@@ -153,6 +154,11 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
       ...historyOf(task),
     ],
   };
+}
+
+function winnerOf(task: TaskAnswer): string[] {
+  if (task.agreed !== undefined) return [`it has the answer of ${agreedText(task)}`];
+  return task.winner === undefined ? [] : [`its runner ${task.winner} has won the race`];
 }
 
 function leaseOf({ state, leaseMs }: TaskAnswer, holder: AgentAnswer | undefined): string[] {

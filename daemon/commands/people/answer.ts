@@ -15,6 +15,7 @@ import { wordsOf } from '../../cli/payload.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { withTask } from '../../cli/short-ids.ts';
+import { pickAnswer, showAnswers } from './pick.ts';
 
 const claimSchema = z.object({ items: z.array(pickFields(claimedAnswer, 'fence')) });
 
@@ -22,20 +23,23 @@ const claimSchema = z.object({ items: z.array(pickFields(claimedAnswer, 'fence')
 export function addAnswerCommand(program: Command, context: Context): void {
   program
     .command('answer')
-    .description('answer a question: complete a task that requires the capability person')
+    .description('answer a question to a person, or pick an answer for a task whose agents do not agree')
     .argument('<id>')
-    .argument('<text>', 'its result: text or JSON, @file, or - for stdin')
+    .argument('[text]', 'for a question: text or JSON, @file, or - for stdin; to pick: a capability, or nothing to see the answers')
     .option(...byFlag)
     .addHelpText('after', example(`quorate answer which-title 'the second one'`))
-    .action(async (id: string, text: string, { by }: { readonly by?: string }, command: Command) => {
+    .action(async (id: string, text: string | undefined, { by }: { readonly by?: string }, command: Command) => {
       const session = openSession(command, context);
-      const result = await wordsOf(text, context);
       const task = taskSchema.parse(await withTask(id, 'changes', session, (whole) => session.http.request('GET', taskPath(whole))));
+      if (task.agree !== undefined)
+        return text === undefined ? showAnswers(task, session) : await pickAnswer(task, text, personOf(by, context.env), session);
       checkQuestion(task);
+      if (text === undefined) throw usageError('a question needs an answer', `write \`quorate answer ${taskArgument(task.id)} TEXT\``);
+      const result = await wordsOf(text, context);
       // The agent's id shows in the task's history who answered.
       const name = (personOf(by, context.env) ?? '').replaceAll(/[^\w.@-]/g, '_').slice(0, 64);
       const answer = await complete(task, ['person', name, randomUUID().slice(0, 8)].filter(Boolean).join('-'), result, session);
-      session.printer.value(answer, () => `task ${task.id} is answered`);
+      return session.printer.value(answer, () => `task ${task.id} is answered`);
     });
 }
 

@@ -39,6 +39,8 @@ const readings: ReadonlyMap<string, Reading> = new Map([
   ...durations.map((name) => [`${name}Ms`, like(duration)] as const),
   ['requires', names],
   ['race', names],
+  ['agree', like(wholeIn)],
+  ['agreeOn', names],
   ['after', names],
   ['labels', labels],
   ['priority', like(wholeIn)],

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { raceBounds } from '../../../src/state/bounds.ts';
 import { amounts } from '../../cli/amounts.ts';
 import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
@@ -39,6 +40,16 @@ export const withTaskFlags = (command: Command): Command =>
     .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
     .option('--swarm <swarm>', 'swarm whose agents may take it')
     .option('--race <capabilities>', 'give it to one agent of each, such as claude,codex; the first success wins', list)
+    .option(
+      '--agree <n>',
+      'with --race: succeed once so many agents give equal answers; ask more only if needed, and at last a person',
+      wholeNumber(raceBounds.minRunners, raceBounds.maxRunners),
+    )
+    .option(
+      '--agree-on <fields>',
+      'comma-separated fields that must be equal (default: all of --fields but free text, or the whole answer)',
+      list,
+    )
     .optionsGroup('When it starts:')
     .option(
       '--priority <n>',

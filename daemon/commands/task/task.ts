@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
+import { agreedText } from '../../../src/contract/agreement.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { rerunOf } from '../../../src/contract/rerun.ts';
 import { drawnId } from '../../../src/core/cell.ts';
@@ -286,6 +287,7 @@ function placeOf(task: TaskAnswer): string[] {
     ['blocks', blocks && few(blocks)],
     ['parent', task.parent],
     ['race', task.race?.join(', ')],
+    ['agree', task.agree === undefined ? undefined : `${task.agree} agents, on ${task.agreeOn?.join(', ') ?? 'the whole answer'}`],
     ['runners', task.runners?.join(', ')],
     ['budget', task.budget && `${pairsText(task.budget)}; spent with its children: ${pairsText(task.charged) ?? 'nothing'}`],
     ['approval', task.approval],
@@ -346,7 +348,7 @@ const terminal: ReadonlySet<string> = new Set(['succeeded', 'dead', 'cancelled',
 /** Waits until a task has ended, and prints it. Waits forever without --timeout, unless no node answers for long. */
 async function waitFor(id: string, { http, printer, settings }: Session): Promise<void> {
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
-  const answer = await ended(id, { http, settings }, endMs).catch((error: unknown) => {
+  const answer = await ended(id, { http, printer, settings }, endMs).catch((error: unknown) => {
     const isOpen = isCutOff(error) || (error instanceof CliError && error.exitCode === exitCodes.unavailable);
     throw isOpen ? withStep(error, `keep waiting with \`quorate task wait ${taskArgument(id)}\``) : error;
   });
@@ -356,21 +358,32 @@ async function waitFor(id: string, { http, printer, settings }: Session): Promis
     throw new CliError(exitCodes.error, `task ${id} is ${task.state}`, `see \`quorate task get ${taskArgument(id)}\``);
 }
 
-async function ended(id: string, { http, settings: { consistency } }: Pick<Session, 'http' | 'settings'>, endMs: number): Promise<unknown> {
+async function ended(
+  id: string,
+  { http, printer, settings: { consistency } }: Pick<Session, 'http' | 'printer' | 'settings'>,
+  endMs: number,
+): Promise<unknown> {
   // The first request doesn't wait, and so shows at once that a node answers.
   let answer = await http.request('GET', taskPath(id), { query: { consistency } });
-  for (let { state } = taskSchema.parse(answer); !terminal.has(state); { state } = taskSchema.parse(answer)) {
+  let wasDisputed = false;
+  for (let task = taskSchema.parse(answer); !terminal.has(task.state); task = taskSchema.parse(answer)) {
+    const { state, agree, answers, waitsFor } = task;
+    if (answers !== undefined && !wasDisputed) printer.note(`Task ${id} waits at ${gateLines(waitsFor).join('\n')}`);
+    wasDisputed = answers !== undefined;
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `task ${id} is still ${state}`);
-    const waitMs = Math.max(1, Math.min(30_000, Math.ceil(endMs - performance.now())));
+    // A node answers early only at the task's end, and a person should soon hear that the agents don't agree.
+    const mostMs = agree === undefined || wasDisputed ? 30_000 : 1000;
+    const waitMs = Math.max(1, Math.min(mostMs, Math.ceil(endMs - performance.now())));
     answer = await http.awaited(taskPath(id), { query: { consistency }, waitMs }, endMs);
   }
   return answer;
 }
 
-function describe({ id, type, state, attempt, agent, winner, progress, note, result, error, stack }: TaskAnswer): string {
+function describe({ id, type, state, attempt, agent, winner, agreed, pickedBy, progress, note, result, error, stack }: TaskAnswer): string {
   const facts = [
     `task ${id}  ${type}  ${state}  attempt ${attempt}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
     ...(winner === undefined ? [] : [`winner  ${winner}`]),
+    ...(agreed === undefined ? [] : [`agreed  ${agreedText({ agreed, pickedBy })}`]),
     ...(typeof progress === 'number' ? [`progress ${progress}`] : []),
     ...(typeof note === 'string' ? [`note    ${JSON.stringify(note)}`] : []),
     ...(result === undefined || result === null ? [] : [`result  ${JSON.stringify(result)}`]),

@@ -265,7 +265,7 @@ export function stepOf(write: Exclude<Progress, CommandOf<'WaitTask'>>): NotedSt
 }
 
 function beginRace(race: Diary, runners: readonly Diary[]): void {
-  race.children = race.runners = runners;
+  race.children = race.runners = [...race.runners, ...runners];
   for (const runner of runners) [runner.tie, runner.payer] = [{ parent: race, spawn: 'race', isDetached: false }, race.payer];
 }
 

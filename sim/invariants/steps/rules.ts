@@ -173,6 +173,8 @@ const racesEndRightly: StepRule = {
   onEvent({ id, options, runners }, { state }, { tasks }) {
     if (options.race === undefined) return;
     hold(state !== 'assigned', 'races-end-rightly', () => `an agent gets the race ${id} itself`);
+    // `AnswersAgree` checks how such a race ends.
+    if (options.agree !== undefined) return;
     const winner = runners.find(({ last }) => last.state === 'succeeded');
     const hasFailed = winner === undefined && runners.every(({ last }) => isTerminal(last.state));
     if (state === 'dead') hold(hasFailed, 'races-end-rightly', () => `${id} dies before all its runners have failed`);
@@ -185,7 +187,7 @@ const racesEndRightly: StepRule = {
     if (options.race === undefined || isTerminal(last.state)) return;
     const name = 'races-end-rightly';
     if (last.state === 'pending') hold((state.nextDueTs() ?? Infinity) <= task.notBeforeTs, name, () => `no Tick begins the race ${id}`);
-    if (runners.length === 0) return;
+    if (runners.length === 0 || options.agree !== undefined) return;
     const states = runners.map((runner) => runner.last.state);
     hold(!states.includes('succeeded') && !states.every(isTerminal), name, () => `${id} goes on, with runners that are ${states.join()}`);
     for (const [at, capability] of options.race.entries()) {

@@ -45,6 +45,7 @@ export function batchView(node: Viewer, batch: StoredBatch) {
     total: input?.total ?? submitted,
     submitted,
     counts,
+    disputed: batch.hasAgreements ? node.state().tasks.disputedOf(batch) : undefined,
     usage: amountsView(batch.usage),
     budget: batch.budget?.limits,
     failedAttempts: batch.failures?.attempts,

@@ -4,7 +4,7 @@ import { isRowOf, type StoredBatch } from '../../tasks/batches.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
 import { idOfRow, lastInGroup, reusedFromOf, rowGroup, rowOf } from '../../tasks/rows.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { durationMsOf, isFailure, type Task } from '../../tasks/task.ts';
+import { durationMsOf, isDisputed, isFailure, type Task } from '../../tasks/task.ts';
 import { costOfRow } from '../../tasks/usage.ts';
 import { changeOfRow } from '../changes/change-views.ts';
 import { gapsView } from '../history-views.ts';
@@ -135,6 +135,9 @@ function rowView(row: number, task: StoredTask): object {
     payload: shownJson(task.payload),
     result: task.result === undefined ? undefined : shownJson(task.result),
     error: task.error ?? (isFailure(state) && task.cancelReason !== 'client' ? task.history.at(-1)?.reason : undefined),
+    agreed: task.extras?.agreed,
+    pickedBy: task.extras?.pickedBy,
+    disputed: isDisputed(task) || undefined,
     attempts,
     durationMs: durationMsOf(task),
     usage: spent && amountsView(spent),

@@ -102,7 +102,16 @@ async function revisionOf(
     // A worker of release 1.1.0 would ignore the new base.
     requires: [...new Set([...needs, ...((wish.newBase ?? wish.landing) === undefined ? [] : [landingCapabilities.any])])],
   };
-  const body = { ...rerunOf(view), ...own, prompt: undefined, after: undefined, afterFailure: undefined, race: undefined };
+  const body = {
+    ...rerunOf(view),
+    ...own,
+    prompt: undefined,
+    after: undefined,
+    afterFailure: undefined,
+    race: undefined,
+    agree: undefined,
+    agreeOn: undefined,
+  };
   return submissionFor(node, parsePart(taskBody, body, 'the revision'), undefined);
 }
 

@@ -11,6 +11,7 @@ import {
   completeBody,
   failBody,
   gateBody,
+  pickBody,
   purgeQuery,
   releaseBody,
   retryBody,
@@ -224,6 +225,18 @@ export const taskRoutes = (node: NodeService): Route[] => [
   }),
   taskOutputRoute(node),
   ...taskFileRoutes(node),
+  route({
+    method: 'POST',
+    path: '/v1/tasks/:id/pick',
+    needs: 'approve',
+    summary: 'End a race without agreement with the answer of one runner',
+    params: taskParams,
+    query: noQuery,
+    body: pickBody,
+    answers: { 200: taskChangeAnswer },
+    handle: async ({ params: { id }, body: { runner, by }, idempotencyKey, submit }) =>
+      stateAnswer(id, await submit({ op: 'PickAnswer', task: taskId(id), runner: taskId(runner), who: by }, idempotencyKey)),
+  }),
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
   gateRoute('after', 'submit', 'Let a task go on without its failed predecessors, or without all if none has failed; or cancel it'),
 ];

@@ -18,7 +18,7 @@ export function waitingRoutes(node: NodeService): Route[] {
       path: '/v1/waiting',
       needs: 'read',
       summary:
-        'What waits for a person: pauses, empty budgets, outages, rests, approvals, questions, failed predecessors, reviews and red targets',
+        'What waits for a person: pauses, empty budgets, outages, rests, approvals, questions, answers without agreement, failed predecessors, reviews and red targets',
       query: readQuery,
       answers: { 200: waitingAnswer },
       handle: async (request) => {

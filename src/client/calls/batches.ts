@@ -4,7 +4,7 @@ import type { BatchState, RowCounts } from '../../tasks/batches.ts';
 import type { FailedState, TaskState } from '../../tasks/task.ts';
 import { inPath, jsonOf } from '../arguments.ts';
 import { pause } from '../timers.ts';
-import type { CallOptions, ReadOptions, TaskSubmission, Usage } from '../types.ts';
+import type { CallOptions, ReadOptions, TaskRecord, TaskSubmission, Usage } from '../types.ts';
 import { patientReadMs, type Requester } from './requester.ts';
 import { ColumnFinder, feedRows, roomWaitMs, type TakenRows } from './row-feed.ts';
 
@@ -28,6 +28,8 @@ export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSche
   readonly total: number;
   readonly submitted: number;
   readonly counts: RowCounts;
+  /** The waiting rows whose agents don't agree. Absent unless a row was submitted with `agree`. */
+  readonly disputed?: number;
   /** Of all attempts. */
   readonly usage: Usage;
   /** The limit of `usage`. */
@@ -41,7 +43,7 @@ export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSche
   readonly endedAt?: string;
 }
 
-export interface RowRecord {
+export interface RowRecord extends Pick<TaskRecord, 'agreed' | 'pickedBy'> {
   /** From 1. */
   readonly row: number;
   readonly id?: string;
@@ -50,6 +52,8 @@ export interface RowRecord {
   readonly payload?: unknown;
   readonly result?: unknown;
   readonly error?: string;
+  /** Its agents don't agree, so it waits for `tasks.pick`. */
+  readonly disputed?: true;
   readonly attempts?: number;
   /** Of its last attempt. */
   readonly durationMs?: number;

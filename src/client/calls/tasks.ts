@@ -101,6 +101,9 @@ export function taskCalls(via: Requester) {
     approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', true, options),
     /** Refuses the approval, which cancels the task. */
     reject: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', false, options),
+    /** Ends a race without agreement with the answer of one runner. The task's `answers` name the runners. */
+    pick: (id: string, runner: string, { by, ...options }: Omit<GateOptions, 'reason'> = {}): Promise<TaskAnswer> =>
+      via.send('POST', `/v1/tasks/${inPath(id)}/pick`, { runner, by }, options),
     /** Lets a task go on without its failed predecessors, or without all if none has failed. */
     unblock: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'after', true, options),
 

@@ -6,7 +6,7 @@ import { changeSummary } from '../reviews.ts';
 import { sourceAnswer } from '../source.ts';
 import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';
-import { refusalAnswer } from './tasks.ts';
+import { agreementFields, refusalAnswer } from './tasks.ts';
 
 const { text, count, date, ms, named, pageOf } = answerParts;
 
@@ -31,6 +31,7 @@ export const batchAnswer = named(
     counts: z
       .object({ waiting: count, running: count, succeeded: count, dead: count, cancelled: count, expired: count })
       .describe('the submitted rows, also those that have left the state'),
+    disputed: count.optional().describe('waiting rows for which a person has to pick an answer; absent unless a row has `agree`'),
     usage: usage.describe('of all attempts, by unit'),
     budget: usage.optional().describe('the limit of its usage'),
     failedAttempts: count.optional().describe('of its rows and their descendants; absent if none has failed'),
@@ -58,6 +59,8 @@ export const rowAnswer = named(
     payload: z.unknown().optional(),
     result: z.unknown().optional(),
     error: text.optional(),
+    ...agreementFields,
+    disputed: z.literal(true).optional().describe('it waits for a person to pick an answer'),
     attempts: count.optional(),
     durationMs: ms.optional().describe('of its last attempt'),
     usage: usage.optional().describe('of all its attempts, retries and descendants'),

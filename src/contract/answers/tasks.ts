@@ -18,6 +18,15 @@ export const closedGateAnswer = named(
   }),
 );
 
+/** The fields with which a task and its row say how a race with `agree` has ended. */
+export const agreementFields = {
+  agreed: z
+    .array(z.object({ capability: text, agent: text }))
+    .optional()
+    .describe('the agents that gave equal answers, or the one agent whose answer a person has picked'),
+  pickedBy: text.optional().describe('the person who has picked the answer'),
+};
+
 export const taskAnswerFields = {
   id: text,
   type: text,
@@ -46,6 +55,13 @@ export const taskAnswerFields = {
   race: z.array(text).optional(),
   runners: z.array(text).optional().describe('the tasks that run its race, in the order of the capabilities'),
   winner: text.optional().describe('the runner whose result, output and files it has'),
+  agree: z.int().optional(),
+  agreeOn: z.array(text).optional(),
+  ...agreementFields,
+  answers: z
+    .array(z.object({ runner: text, capability: text, agent: text.optional(), result: z.unknown().optional(), error: text.optional() }))
+    .optional()
+    .describe('while it waits for a person to pick an answer: the result or the error of each runner'),
   runnerOf: text.optional().describe('its parent, while that is a race in the state; only the race can be retried'),
   attemptsBefore: z.int().optional().describe("set once it has saved a step: attempts before that don't count towards maxAttempts"),
   budget: z.record(text, z.number()).optional(),

@@ -20,6 +20,7 @@ export const waitingAnswer = listOf(
         'rest',
         'review',
         'landing',
+        'agreement',
       ]),
       agent: text.optional().describe('the agent that rests'),
       queue: text,

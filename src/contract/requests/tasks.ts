@@ -95,6 +95,18 @@ export const taskBody = z.strictObject({
     .refine(areDistinct, raceRule)
     .optional()
     .describe('capabilities: an agent of each gets a copy of the task, and the first success is its result'),
+  agree: z
+    .int()
+    .min(raceBounds.minRunners)
+    .max(raceBounds.maxRunners)
+    .optional()
+    .describe('the race succeeds once so many different agents give equal answers; otherwise a person picks one'),
+  agreeOn: z
+    .array(z.string().min(1).max(raceBounds.fieldLength))
+    .min(1)
+    .max(raceBounds.comparedFields)
+    .optional()
+    .describe('the fields that must be equal; by default those of answerSchema that are not free text, or the whole answer'),
   key: z.string().min(1).max(maxNameLength).optional().describe('of the tasks of a queue with one key, one runs at a time'),
   inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
@@ -115,6 +127,8 @@ export const gateBody = z.strictObject({
   by: z.string().min(1).max(maxNameLength).optional().describe("the person's name, for the history"),
   reason: z.string().min(1).max(maxNoteLength).optional(),
 });
+
+export const pickBody = z.strictObject({ runner: taskName.describe("one of the task's `answers`"), by: gateBody.shape.by });
 
 export const taskQuery = z.strictObject({ consistency, wait: duration.optional() });
 

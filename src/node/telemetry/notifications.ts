@@ -100,7 +100,8 @@ export class Notifications {
         for (const edge of tasks.graph.after(task)) if (!isDecidedBy(edge.task, task)) this.#noteTask(edge.task.id, 'after', event);
     } else if (state === 'pending') {
       if (task.requires.includes('person')) this.#noteTask(task.id, 'agent', event);
-    } else if (state === 'blocked' && (reason === 'retried' || (reason === undefined && fence === 0)))
+    } else if (reason === 'no_agreement') this.#noteTask(task.id, 'agreement', event);
+    else if (state === 'blocked' && (reason === 'retried' || (reason === undefined && fence === 0)))
       for (const gate of ['approval', 'after']) this.#noteTask(task.id, gate, event);
   }
 

@@ -12,7 +12,7 @@ import { taskBudgetGate } from '../../tasks/gates/task-budget.ts';
 import type { Queue } from '../../tasks/queues.ts';
 import { restAt } from '../../tasks/resting.ts';
 import { isPausedByBase } from '../../tasks/sources.ts';
-import { isFailure, type Task } from '../../tasks/task.ts';
+import { isDisputed, isFailure, type Task } from '../../tasks/task.ts';
 
 /** A closed gate that a person has to open, the rest of an agent, a change to review, or a landing's red target. */
 export interface WaitingItem extends GateReason {
@@ -51,6 +51,8 @@ export function waitingIn(state: ClusterState, ts: number): { readonly items: re
     if (rest !== undefined)
       items.push({ gate: 'rest', queue: rest.queue, agent: agent.id, detail: `agent ${agent.id} rests ${restText(rest, ts)}` });
   }
+  // They come last, because one batch may have enough of them to fill the list.
+  for (const race of state.tasks.disputed(maxItems)) items.push(...waitingAtTask(state, race, ts));
   return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || blocked.length === maxLookedTasks };
 }
 
@@ -90,7 +92,7 @@ export function waitingAtTask(state: ClusterState, task: Task, ts: number): read
     return [about({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` })];
   if (task.state !== 'blocked') return [];
   const { asked, waitsFor = [] } = task.extras ?? {};
-  const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after'];
+  const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after', isDisputed(task) && 'agreement'];
   return gates.some(Boolean) ? reasonsOf(state, task, ts).flatMap((reason) => (gates.includes(reason.gate) ? about(reason) : [])) : [];
 }
 

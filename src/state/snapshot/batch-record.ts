@@ -24,6 +24,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
     failures === undefined ? null : [failures.attempts, failures.lastTasks],
     batch.source === undefined ? null : JSON.stringify(orderedSource(batch.source)),
     batch.notified ?? null,
+    batch.hasAgreements || null,
   ]),
 ];
 
@@ -50,6 +51,7 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   failures: fields.within((failures) => ({ attempts: failures.number(), lastTasks: failures.texts().map(taskId) })),
   source: fields.maybe((source) => source.field(storedSourceField)),
   notified: fields.maybe(asText),
+  hasAgreements: fields.maybe(() => fields.boolean()) ?? false,
 });
 
 const writeInput = ({ instructions, ...input }: BatchInput): SnapshotRecord => [

@@ -1,4 +1,4 @@
-import { taskId } from '../../core/ids.ts';
+import { agentId, taskId } from '../../core/ids.ts';
 import { stepKinds } from '../../core/steps.ts';
 import { amended, emptyLogbook, type Logbook } from '../../tasks/logbook.ts';
 import { readSubmissionText } from '../work-fields.ts';
@@ -21,7 +21,8 @@ export function* logbookRecords({
     yield ['logbook', 'step', name, kind, value, error ?? null, fence, startedTs, endedTs, ...trimmed([seen ?? null, note ?? null])];
   for (const { name, value, ts } of inbox) yield ['logbook', 'signal', name, value, ts];
   for (const { id, spawn } of children) yield ['logbook', 'child', id, spawn];
-  for (const { id, state, result, error } of ends) yield ['logbook', 'end', id, state, result ?? null, error ?? null];
+  for (const { id, state, result, error, agent } of ends)
+    yield ['logbook', 'end', id, state, result ?? null, error ?? null, ...trimmed([agent ?? null])];
   for (const { name, attempts, error } of retries) yield ['logbook', 'retry', name, attempts, error];
   for (const { step, submission, isSubmitted } of cleanUps) yield ['logbook', 'cleanup', step, submission, isSubmitted];
   if (wait !== undefined) yield ['logbook', 'wait', wait.name, wait.kind, wait.names, wait.fence, wait.startedTs, wait.untilTs ?? null];
@@ -67,6 +68,7 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
     state: fields.taskState(),
     result: fields.maybe(asText),
     error: fields.maybe(asText),
+    agent: fields.maybe(() => agentId(fields.text())),
   }));
   const retries = all('retry', (fields) => ({ name: fields.text(), attempts: fields.number(), error: fields.text() }));
   const cleanUps = all('cleanup', (fields) => ({ step: fields.text(), submission: fields.text(), isSubmitted: fields.boolean() }));

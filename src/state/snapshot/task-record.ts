@@ -180,6 +180,8 @@ function optionsText(options: TaskOptions = {}): string {
     batch: options.batch,
     budget: options.budget,
     race: options.race,
+    agree: options.agree,
+    agreeOn: options.agreeOn,
     source: options.source && orderedSource(options.source),
     prompt: options.prompt,
     answerSchema: options.answerSchema,
@@ -247,7 +249,17 @@ const readGained = (fields: RecordFields): TaskExtras => ({
 });
 
 /** Null for a task without steps, parent, charges or runners. */
-function writeFamily({ attemptsBefore, wokenTs, parent, dismissal, charged, runners, winner }: TaskExtras): SnapshotRecord | null {
+function writeFamily({
+  attemptsBefore,
+  wokenTs,
+  parent,
+  dismissal,
+  charged,
+  runners,
+  winner,
+  agreed,
+  pickedBy,
+}: TaskExtras): SnapshotRecord | null {
   const link = parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null, parent.batch ?? null];
   const fields = trimmed([
     attemptsBefore ?? null,
@@ -257,6 +269,8 @@ function writeFamily({ attemptsBefore, wokenTs, parent, dismissal, charged, runn
     charged === undefined ? null : [...charged],
     runners ?? null,
     winner ?? null,
+    agreed?.map(({ capability, agent }) => [capability, agent]) ?? null,
+    pickedBy ?? null,
   ]);
   return fields.length === 0 ? null : fields;
 }
@@ -274,6 +288,8 @@ const readFamily = (fields: RecordFields): TaskExtras => ({
   charged: fields.maybe(asAmounts),
   runners: fields.maybe(() => fields.texts().map(taskId)),
   winner: fields.maybe(() => taskId(fields.text())),
+  agreed: fields.maybe(() => fields.each((one) => ({ capability: one.text(), agent: asAgent(one) }))),
+  pickedBy: fields.maybe(asText),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -3,6 +3,7 @@ import type { Queue } from '../queues.ts';
 import type { Task } from '../task.ts';
 import { afterGate } from './after.ts';
 import { isAgentClosed } from './agent.ts';
+import { agreementGate } from './agreement.ts';
 import { approvalGate } from './approval.ts';
 import { batchBudgetGate, exhaustionOf } from './batch-budget.ts';
 import { batchGate } from './batch.ts';
@@ -23,6 +24,7 @@ export const taskGates: readonly TaskGate[] = [
   afterGate,
   approvalGate,
   waitGate,
+  agreementGate,
   taskBudgetGate,
   timeGate,
   keyGate,

@@ -52,5 +52,6 @@ function fitting(tables: Tables, task: Task, { budget, usage }: StoredBatch, cos
     const reserve = cost?.get(unit) ?? millionthsOf(tables.tasks.payerOf(task)?.extras?.budget?.[unit] ?? limit);
     return Math.floor((millionthsOf(limit) - amountIn(usage, unit)) / reserve);
   });
-  return Math.max(Math.min(...counts, Number.MAX_SAFE_INTEGER), raceOf(tables, task)?.extras?.race?.length ?? 1);
+  const { agree, race } = raceOf(tables, task)?.extras ?? {};
+  return Math.max(Math.min(...counts, Number.MAX_SAFE_INTEGER), agree ?? race?.length ?? 1);
 }

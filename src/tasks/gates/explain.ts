@@ -7,7 +7,7 @@ import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
 import { type AgentRest, restAt } from '../resting.ts';
-import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
+import { isDisputed, isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
 import {
   holdsManyNames,
   holdsSuspect,
@@ -19,6 +19,7 @@ import {
   servesQueue,
   trialTsOf,
 } from './agent.ts';
+import { agreementGate } from './agreement.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
 import { type GateReason, type GateTables, quoted, spanText } from './gate.ts';
 
@@ -32,6 +33,8 @@ const maxLooked = 10_000;
 /** The closed gates of the task itself and of its queue, with their reasons; none unless it waits. */
 export function reasonsOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
   if (!isWaiting(task.state)) return [];
+  // A disputed race starts nothing more, so no pause or budget is in its way.
+  if (isDisputed(task)) return [{ gate: agreementGate.name, ...agreementGate.why(tables, task, ts) }];
   const closed = closedGates(tables, task, undefined, ts);
   return [
     ...taskGates.filter(({ name }) => closed.includes(name)).map((gate) => ({ gate: gate.name, ...gate.why(tables, task, ts) })),

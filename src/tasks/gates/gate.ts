@@ -29,7 +29,7 @@ export interface GateReason {
 
 /** A condition of a task's own. */
 export interface TaskGate {
-  readonly name: 'after' | 'approval' | 'wait' | 'task-budget' | 'time' | 'key' | 'batch' | 'batch-budget' | 'race';
+  readonly name: 'after' | 'approval' | 'wait' | 'task-budget' | 'time' | 'key' | 'batch' | 'batch-budget' | 'race' | 'agreement';
   isClosed(tables: GateTables, task: Task, ts: number): boolean;
   why(tables: GateTables, task: Task, ts: number): GateReason;
 }

@@ -1,3 +1,4 @@
+import { dueCapabilitiesOf } from '../agreement.ts';
 import { isPendingRace } from '../task.ts';
 import type { TaskGate } from './gate.ts';
 
@@ -5,5 +6,5 @@ import type { TaskGate } from './gate.ts';
 export const raceGate: TaskGate = {
   name: 'race',
   isClosed: (_tables, task) => isPendingRace(task),
-  why: (_tables, { extras }) => ({ detail: `gets a runner for each of ${extras?.race?.join(', ')} as soon as it is due` }),
+  why: (_tables, race) => ({ detail: `gets a runner for each of ${dueCapabilitiesOf(race).join(', ')} as soon as it is due` }),
 };

@@ -36,8 +36,9 @@ function awaitedRunners({ tasks, registry }: GateTables, race: Task, ts: number)
     return isStranded ? `no agent with ${withoutBuiltIn(runner.requires).join(' and ')} is up` : whereText(runner, ts);
   };
   const waiting = runners.find(({ state }) => isWaiting(state));
+  const goal = race.extras?.agree === undefined ? 'the first success' : `${race.extras.agree} equal answers`;
   return {
-    detail: `waits for the first success of ${runners.map((runner) => `${runner.id} (${textOf(runner)})`).join(', ')}`,
+    detail: `waits for ${goal} of ${runners.map((runner) => `${runner.id} (${textOf(runner)})`).join(', ')}`,
     next: waiting && `quorate explain task ${taskArgument(waiting.id)}`,
   };
 }

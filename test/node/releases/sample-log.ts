@@ -157,6 +157,18 @@ function addSteps(log: Writer): void {
   );
 }
 
+/** Leaves a race with a picked answer, and one that waits for a person. */
+function addAgreements(log: Writer): void {
+  const race = ['small', 'large'];
+  const generation = log.add(registration({ agent: agentId('rater'), capabilities: race }));
+  for (const id of ['picked', 'disputed']) {
+    log.add({ ...work(id), options: { race, agree: 2, agreeOn: ['score'] } }, { op: 'Tick' });
+    for (const runner of race.map((capability) => `${id}.${capability}`))
+      log.add({ op: 'CompleteTask', ...assign(log, 'rater', generation, [runner])(runner), result: '{"score":1}' });
+  }
+  log.add({ op: 'PickAnswer', task: taskId('picked'), runner: taskId('picked.large'), who: 'kim' });
+}
+
 /** Leaves an account that rests. */
 function addRest(log: Writer): void {
   const generation = log.add(join('limited', { account: 'team' }), work('rested'), { op: 'WakeAgent', agent: agentId('limited') });
@@ -383,6 +395,7 @@ export function sampleLog(): readonly Entry[] {
     addKeys,
     addTokens,
     addTasks,
+    addAgreements,
     addSteps,
     addRest,
     addQueues,

@@ -9,6 +9,7 @@ const floors: Readonly<Record<string, number>> = {
   'age-holds': 100,
   agreement: 300,
   'answered-in-time': 200,
+  'answers-agree': 500,
   'applied-is-committed': 100_000,
   'approved-first': 300,
   'attempts-are-limited': 500,
@@ -221,6 +222,7 @@ const floors: Readonly<Record<string, number>> = {
 
 /** A cheap choice of scenarios that reach all floors together. */
 export const broadScenarios: readonly string[] = [
+  'agreeing-models',
   'attackers',
   'bare-store',
   'batch-rows',
