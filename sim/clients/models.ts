@@ -28,7 +28,6 @@ function submit(office: Office): void {
   const race = capabilities.slice(office.below(3));
   const row = job(taskId(`${batch}-${office.tasks.length + 1}`), {
     type: 'rate',
-    requires: [],
     race,
     agree: race.length > 2 && office.oneIn(4) ? 3 : 2,
     agreeOn: office.oneIn(3) ? undefined : ['score', 'range'],
@@ -52,7 +51,7 @@ function intervene(office: Office): void {
 }
 
 function register(office: Office, agent: AgentId, own: readonly string[]): void {
-  const terms = { capabilities: own, swarms: [], concurrency: 8, weight: 1, labels: {}, role: undefined, group: undefined };
+  const terms = { capabilities: ['job', ...own], swarms: [], concurrency: 8, weight: 1, labels: {}, role: undefined, group: undefined };
   office.send({ op: 'RegisterAgent', agent, ...terms, ttlMs: ttlMs.max, node: 'n1' }, (result) => {
     if (result?.ok === true && result.value.kind === 'agent') claim(office, agent, result.value.generation);
     else if (office.isOpen) office.within(200, () => register(office, agent, own));

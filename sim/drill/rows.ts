@@ -83,7 +83,7 @@ function drawOrder(bench: Bench, failed: Failed): Command {
   if (batch === table) {
     const command = rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
     return command.rows.length === 3 && index % 2 === 0
-      ? { ...command, formats: ['0'], reused: [{ at: 1, from: taskId('earlier-7'), result: '7' }] }
+      ? { ...command, formats: ['0'], reused: [{ at: 1, from: taskId('earlier-7'), result: '7', agreement: undefined }] }
       : command;
   }
   const whole = (name: string) => ({

@@ -1,12 +1,13 @@
 import type * as z from 'zod';
 import { fitAsColumns } from '../client/calls/row-feed.ts';
+import { agreedText } from '../contract/agreement.ts';
 import type { batchAnswer, rowAnswer } from '../contract/answers/batches.ts';
 import { isObject } from '../core/object-of.ts';
 import { fieldsOfSchema } from '../core/schema-fields.ts';
 
 // The columns of a batch's table, for the CLI and the dashboard alike.
 
-export type TableBatch = Pick<z.infer<typeof batchAnswer>, 'columns' | 'formats' | 'answerSchema' | 'reused'> & {
+export type TableBatch = Pick<z.infer<typeof batchAnswer>, 'columns' | 'formats' | 'answerSchema' | 'reused' | 'disputed'> & {
   readonly state: string;
   readonly wholeTasks?: boolean | undefined;
 };
@@ -95,6 +96,7 @@ function outcomeColumns(batch: TableBatch, { fields, hasRest }: AnswerLayout): R
   const isSpread = (result: unknown): boolean => known.size > 0 && isObject(result) && Object.keys(result).every((name) => known.has(name));
   return {
     state: ({ state }) => state,
+    ...(batch.disputed !== undefined && { agreed: agreedText }),
     ...((hasRest || known.size === 0) && { result: ({ result }) => (isSpread(result) ? undefined : result) }),
     error: ({ error }) => error,
     attempts: ({ attempts }) => attempts,

@@ -35,6 +35,7 @@ import {
   lastAttemptOf,
   logbookOf,
   namedAgentOf,
+  type TaskExtras,
   type TaskState,
   withError,
 } from './task.ts';
@@ -240,8 +241,9 @@ export function succeed(machine: TaskMachine, run: Run, results: readonly JsonTe
 }
 
 /** Ends a new row with the result of the task `from`. The caller then makes room for it (`purgeAfterEnds`). */
-export function succeedByReuse(machine: TaskMachine, row: StoredTask, from: string, result: JsonText): void {
-  transit(machine, [row], { state: 'succeeded', changes: { endedTs: machine.ts }, results: [result], reason: 'reused', note: from });
+export function succeedByReuse(machine: TaskMachine, row: StoredTask, from: string, result: JsonText, agreement: Pick<TaskExtras, 'agreed' | 'pickedBy'> | undefined): void {
+  const changes = { endedTs: machine.ts, ...(agreement && { extras: { ...row.extras, ...agreement } }) };
+  transit(machine, [row], { state: 'succeeded', changes, results: [result], reason: 'reused', note: from });
 }
 
 /** Ends a task without success. It keeps its last agent, so that one can see which agent ended it. */

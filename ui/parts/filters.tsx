@@ -4,7 +4,7 @@ import { linkWith, place } from '../data/place.ts';
 import { spaced } from '../words.ts';
 import { textIn } from './basics.tsx';
 
-const hints: Readonly<Record<string, string>> = { search: 'part of an id or a title', label: 'name=value' };
+const hints: Readonly<Record<string, string>> = { search: 'part of an id or a title', find: 'part of any cell', label: 'name=value' };
 
 /** The address has these in UTC, so that a link means the same everywhere. Their fields show local time. */
 const isDate = (name: string): boolean => name === 'since' || name === 'until';

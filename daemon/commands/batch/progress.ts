@@ -136,39 +136,44 @@ export async function awaitBatch(
   session: Session,
   line = new ProgressLine(session.context),
   endMs = endOfWait(session),
-  print: (batch: BatchAnswer) => Promise<void> | void = (batch) => session.printer.value(batch, () => summaryOf(batch)),
+  reportTrial?: (batch: BatchAnswer) => Promise<void>,
 ): Promise<void> {
-  const batch = await followed(id, session, line, endMs).finally(() => line.end());
-  await print(batch);
+  // A trial is to show how often the agents agree, so it waits for no person.
+  const isOver = (batch: BatchAnswer): boolean => batch.state === 'ended' || (reportTrial !== undefined && needsOnlyPicks(batch));
+  const batch = await followed(id, session, line, endMs, isOver).finally(() => line.end());
+  if (reportTrial === undefined) session.printer.value(batch, () => summaryOf(batch));
+  else await reportTrial(batch);
   // The batch has ended, also if its history can't be read.
   if (batch.source !== undefined) await noteUnchanged(id, session).catch(() => {});
-  const { total, counts } = batch;
-  if (counts.succeeded === total) return;
+  const { total, counts, disputed = 0 } = batch;
+  if (counts.succeeded + disputed === total) return;
   const named = `--batch ${taskArgument(id)}`;
   const next = `see \`quorate task results ${named}\`${failedIn(batch) > 0 ? `, then \`quorate task retry ${named}\`` : ''}`;
   throw new CliError(exitCodes.error, `${total - counts.succeeded} of ${total} tasks did not succeed`, next);
 }
 
-async function followed(id: string, session: Session, line: ProgressLine, endMs: number): Promise<BatchAnswer> {
+async function followed(id: string, session: Session, line: ProgressLine, endMs: number, isOver: (batch: BatchAnswer) => boolean): Promise<BatchAnswer> {
   for (let idleLooks = 0; ; await pause(lookMs, session.context.interrupt)) {
     const batch = await readBatch(id, session);
     line.show(batch);
-    if (batch.state === 'ended') return batch;
+    if (isOver(batch)) return batch;
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `batch ${id} is still ${batch.state}`);
     idleLooks = batch.counts.running === 0 ? idleLooks + 1 : 0;
     if (idleLooks < looksPerReason) continue;
     idleLooks = 0;
     // The wait goes on without a reason, for example if the row has just left.
-    const row = await firstWaitingRow(id, session).catch(() => undefined);
+    const row = await firstWaitingRow(batch, session).catch(() => undefined);
     for (const each of row?.waitsFor ?? [])
       line.tellOnce(`${each.gate} ${each.next !== undefined}`, `${row?.id} waits at ${gateLines([each]).join('\n')}`);
   }
 }
 
-async function firstWaitingRow(batch: string, { http }: Session): Promise<TaskAnswer | undefined> {
+async function firstWaitingRow({ id: batch, disputed = 0 }: BatchAnswer, { http }: Session): Promise<TaskAnswer | undefined> {
+  // Disputed rows must not hide the reason for which the other rows wait.
+  const limit = Math.min(disputed + 1, 1000);
   const first = async (state: string): Promise<readonly TaskAnswer[]> =>
-    pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { batch, state, limit: 1 } })).items;
-  const row = (await first('pending'))[0] ?? (await first('blocked'))[0];
+    pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { batch, state, limit } })).items;
+  const row = (await first('pending'))[0] ?? (await first('blocked')).find(({ answers }) => answers === undefined);
   // A list doesn't say why no agent takes a task.
   return row && taskSchema.parse(await http.request('GET', taskPath(row.id)));
 }

@@ -58,7 +58,7 @@ export async function reportTrial(batch: BatchAnswer, trial: Trial, session: Ses
   const timed: TableRow[] = [];
   for await (const rows of pages())
     timed.push(
-      ...rows.filter(({ state, reusedFrom }) => state === 'succeeded' && reusedFrom === undefined).slice(0, maxTimedRows - timed.length),
+      ...rows.filter(({ state, disputed, reusedFrom }) => (state === 'succeeded' || disputed === true) && reusedFrom === undefined).slice(0, maxTimedRows - timed.length),
     );
   if (timed.length === 0)
     printer.note(`No estimate for the ${count(trial.unpaid, 'row')} left to run, because none of these rows has run and succeeded`);
@@ -67,8 +67,8 @@ export async function reportTrial(batch: BatchAnswer, trial: Trial, session: Ses
 }
 
 /** Failed rows count with their cost, but don't lower the mean. */
-function costText({ usage, counts, reused = 0 }: BatchAnswer, { unpaid }: Trial): string {
-  const factor = 1 + unpaid / (counts.succeeded - reused);
+function costText({ usage, counts, reused = 0, disputed = 0 }: BatchAnswer, { unpaid }: Trial): string {
+  const factor = 1 + unpaid / (counts.succeeded + disputed - reused);
   const all = Object.fromEntries(Object.entries(usage).map(([unit, amount]) => [unit, Number((amount * factor).toPrecision(3))]));
   return Object.keys(all).length === 0 ? 'no worker has reported a cost' : `cost about ${pairsText(all)}`;
 }

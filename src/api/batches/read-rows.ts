@@ -11,6 +11,7 @@ import { gapsView } from '../history-views.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { shownJson } from '../text.ts';
 import { amountsView, maxPageText, weightOfTask } from '../views.ts';
+import { type RowFilter, rowTestOf } from './row-filter.ts';
 
 type Caller = Parameters<NodeService['history']['lookup']>[2];
 
@@ -100,8 +101,7 @@ export async function readRows(node: NodeService, batch: StoredBatch, { after, l
 
 export const cursorAfter = (row: number, { submitted }: StoredBatch): string | undefined => (row < submitted ? String(row) : undefined);
 
-interface RowsQuery {
-  readonly state?: string | undefined;
+interface RowsQuery extends RowFilter {
   readonly cursor: number;
   readonly changes?: boolean;
   readonly limit: number;
@@ -110,15 +110,16 @@ interface RowsQuery {
 export async function pageOfRows(
   node: NodeService,
   batch: StoredBatch,
-  { state, cursor: after, limit, changes = false }: RowsQuery,
+  { state, search, cursor: after, limit, changes = false }: RowsQuery,
   caller: ReadBounds,
 ): Promise<unknown> {
-  const { rows, last, gaps } = await readRows(node, batch, { after, limit: state === undefined ? limit : Infinity }, caller);
+  const { rows, last, gaps } = await readRows(node, batch, { after, limit: (state ?? search) === undefined ? limit : Infinity }, caller);
+  const isWanted = rowTestOf({ state, search });
   const items: object[] = [];
   let row = after;
   while (row < last && items.length < limit) {
     const task = rows.get(++row)?.task;
-    if (state !== undefined && state !== (task?.state ?? 'missing')) continue;
+    if (!isWanted(task)) continue;
     if (task === undefined) items.push({ row, id: batch.input && idOfRow(batch.id, row), state: 'missing' });
     else items.push(changes ? { ...rowView(row, task), change: await changeOfRow(node, task, caller) } : rowView(row, task));
   }

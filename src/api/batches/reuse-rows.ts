@@ -81,11 +81,12 @@ export class EarlierAnswers {
         await this.#readAround(row, suggested);
       }
       const task = this.#rows.get(row);
+      const { agreed, pickedBy } = task?.extras ?? {};
       const answer =
         task?.result !== undefined && this.#contentOf(task.payload) === this.#contentOf(payload)
-          ? { at, from: task.id, result: task.result }
+          ? { at, from: task.id, result: task.result, agreement: agreed && { agreed, pickedBy } }
           : undefined;
-      bytes += Buffer.byteLength(payload) + Buffer.byteLength(answer?.result ?? '');
+      bytes += Buffer.byteLength(payload) + Buffer.byteLength(answer?.result ?? '') + Buffer.byteLength(JSON.stringify(answer?.agreement) ?? '');
       if (at > 0 && bytes > maxBytes) break;
       if (answer !== undefined) reused.push(answer);
       count++;

@@ -16,7 +16,11 @@ export const batchQuery = z.strictObject({ consistency });
 export const batchesQuery = z.strictObject({ consistency, limit, cursor });
 export const rowsQuery = z.strictObject({
   consistency,
-  state: z.enum([...taskStates, 'missing']).optional(),
+  state: z
+    .enum([...taskStates, 'missing', 'disputed'])
+    .optional()
+    .describe('disputed: blocked until a person picks an answer'),
+  search: z.string().min(1).max(1000).optional().describe('a part of any value of the payload, the result or the error, in any case'),
   limit,
   cursor: rowCursor,
   changes: switched.default(false).describe('adds the change of each row that has one'),

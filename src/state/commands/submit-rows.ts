@@ -1,22 +1,27 @@
 import { defined } from '../../core/assert.ts';
+import type { AgentId } from '../../core/ids.ts';
 import { instructionsIn } from '../../core/instructions.ts';
 import { newBudget } from '../../tasks/batches.ts';
 import { idOfRow } from '../../tasks/rows.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
 import { purgeAfterEnds, succeedByReuse } from '../../tasks/transitions.ts';
 import { admit, routeOf } from '../admission.ts';
-import { inputBounds, maxAfterInCommand, maxResultLength } from '../bounds.ts';
+import { inputBounds, maxAfterInCommand, maxNameLength, maxResultLength, raceBounds } from '../bounds.ts';
 import { command } from '../command.ts';
-import { list, optional, since, text, texts, type ValuesOf, where, whole } from '../field.ts';
+import { list, name, optional, since, text, texts, type ValuesOf, where, whole } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
+import { arrayOf, json, shape } from '../json-field.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { inputConflict, lackOfBatchRoom, unknownBatch } from '../row-rules.ts';
 import { dateField } from '../schedules.ts';
 import { needsSteps } from '../steps.ts';
 import { type Submission, taskFields, usageField } from '../work-fields.ts';
 
+const word = text(1, maxNameLength);
+const agreementField = json(8192, shape({ agreed: arrayOf(1, raceBounds.maxRunners, shape({ capability: word, agent: name<AgentId>() })), pickedBy: optional(word) }));
+
 /** `at`: the position among the rows of the command. */
-const reusedFields = { at: whole(0, maxTasksPerCommand), from: taskFields.task, result: text(0, maxResultLength) };
+const reusedFields = { at: whole(0, maxTasksPerCommand), from: taskFields.task, result: text(0, maxResultLength), agreement: optional(agreementField) };
 export type ReusedAnswer = ValuesOf<typeof reusedFields>;
 
 const fields = {
@@ -72,7 +77,7 @@ export const submitRows = command({
     const added =
       obstacleOf(machine, given) ?? admit(machine, submissionsOf(given, { ...model, queue: queueOfRows(machine, model), delayMs }));
     if ('ok' in added) return added;
-    for (const { at, from, result } of answers) succeedByReuse(machine, defined(added[at], 'a reused row is new'), from, result);
+    for (const { at, from, result, agreement } of answers) succeedByReuse(machine, defined(added[at], 'a reused row is new'), from, result, agreement);
     purgeAfterEnds(machine, answers.length);
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);

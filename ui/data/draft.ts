@@ -1,0 +1,145 @@
+import { signal } from '@preact/signals';
+import { feedRows, type PayloadList, roomWaitMs, type TakenRows } from '../../src/client/calls/row-feed.ts';
+import { schemaOfFields } from '../../src/contract/answer-fields.ts';
+import { checkTemplate } from '../../src/contract/template.ts';
+import { ListError } from '../../src/table/list-error.ts';
+import { batchPath } from './changes.ts';
+import { change, Refusal, refusalOf } from './request.ts';
+
+// The batch that a person is about to start. It outlasts its form, so that a look at another page loses nothing.
+
+/** The texts of the form. */
+const blank = { id: '', type: 'ask', prompt: '', fields: '', race: '', agree: '', budget: '' };
+export type Terms = Readonly<typeof blank>;
+export const terms = signal<Terms>(blank);
+
+/** The choices for a file that can be read in several ways. */
+interface FileChoices {
+  readonly sheet?: string | undefined;
+  readonly headerLine?: number | undefined;
+}
+
+export interface ReadTable {
+  readonly list: PayloadList;
+  readonly firstRows: readonly unknown[];
+  readonly notes: readonly string[];
+}
+
+export interface Draft {
+  readonly file: File;
+  readonly choices: FileChoices;
+  /** The sheets among which a person has to choose. */
+  readonly sheets: readonly string[];
+  readonly phase: { readonly is: 'reading' } | { readonly is: 'refused'; readonly why: string } | ({ readonly is: 'read' } & ReadTable);
+}
+
+export const draft = signal<Draft | undefined>(undefined);
+
+/** The rows that the running submission has sent. */
+export const sentRows = signal<number | undefined>(undefined);
+addEventListener('beforeunload', (event) => sentRows.peek() === undefined || event.preventDefault());
+
+const previewedRows = 20;
+
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** The form has controls in place of the command line's flags. */
+const adviceOf = (error: unknown): string =>
+  error instanceof ListError && error.next !== undefined && !/--(sheet|header-line)/.test(error.next) ? `; ${error.next}` : '';
+
+export function takeFile(file: File): void {
+  if (sentRows.peek() !== undefined) return;
+  const words = file.name
+    .replace(/\.\w+$/, '')
+    .normalize('NFKD')
+    .replaceAll(/\p{M}/gu, '')
+    .match(/[a-z\d]+/gi);
+  terms.value = { ...terms.value, id: words?.join('-').slice(0, 64) ?? 'batch' };
+  void readFile({ file, choices: {}, sheets: [] });
+}
+
+export async function readFile({ file, choices, sheets }: Omit<Draft, 'phase'>): Promise<void> {
+  const reading: Draft = { file, choices, sheets, phase: { is: 'reading' } };
+  draft.value = reading;
+  const outcome = await tableIn(file, choices).then(
+    (table): Draft => ({ ...reading, phase: { is: 'read', ...table } }),
+    (error: unknown): Draft => ({
+      ...reading,
+      sheets: (error instanceof ListError ? error.sheets : undefined) ?? sheets,
+      phase: { is: 'refused', why: messageOf(error) + adviceOf(error) },
+    }),
+  );
+  // Another file may have been dropped meanwhile.
+  if (draft.peek() === reading) draft.value = outcome;
+}
+
+async function tableIn(file: File, choices: FileChoices): Promise<ReadTable> {
+  const { readDroppedFile } = await import('../table-files.ts');
+  const notes = new Set<string>();
+  const list = await readDroppedFile(file, choices, (text) => void notes.add(text));
+  const firstRows: unknown[] = [];
+  for await (const payload of list.payloads) if (firstRows.push(payload) === previewedRows) break;
+  return { list, firstRows, notes: [...notes] };
+}
+
+/** The fields of the request besides the rows, or the first flaw of the form. */
+export function orderOf({ id, type, prompt, fields, race, agree, budget }: Terms, columns: readonly string[]): object | string {
+  const models = race
+    .split(',')
+    .map((name) => name.trim())
+    .filter(Boolean);
+  if (id.trim() === '' || type.trim() === '') return 'a batch needs a name and a type';
+  if (!/^(\d*\.?\d+)?$/.test(budget.trim())) return 'the budget must be a number, such as 2.50';
+  if (agree.trim() !== '' && !(Number(agree) >= 2 && Number(agree) <= models.length))
+    return 'an agreement needs 2 models or more, and at most as many as you have named';
+  try {
+    if (prompt.trim() !== '') checkTemplate(prompt, columns);
+    const task = {
+      type: type.trim(),
+      prompt: prompt.trim() === '' ? undefined : prompt,
+      answerSchema: fields.trim() === '' ? undefined : schemaOfFields(fields),
+      ...(models.length > 1 ? { race: models } : { requires: models }),
+      agree: agree.trim() === '' ? undefined : Number(agree),
+    };
+    return { task, budget: budget.trim() === '' ? undefined : { usd: Number(budget) } };
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** Submits the rows that the batch doesn't have yet, and returns their number. @throws Refusal */
+export async function submitDraft(id: string, list: PayloadList): Promise<number> {
+  const order = orderOf(terms.peek(), list.columns);
+  if (typeof order === 'string') throw new Refusal(400, 'Nothing was submitted. Correct the form first.');
+  if (sentRows.peek() !== undefined) throw new Refusal(409, 'The rows are still being submitted.');
+  const given = draft.peek();
+  let created = 0;
+  sentRows.value = 0;
+  try {
+    for await (const taken of feedRows(list, (part) => sendPart(id, { ...part, ...order }, given))) {
+      created += taken.created;
+      sentRows.value += taken.created + taken.existed;
+    }
+    return created;
+  } catch (error) {
+    throw error instanceof Refusal ? error : new Refusal(400, messageOf(error));
+  } finally {
+    sentRows.value = undefined;
+  }
+}
+
+/** Waits while the queue is full, unless the person discards the draft. */
+async function sendPart(id: string, body: object, given: Draft | undefined): Promise<TakenRows> {
+  while (draft.peek() === given) {
+    try {
+      return await change('POST', `${batchPath(id)}/rows?wait=${roomWaitMs}ms`, body);
+    } catch (error) {
+      const { status, message, problem } = refusalOf(error);
+      if (problem.code === 'id_conflict') throw new Refusal(status, `Choose another name: ${message}`);
+      if (status === 0 || status >= 500) throw new Refusal(503, `Press the button again to go on; no row runs twice (${message})`);
+      if (problem.code !== 'overloaded') throw error;
+      await new Promise((resolve) => setTimeout(resolve, roomWaitMs));
+    }
+  }
+  throw new Refusal(409, 'The submission was stopped.');
+}
