@@ -241,7 +241,13 @@ export function succeed(machine: TaskMachine, run: Run, results: readonly JsonTe
 }
 
 /** Ends a new row with the result of the task `from`. The caller then makes room for it (`purgeAfterEnds`). */
-export function succeedByReuse(machine: TaskMachine, row: StoredTask, from: string, result: JsonText, agreement: Pick<TaskExtras, 'agreed' | 'pickedBy'> | undefined): void {
+export function succeedByReuse(
+  machine: TaskMachine,
+  row: StoredTask,
+  from: string,
+  result: JsonText,
+  agreement: Pick<TaskExtras, 'agreed' | 'pickedBy'> | undefined,
+): void {
   const changes = { endedTs: machine.ts, ...(agreement && { extras: { ...row.extras, ...agreement } }) };
   transit(machine, [row], { state: 'succeeded', changes, results: [result], reason: 'reused', note: from });
 }

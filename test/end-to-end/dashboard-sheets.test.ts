@@ -126,9 +126,18 @@ describe('end to end: a spreadsheet in the dashboard, with answers by agreement'
   });
 
   it('keeps the agents of reused answers, and ends a trial without waiting for a pick', async () => {
-    const file = join(cluster.dir, 'firms.csv');
+    const file = join(cluster.directory, 'firms.csv');
     writeFileSync(file, csv.replace('Odd Shipping', 'Odd Rail'));
-    const question = ['--prompt', 'Rate {{Firm name}} in {{Zip}}', '--fields', 'score: int, why: text', '--race', models.join(), '--agree', '2'];
+    const question = [
+      '--prompt',
+      'Rate {{Firm name}} in {{Zip}}',
+      '--fields',
+      'score: int, why: text',
+      '--race',
+      models.join(),
+      '--agree',
+      '2',
+    ];
 
     const table = await cli('task', 'submit', 'ask', '--from', file, '--id', 'again', '--reuse', 'firms', '--limit', '4', ...question);
 

@@ -152,7 +152,13 @@ export async function awaitBatch(
   throw new CliError(exitCodes.error, `${total - counts.succeeded} of ${total} tasks did not succeed`, next);
 }
 
-async function followed(id: string, session: Session, line: ProgressLine, endMs: number, isOver: (batch: BatchAnswer) => boolean): Promise<BatchAnswer> {
+async function followed(
+  id: string,
+  session: Session,
+  line: ProgressLine,
+  endMs: number,
+  isOver: (batch: BatchAnswer) => boolean,
+): Promise<BatchAnswer> {
   for (let idleLooks = 0; ; await pause(lookMs, session.context.interrupt)) {
     const batch = await readBatch(id, session);
     line.show(batch);

@@ -58,7 +58,9 @@ export async function reportTrial(batch: BatchAnswer, trial: Trial, session: Ses
   const timed: TableRow[] = [];
   for await (const rows of pages())
     timed.push(
-      ...rows.filter(({ state, disputed, reusedFrom }) => (state === 'succeeded' || disputed === true) && reusedFrom === undefined).slice(0, maxTimedRows - timed.length),
+      ...rows
+        .filter(({ state, disputed, reusedFrom }) => (state === 'succeeded' || disputed === true) && reusedFrom === undefined)
+        .slice(0, maxTimedRows - timed.length),
     );
   if (timed.length === 0)
     printer.note(`No estimate for the ${count(trial.unpaid, 'row')} left to run, because none of these rows has run and succeeded`);

@@ -6,6 +6,7 @@ import { isAble, isAgentClosed, isBackup, isForOther } from '../../../src/tasks/
 import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
 import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
+import { raceOf } from '../../../src/tasks/races.ts';
 import { hasRested, restAt } from '../../../src/tasks/resting.ts';
 import type { StoredTask } from '../../../src/tasks/stored-task.ts';
 import type { Task } from '../../../src/tasks/task.ts';
@@ -65,6 +66,7 @@ export class Market {
 
   /** The same, and the scheduler has no leeway: only it knows whether another agent is between two tasks. */
   isOwed(task: StoredTask, agent: Agent): boolean {
+    if (this.#mayBeSpared(task, agent)) return false;
     return this.suits(task, agent) && !(isDistrusted(task, agent) && this.#takersFor(task).some((other) => isBetter(task, other, agent)));
   }
 
@@ -80,6 +82,13 @@ export class Market {
     const rest = byType && new Map(byType);
     if (rest?.delete(task.type) === false) rest.delete(undefined);
     this.claims.set(agent, { slots: (textLeft ?? 1) > 0 ? slots - 1 : 0, types, byType: rest, maxText: textLeft });
+  }
+
+  /** True if the agent could answer for another runner of a race with `agree`, and another agent for this runner. */
+  #mayBeSpared(task: StoredTask, agent: Agent): boolean {
+    const { agree, race = [] } = raceOf(this.#state, task)?.extras ?? {};
+    if (agree === undefined || race.filter((each) => agent.capabilities.includes(each)).length < 2) return false;
+    return this.#takersFor(task).some(({ id }) => id !== agent.id);
   }
 
   #avoids(task: StoredTask, agent: Agent): boolean {

@@ -86,7 +86,8 @@ export class EarlierAnswers {
         task?.result !== undefined && this.#contentOf(task.payload) === this.#contentOf(payload)
           ? { at, from: task.id, result: task.result, agreement: agreed && { agreed, pickedBy } }
           : undefined;
-      bytes += Buffer.byteLength(payload) + Buffer.byteLength(answer?.result ?? '') + Buffer.byteLength(JSON.stringify(answer?.agreement) ?? '');
+      bytes +=
+        Buffer.byteLength(payload) + Buffer.byteLength(answer?.result ?? '') + Buffer.byteLength(JSON.stringify(answer?.agreement) ?? '');
       if (at > 0 && bytes > maxBytes) break;
       if (answer !== undefined) reused.push(answer);
       count++;

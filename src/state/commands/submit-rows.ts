@@ -18,10 +18,18 @@ import { needsSteps } from '../steps.ts';
 import { type Submission, taskFields, usageField } from '../work-fields.ts';
 
 const word = text(1, maxNameLength);
-const agreementField = json(8192, shape({ agreed: arrayOf(1, raceBounds.maxRunners, shape({ capability: word, agent: name<AgentId>() })), pickedBy: optional(word) }));
+const agreementField = json(
+  8192,
+  shape({ agreed: arrayOf(1, raceBounds.maxRunners, shape({ capability: word, agent: name<AgentId>() })), pickedBy: optional(word) }),
+);
 
 /** `at`: the position among the rows of the command. */
-const reusedFields = { at: whole(0, maxTasksPerCommand), from: taskFields.task, result: text(0, maxResultLength), agreement: optional(agreementField) };
+const reusedFields = {
+  at: whole(0, maxTasksPerCommand),
+  from: taskFields.task,
+  result: text(0, maxResultLength),
+  agreement: optional(agreementField),
+};
 export type ReusedAnswer = ValuesOf<typeof reusedFields>;
 
 const fields = {
@@ -77,7 +85,8 @@ export const submitRows = command({
     const added =
       obstacleOf(machine, given) ?? admit(machine, submissionsOf(given, { ...model, queue: queueOfRows(machine, model), delayMs }));
     if ('ok' in added) return added;
-    for (const { at, from, result, agreement } of answers) succeedByReuse(machine, defined(added[at], 'a reused row is new'), from, result, agreement);
+    for (const { at, from, result, agreement } of answers)
+      succeedByReuse(machine, defined(added[at], 'a reused row is new'), from, result, agreement);
     purgeAfterEnds(machine, answers.length);
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);
