@@ -42,6 +42,7 @@ export function tableRows(
   if (twice !== undefined)
     throw new ListError(`${name}: line ${header.line}: the header has the column ${JSON.stringify(twice)} twice`, 'rename one of them');
   if (title !== undefined) note(`${name}: the header is line ${header.line}, and the title above it is left out`);
+  if (layout.indexAt !== undefined) note(`${name}: the first column has no name in line ${header.line}, and is kept as an index`);
   if (isGuess || columns.length === 1 || !looksLikeNames(header)) note(`${name} is read as a table with the header ${columns.join(', ')}`);
   return { columns, read: () => objectsOf(name, layout, rows()) };
 }

@@ -8,6 +8,8 @@ type Cell = string | number | boolean | null;
 
 /** The width of a column, in characters. */
 const [minWidth, maxWidth] = [10, 60];
+/** Without wrapping, a long answer is hidden by its neighbour, and the lines of a cell overlap the row above. */
+const style = { alignment: { horizontal: 'left', vertical: 'top', wrapText: true } } as const;
 const cutMark = '… [cut]';
 
 /**
@@ -35,7 +37,7 @@ export async function* workbookBytes(
   }
   const layout = columns.map((column, at) => {
     const numFmt = formats[at] ?? generalFormat;
-    return { width: widthOf(column, first.done === true ? [] : first.value), ...(numFmt !== generalFormat && { numFmt }) };
+    return { style, width: widthOf(column, first.done === true ? [] : first.value), ...(numFmt !== generalFormat && { numFmt }) };
   });
   const pieces = writeXlsxStream(rows(), { name: 'Results', columns: layout, freezePane: { rows: 1 } }).getReader();
   for (let piece = await pieces.read(); !piece.done; piece = await pieces.read()) yield piece.value;

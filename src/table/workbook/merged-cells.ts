@@ -8,11 +8,15 @@ export type MergedCells = ReadonlyMap<string, number>;
 /** Covers a tag that two pieces of text share. */
 const overlap = 200;
 
-/** A sheet lists its merged cells after its rows. A search finds them in a fraction of the time of a parser. */
+/**
+ * A sheet lists its merged cells after its rows. A search finds them in a fraction of the time of a parser. So this
+ * pass is also the quickest to refuse a sheet that is damaged or has too many rows.
+ */
 export async function mergedCellsOf(sheet: WorkbookPart): Promise<MergedCells> {
   const merged = new Map<string, number>();
-  let text = '';
+  let [text, rows] = ['', 0];
   for await (const piece of sheet.texts()) {
+    limitCount((rows += piece.match(/<row[ />]/g)?.length ?? 0), workbookBounds.rows, 'rows');
     text = text.slice(-overlap) + piece;
     if (!text.includes('mergeCell')) continue;
     for (const [, letters = '', first, last] of text.matchAll(/<(?:\w+:)?mergeCell\s+ref=["']([A-Z]{1,3})(\d{1,7}):[A-Z]+(\d+)["']/g))
