@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
+import { rmSync } from 'node:fs';
+import { mkdtemp, open, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -22,7 +23,7 @@ export function addWorkbookBench(bench: Command, context: Context, isJson: () =>
     .action(async (flags: { readonly rows: readonly number[] }) => {
       for (const rows of flags.rows) {
         const folder = await mkdtemp(join(tmpdir(), 'quorate-workbook-'));
-        const figures = await benchWorkbook(rows, folder, context).finally(() => rm(folder, { recursive: true }));
+        const figures = await benchWorkbook(rows, folder, context).finally(() => rmSync(folder, { recursive: true }));
         const texts = Object.entries(figures).map(([name, { seconds, peakMb }]) => `${name} ${seconds} s, ${peakMb} MB`);
         context.out(`${isJson() ? JSON.stringify({ bench: 'workbook', rows, ...figures }) : `${rows} rows: ${texts.join('; ')}`}\n`);
       }
