@@ -34,7 +34,8 @@ describe('model: a worker @slow', () => {
     client = createClient({ endpoints: [node.base] });
   });
   beforeEach(() => {
-    [id, moves, calls, worker] = [`t${++tests}`, [], [], undefined];
+    tests++;
+    [id, moves, calls, worker] = [`t${tests}`, [], [], undefined];
   });
   afterEach(() => worker?.drain());
   after(async () => {
