@@ -53,6 +53,8 @@ describe('api: changes and their reviews', () => {
     for (const row of prompts.keys()) await archived(`night-${row + 1}`);
     await ask('night-8', 'First.');
     await archived((await changeOf('night-8')).revision ?? '');
+    await client.batches.submit('table', { type: 'fix', queue: 'night', prompt: 'Mend what {{payload}}.' }, ['fails']);
+    await archived('table-1');
     await worker.drain();
     await client.tasks.submit({ id: 'waits', type: 'fix' });
   });
@@ -138,6 +140,15 @@ describe('api: changes and their reviews', () => {
       payload: { prompt: 'Mend it.', base: 'main', revision: { of: 'night-7', worktree: 'w-1', base, commit, request: 'Add a test.' } },
     });
     expect(namedAgentOf({ extras: local.node.service.state().tasks.get(taskId(revision))?.extras })).to.equal('author');
+  });
+
+  it("gives a revision the prompt of its row's batch", async () => {
+    await ask('table-1', 'Again.');
+
+    const revision = await json(api(`tasks/${(await changeOf('table-1')).revision}`));
+
+    expect(revision).to.have.nested.property('payload.prompt', 'Mend what fails.');
+    expect(revision).to.not.have.property('prompt');
   });
 
   it('takes another request only when the revision has ended', async () => {

@@ -44,7 +44,8 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
   const { context, printer } = session;
   const { id, wait, limit, reuse } = order;
   const [line, endMs] = [new ProgressLine(context), endOfWait(session)];
-  const source = await sourceOfCommand(context);
+  // A task with fields is never a change.
+  const source = 'answerSchema' in order.task ? undefined : await sourceOfCommand(context);
   const headers = { ...order.headers, ...sourceHeaders(source) };
   try {
     const { total, existed, reused, trial } = await withListFile(order.from, context, async (file) => {

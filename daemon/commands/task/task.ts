@@ -219,13 +219,14 @@ export async function submitTasks(type: string | undefined, flags: SubmitFlags, 
 }
 
 async function submitOne(
-  body: Pick<SubmitFlags, 'after'> & { readonly id: string; readonly type?: string },
+  body: Pick<SubmitFlags, 'after'> & { readonly id: string; readonly type?: string; readonly answerSchema?: unknown },
   { wait = false, waitForRoom, at: startAt }: Pick<SubmitFlags, 'wait' | 'waitForRoom' | 'at'>,
   session: Session,
 ): Promise<void> {
   const { id } = body;
   const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
-  const source = await sourceOfCommand(session.context);
+  // A task with fields is never a change.
+  const source = body.answerSchema === undefined ? await sourceOfCommand(session.context) : undefined;
   const request = { body, headers: { ...traceHeaders(session.context), ...sourceHeaders(source) }, isRepeatable: true, ...patience };
   const answer = await session.http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     throw isCutOff(error) ? withStep(error, againWith(id)) : error;
