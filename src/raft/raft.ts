@@ -573,7 +573,9 @@ export class Raft {
     this.#leadership?.noteCommitted(committedEntries);
     // Saved below in the same write as the entry, if the entry is not on disk yet.
     this.#loss.onTurn(this.id, committedEntries, this.#log.last);
-    const hardState = this.#takeHardState(entries.length > 0 || this.#outbox.hasChunk);
+    // A node that restarted with the previous configuration would wait for the votes of nodes that may be gone.
+    const hasChange = committedEntries.some(({ kind }) => kind === 'configuration');
+    const hardState = this.#takeHardState(entries.length > 0 || this.#outbox.hasChunk || hasChange);
     if (hardState === undefined && entries.length === 0 && committedEntries.length === 0 && this.#outbox.isEmpty) return undefined;
     return this.#outbox.take({ hardState, entries, committedEntries });
   }
@@ -590,8 +592,8 @@ export class Raft {
   }
 
   /**
-   * A new commit index alone is not worth a write, but every entry is saved with it. It may prove that a configuration
-   * was committed. A node that forgot this in a crash could win an election with the previous configuration's voters.
+   * A new commit index alone is rarely worth a write, but every entry is saved with it. It may prove that a
+   * configuration was committed. A node that forgot this in a crash could win an election with the previous voters.
    */
   #takeHardState(isSaving: boolean): HardState | undefined {
     const commitIndex = this.#log.committed;

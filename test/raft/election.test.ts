@@ -400,6 +400,17 @@ describe('raft: entries that carry many commands', () => {
     expect(raft.takeReady()?.committedEntries.map(({ kind }) => kind)).to.deep.equal(['configuration']);
   });
 
+  it('saves the commit of a change although no entry follows, so that a restart needs no former voter', () => {
+    const raft = makeRaft(n1, three, {
+      hardState: { currentTerm: 1, votedFor: undefined, commitIndex: 0, rejoining: 0 },
+      entries: [{ term: 1, index: 1, count: 1, kind: 'configuration', data: encodeConfigurationChange(alone) }],
+    });
+
+    raft.step(n2, { type: 'Heartbeat', term: 1, leaderCommit: 1, context: 0 });
+
+    expect(raft.takeReady()?.hardState).to.include({ commitIndex: 1 });
+  });
+
   it('takes the word of no other node than the leader that commands are committed', () => {
     const raft = makeRaft(n1, three, { entries: logOf(1, 1) });
     raft.campaign();
