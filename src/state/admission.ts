@@ -260,9 +260,15 @@ export function lackInQueue(
 }
 
 /** Holds for a landing whichever command submits it, and so also for one that is written by hand. */
-function asLanding({ tokens, by = '' }: Machine, submission: Submission): Submission | CommandOutcome {
-  const scopes = tokens.get(by)?.scopes;
-  if (scopes !== undefined && !scopes.includes('approve') && !scopes.includes('admin'))
-    return refused('forbidden', `a landing needs the scope approve; token ${by} has ${scopes.join(', ')}`);
-  return { ...submission, requires: [...new Set([...submission.requires, landingCapabilities.any])] };
+function asLanding(machine: Machine, submission: Submission): Submission | CommandOutcome {
+  return (
+    landingRefusal(machine, submission) ?? { ...submission, requires: [...new Set([...submission.requires, landingCapabilities.any])] }
+  );
+}
+
+/** Undefined unless the task is a landing, and the command's token may not start one. */
+export function landingRefusal({ tokens, version, by = '' }: Machine, { type }: { readonly type: string }): CommandOutcome | undefined {
+  const scopes = type === landingType && version >= versionWith.landings ? tokens.get(by)?.scopes : undefined;
+  if (scopes === undefined || scopes.includes('approve') || scopes.includes('admin')) return undefined;
+  return refused('forbidden', `a landing needs the scope approve; token ${by} has ${scopes.join(', ')}`);
 }

@@ -336,7 +336,7 @@ describe('state: invitations', () => {
 });
 
 describe('state: a landing', () => {
-  it('needs the scope approve and a worker that can land, also if it is written by hand', () => {
+  it('needs the scope approve and a worker that can land, also if it is written by hand or retried', () => {
     const log = new Log();
     log.must(tokenCreation({ token: 'author', scopes: ['submit'] }));
     log.must(tokenCreation({ token: 'reviewer', scopes: ['submit', 'approve'] }));
@@ -346,5 +346,8 @@ describe('state: a landing', () => {
     log.applyBy('reviewer', landing);
 
     expect(log.state.tasks.get(t1)?.requires).to.deep.equal(['quorate.landing']);
+    log.must({ op: 'CancelTask', task: t1 });
+    expect(log.applyBy('author', { op: 'RetryTask', task: t1 })).to.have.nested.property('failure.code', 'forbidden');
+    expect(log.applyBy('reviewer', { op: 'RetryTask', task: t1 })).to.include({ ok: true });
   });
 });

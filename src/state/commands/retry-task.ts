@@ -13,6 +13,7 @@ import { isFailure, logbookOf } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { costOfRow, keepsWholeCost } from '../../tasks/usage.ts';
+import { landingRefusal } from '../admission.ts';
 import { cleanUpPending, undoneRefusal } from '../cleaning-up.ts';
 import { command } from '../command.ts';
 import { since, stepName, taskName } from '../field.ts';
@@ -44,6 +45,8 @@ export const retryTask = command({
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
+    const forbidden = landingRefusal(machine, task);
+    if (forbidden !== undefined) return forbidden;
     const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
     if (machine.version >= versionWith.instructions && hasLostInstructions(machine, task))
