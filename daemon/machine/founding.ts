@@ -2,7 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Genesis, newestStateVersion, writeDurably } from '../../src/index.ts';
+import { isThere } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { fillDirectory, makeDirectory } from '../cli/files.ts';
 import { advertisedAddresses } from '../node/addresses.ts';
 import { createAuthority } from '../node/certificates.ts';
@@ -19,6 +21,13 @@ import { authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeC
  * The cluster has no token yet, so the node's operator may create the first.
  */
 export async function foundOwnCluster(choices: NodeChoices, devFolder: string | undefined, context: Context): Promise<Membership> {
+  const { folder } = clusterFiles(context.env);
+  if (await isThere(folder))
+    throw new CliError(
+      exitCodes.conflict,
+      `${folder} was not made by \`quorate up\``,
+      'move it away; `quorate up --from-dev DIR` takes over a snapshot that was restored to DIR',
+    );
   const { name = defaultMachineName() } = choices;
   const keys = machineKeys(name, await choosePorts(choices));
   const draft = clusterFiles(context.env, 'draft-up');

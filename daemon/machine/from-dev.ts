@@ -29,7 +29,8 @@ interface Source {
 
 /**
  * Copies the state and the history of a `dev up` cluster to the first node of a new one. It stops the old cluster
- * first, which could otherwise acknowledge writes that the copy lacks.
+ * first, which could otherwise acknowledge writes that the copy lacks. The folder may also be the one node that
+ * `snapshot restore` has made.
  */
 export async function takeOverDev(folder: string, target: StorePlace, context: Context): Promise<void> {
   const path = join(folder, 'genesis.json');
@@ -42,11 +43,12 @@ export async function takeOverDev(folder: string, target: StorePlace, context: C
   const genesis = await readGenesis(path);
   if (genesis.cell !== undefined)
     throw usageError("a cluster with cells can't become one node", 'export its results, and run `quorate up`');
-  await new DevCluster(folder, context.executable, context.interrupt).down();
-  const { dataDir, log, records } = await mostRecent(folder, genesis);
+  const isRestored = genesis.members.length === 1 && (await isThere(join(folder, 'store')));
+  if (!isRestored) await new DevCluster(folder, context.executable, context.interrupt).down();
+  const { dataDir, log, records } = await mostRecent(folder, genesis, (name) => (isRestored ? folder : join(folder, name)));
   const secrets = [...log.state.secrets.all()].map(({ name }) => name);
   await foundStore(target, log);
-  if (log.state.history.to > 0) {
+  if (log.state.history.to > log.state.history.from) {
     await copyDurably(join(dataDir, 'history'), join(target.dataDir, 'history'));
     await continueHistory(
       { dataDir: target.dataDir, clusterId: target.genesis.clusterId, formerId: genesis.clusterId },
@@ -59,11 +61,11 @@ export async function takeOverDev(folder: string, target: StorePlace, context: C
 }
 
 /** Among the logs of a majority, the most recent one has every acknowledged write. */
-async function mostRecent(folder: string, genesis: Genesis): Promise<Source> {
+async function mostRecent(folder: string, genesis: Genesis, dataDirOf: (name: string) => string): Promise<Source> {
   let best: Source | undefined;
   const intact = new Set<NodeId>();
   for (const { name, nodeId } of genesis.members) {
-    const [dataDir, records]: [string, HistoryRecord[]] = [join(folder, name), []];
+    const [dataDir, records]: [string, HistoryRecord[]] = [dataDirOf(name), []];
     if (!(await isThere(join(dataDir, 'store')))) continue;
     const log = await onStopped(dataDir, () => readStoredLog({ dataDir, genesis, nodeId }, records));
     if (log.isIncomplete || log.damage !== undefined) continue;

@@ -39,6 +39,17 @@ describe('end to end: the commands of a machine', function () {
     expect(await laptop.refused('quorate up --from-dev')).to.contain('already in a cluster');
   });
 
+  it('begins again from a backup, and never without TLS', async () => {
+    const elsewhere = 'export XDG_DATA_HOME=$HOME/new-data XDG_CONFIG_HOME=$HOME/new-config';
+    await laptop.must('quorate snapshot save backup.snap --history && quorate snapshot restore backup.snap --data-dir restored');
+
+    const out = await laptop.must(`${elsewhere}; quorate up --from-dev restored && quorate task output old && quorate down`);
+
+    expect(out).to.match(/https:[^]*a remark/);
+    const inPlace = 'rm -r new-data/quorate/cluster/node; mv restored new-data/quorate/cluster/node';
+    expect(await laptop.refused(`${elsewhere}; ${inPlace}; quorate up`)).to.contain('--from-dev DIR');
+  });
+
   it('reports the failed start of a detached worker, and forgets that worker', async () => {
     expect(await laptop.refused('quorate agent run --detach --id broken --worktree --exec true')).to.match(/has not started.*git/);
     expect(await laptop.must('quorate up')).not.to.match(/broken|early/);

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
 import { isThere } from '../../../src/storage/files.ts';
@@ -9,7 +10,7 @@ import { pause } from '../../cli/http.ts';
 import { printerOf } from '../../cli/session.ts';
 import { pollMs } from '../../machine/background.ts';
 import { clusterFiles, homeIn, inTurn, type Membership, readMembership } from '../../machine/home.ts';
-import type { NodeChoices } from '../../machine/node-plan.ts';
+import { authorityFile, type NodeChoices } from '../../machine/node-plan.ts';
 import { OwnNode } from '../../machine/own-node.ts';
 import { DetachedWorker } from '../../machine/workers.ts';
 import { withNodeChoices } from './node-flags.ts';
@@ -27,7 +28,10 @@ const waitMs = 10_000;
 export function addUpCommands(program: Command, context: Context): void {
   withNodeChoices(program.command('up'))
     .description("start this machine's node and workers in the background; the first time, create a cluster")
-    .option('--from-dev [dir]', `begin with the data and history of a \`dev up\` cluster, and stop that (default ${devDirectory})`)
+    .option(
+      '--from-dev [dir]',
+      `begin with the data and history of a \`dev up\` cluster, which it stops, or of a restored snapshot (default ${devDirectory})`,
+    )
     .option('--admin', "make this voter's user an administrator, for when the first machine is lost")
     .addHelpText('after', example('quorate up'))
     .action((flags: UpFlags, command: Command) => inTurn(context, () => up(flags, command, context)));
@@ -82,14 +86,27 @@ function checkFits({ name, kind }: Membership, flags: UpFlags): void {
 
 async function startNode({ name }: Membership, { httpPort, peerPort, admin }: UpFlags, context: Context): Promise<Status> {
   const node = new OwnNode(context);
+  const files = clusterFiles(context.env);
+  // Such a node would run without TLS and tokens.
+  if (!(await isThere(join(files.node, authorityFile))))
+    throw new CliError(
+      exitCodes.conflict,
+      `${files.node} lacks ${authorityFile}, so it is no node of \`quorate up\``,
+      'if it is a restored snapshot, copy it to DIR, and run `quorate leave --force` and `quorate up --from-dev DIR`',
+    );
   if ((httpPort ?? peerPort) !== undefined) await node.move({ httpPort, peerPort });
   const { nodeId, members, removed } = await node.start();
   if (removed) throw new CliError(exitCodes.denied, `${name} was removed from its cluster`, 'run `quorate leave`');
   if (admin === true) {
-    if (!members.some((member) => member.nodeId === nodeId && member.voter))
-      throw new CliError(exitCodes.denied, `${name} is not a voter`, 'run this on a voter; if all are lost, see docs/guide/machines.md');
+    const voters = members.filter(({ voter }) => voter);
+    if (!voters.some((voter) => voter.nodeId === nodeId))
+      throw new CliError(
+        exitCodes.denied,
+        `${name} is not a voter`,
+        `run this on ${voters.map((voter) => voter.name).join(' or ')}; if all voters are lost, see docs/guide/machines.md`,
+      );
     await node.whileOperatorAdministers(() => node.createAdminToken(name));
-  } else if (!(await isThere(clusterFiles(context.env).token))) {
+  } else if (!(await isThere(files.token))) {
     await node.createAdminToken(name);
   }
   return await node.until(({ leader }) => leader !== null, waitMs);
