@@ -1923,7 +1923,8 @@ def _hold_ms_of(patience: float | str | timedelta, registration: dict[str, Any])
         raise ValueError("a soft agent or the member of a group can't have patience; raise its ttl_ms")
     if "ttlMs" in registration:
         return registration["ttlMs"] if registration["ttlMs"] > _TTL_MS else None
-    return max(_TTL_MS + 1, math.ceil(1000 * ((seconds + _RECONNECT + 2 * _patient_interval(seconds)) * _DRIFT + _STOP)))
+    hold = (seconds + _RECONNECT + 2 * _patient_interval(seconds)) * _DRIFT + _STOP
+    return max(_TTL_MS + 1, math.ceil(1000 * hold))
 
 
 class Worker:
