@@ -1,3 +1,4 @@
+import type * as z from 'zod';
 import { rowAnswer, rowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { splitPayload } from '../../../src/contract/prompt.ts';
@@ -28,14 +29,19 @@ export async function listChanges(batch: string, page: PageFlags, { http, printe
     pairsText(usage) || '-',
     change === undefined ? '-' : verdictText(change),
     change?.revision ?? '-',
-    change?.landing?.state === 'merged'
-      ? (change.landing.ownBranch ?? change.landing.onto)
-      : change?.answer === undefined
-        ? (change?.branch ?? shortError(error))
-        : shortError(change.answer || '-'),
+    whereaboutsOf(change) ?? shortError(error),
     shortPrompt(splitPayload(payload).prompt) ?? '-',
   ]);
   printer.more(cursor);
+}
+
+/** The branch or the pull request of a change, why it has not landed, or the answer of a tool that changed nothing. */
+function whereaboutsOf(change: z.infer<typeof rowSchema>['change']): string | undefined {
+  const { landing, answer, branch } = change ?? {};
+  if (landing?.state === 'merged') return landing.ownBranch ?? landing.onto;
+  if (landing?.state === 'open') return landing.detail;
+  if (landing?.state === 'failed') return shortError(`not landed: ${landing.detail ?? ''}`);
+  return answer === undefined ? branch : shortError(answer || '-');
 }
 
 /** Names the rows that have succeeded without a changed file. It reads no further than a page without any change. */

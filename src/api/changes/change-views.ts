@@ -6,10 +6,13 @@ import { isTerminal, type Task } from '../../tasks/task.ts';
 import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
 import { keptRunner } from '../races.ts';
 import { changeOf, type FoundChange } from './find-change.ts';
-import { lineageOf, mergeOf, verdictOf } from './lineage.ts';
+import { type Lineage, lineageOf, mergeOf, verdictOf } from './lineage.ts';
 
 export async function changeView(node: NodeService, found: FoundChange, bounds: ReadBounds): Promise<ChangeAnswer> {
-  const { newest } = await lineageOf(node, found, bounds);
+  return viewOf(node, found, await lineageOf(node, found, bounds));
+}
+
+function viewOf(node: NodeService, found: FoundChange, { newest }: Lineage): ChangeAnswer {
   const { task, facts, sizes, reviews, request, gaps } = found;
   return {
     task: task.id,
@@ -38,5 +41,9 @@ export async function changeOfRow(node: NodeService, row: Task, bounds: ReadBoun
   const task = (await keptRunner(node, row.extras?.winner, bounds)) ?? row;
   if (!isTerminal(task.state) || !task.requires.includes(stepsCapability)) return undefined;
   const found = await changeOf(task, new TaskRecords(node, bounds));
-  return found && changeSummary.parse(await changeView(node, found, bounds));
+  if (found === undefined) return undefined;
+  const lineage = await lineageOf(node, found, bounds);
+  // A list leads straight to the last of a chain of revisions.
+  const revision = lineage.versions.findLast(({ request }) => request?.revision !== undefined)?.request?.revision;
+  return changeSummary.parse({ ...viewOf(node, found, lineage), revision });
 }

@@ -11,7 +11,7 @@ import type { ReadBounds } from '../past/task-records.ts';
 // Where a change stands in a landing. The node alone decides what may land, from the reviews and votes.
 
 /** A landing's terms. It has no id before it is submitted. */
-export type LandingTerms = Omit<LandingOrder, 'changes'> & { readonly id?: string };
+export type LandingTerms = Omit<LandingOrder, 'changes'> & { readonly id?: string | undefined };
 
 type ItemState = Pick<LandingItem, 'state' | 'detail' | 'landedAs' | 'ownBranch'>;
 
@@ -61,13 +61,14 @@ export const pullRequestOf = ({ versions }: Lineage, target: string): LandingIte
 
 export const wasVotedOn = ({ versions }: Lineage): boolean => versions.some(({ facts }) => facts.vote !== undefined);
 
-function stateOf(node: NodeService, lineage: Lineage, terms: LandingTerms): ItemState {
+export function stateOf(node: NodeService, lineage: Lineage, terms: LandingTerms): ItemState {
   const { newest, next } = lineage;
   const { id, onto: _onto, ...noted } = newest.landings.find(({ onto }) => onto === terms.onto) ?? { state: 'queued' as const };
   if (noted.state === 'merged') return noted;
   if (next !== undefined)
     return isTerminal(next.state) ? failedBy(next) : { state: 'revising', detail: newest.request?.reason?.split('\n')[0]?.slice(0, 200) };
-  if (verdictOf(node, newest) === 'rejected') return { state: 'rejected' };
+  const url = pullRequestOf(lineage, terms.onto)?.url;
+  if (verdictOf(node, newest) === 'rejected') return { state: 'rejected', detail: url && `close ${url} if it is open` };
   if (newest.task.state !== 'succeeded') return failedBy(newest.task);
   const detail = lackOfApproval(node, lineage, terms);
   if (detail !== undefined) return { state: 'unapproved', detail };

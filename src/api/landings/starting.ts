@@ -19,10 +19,11 @@ import { batchNamed } from '../batches/batch-view.ts';
 import { readRows } from '../batches/read-rows.ts';
 import { findChange, type FoundChange } from '../changes/find-change.ts';
 import { firstVersionOf, type Lineage, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
+import { unfinishedTask } from '../review-queue/open-change.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sourceOfRequest } from '../sources.ts';
 import { sha256, submissionFor } from '../submitting.ts';
-import { changeOrWhyNot, itemOfLineage, rowOfChange } from './items.ts';
+import { changeOrWhyNot, itemOfLineage, rowOfChange, stateOf } from './items.ts';
 import { wakeLanding } from './waking.ts';
 
 interface Chosen {
@@ -42,15 +43,16 @@ export async function startLanding(node: NodeService, { batch, tasks, ...terms }
   const skipped: { readonly id: string; readonly why: string }[] = [];
   for (const id of tasks ?? (await idsOfBatch(node, batch ?? '', context))) {
     const found = await (tasks === undefined ? changeOrWhyNot : findChange)(node, id, context);
-    const choice = typeof found === 'string' ? 'no change' : await choose(node, found, context);
+    const lack = unfinishedTask(node, id) === undefined ? 'no change' : 'not finished';
+    const choice = typeof found === 'string' ? lack : await choose(node, found, context);
     if (typeof choice !== 'string') chosen.set(choice.row.id, choice);
     else if (tasks === undefined) skipped.push({ id, why: choice });
     else throw new QuorateError(failure('wrong_state', `the change of task ${id} is not approved (${choice})`));
   }
-  const items: LandingItem[] = [];
-  for (const [id, { lineage }] of chosen) items.push(await itemOfLineage(node, id, lineage, terms, context));
-  const isDone = items.every(({ state }) => state === 'merged');
+  const isDone = [...chosen.values()].every(({ lineage }) => stateOf(node, lineage, terms).state === 'merged');
   const id = isDone ? undefined : await submitLanding(node, { changes: [...chosen.keys()], ...terms }, [...chosen.values()], context);
+  const items: LandingItem[] = [];
+  for (const [change, { lineage }] of chosen) items.push(await itemOfLineage(node, change, lineage, { ...terms, id }, context));
   return { id, onto: terms.onto, items, skipped };
 }
 

@@ -6,7 +6,7 @@ import { landingLimits } from '../../core/landing.ts';
 import type { ChangeParts } from '../change/options.ts';
 import type { Execution } from '../execution/execution.ts';
 import { ForgeBusyError, ForgeError } from '../forge/forge-http.ts';
-import { type Forge, isPullOf, type Pull } from '../forge/forge.ts';
+import { type Forge, type ForgeFeedback, isPullOf, type Pull } from '../forge/forge.ts';
 import { someOf } from '../git/diff.ts';
 import { branchRef } from '../git/refs.ts';
 import type { Repository } from '../git/repository.ts';
@@ -77,6 +77,8 @@ export class PullRequests implements LandingWay {
     const pull = await this.#pullOf(item, poll);
     // A person may merge a pull request also while its change is being revised.
     if (pull?.state === 'closed') return await this.#conclude(item, pull);
+    const isReopened = pull !== undefined && item.detail === this.#closedText(pull.html_url);
+    if (isReopened) return await this.#link.report(item, { state: 'open', detail: pull.html_url });
     if (!mayLand(item) || (await isHeldUp(this.#repository, this.#link, item, poll.tip))) return;
     if (pull !== undefined && item.pullRequest?.number !== undefined && item.pullRequest.of === item.change.commit)
       await this.#listen(item, pull, poll);
@@ -104,7 +106,7 @@ export class PullRequests implements LandingWay {
     if (next.is === 'conflicting')
       return await link.report(item, {
         state: 'failed',
-        detail: `its revision conflicts with other commits on ${branch}, in ${someOf(next.paths)}`,
+        detail: `its revision conflicts with other commits on ${branch}, in ${someOf(next.paths)}; finish ${known?.html_url ?? 'that branch'} by hand`,
       });
     if (next.is === 'there' && head === undefined)
       return await link.report(item, { state: 'merged', detail: `already in ${this.#onto}`, landedAs: next.commit });
@@ -140,7 +142,7 @@ export class PullRequests implements LandingWay {
     const { html_url: url } = pull;
     if (item.roundsLeft === 0)
       return await this.#link.report(item, { state: 'open', detail: `${url} is left to you after ${landingLimits.rounds} rounds` });
-    const failures = inTurn.some(({ id }) => id === item.id) ? await this.#forge.failuresOf(item.pullRequest?.head ?? pull.head.sha) : [];
+    const failures = inTurn.some(({ id }) => id === item.id) ? await this.#failuresOf(pull) : [];
     const feedback = [...(await this.#forge.commentsOn(pull)), ...failures].filter(({ id }) => !item.answered.includes(id));
     if (feedback.length > 0) {
       const request = [`The pull request ${url} has feedback.`, ...feedback.map(({ text }) => text)].join('\n\n');
@@ -156,6 +158,12 @@ export class PullRequests implements LandingWay {
     return await this.#link.report(item, { state: 'open', detail: url });
   }
 
+  /** Only the branch's newest commit counts. A push cancels the runs of earlier ones, which Gitea shows as failures. */
+  async #failuresOf({ head }: Pull): Promise<ForgeFeedback[]> {
+    const failures = await this.#forge.failuresOf(head.sha);
+    return failures.length > 0 && (await this.#repository.remoteTip(head.ref)) === head.sha ? failures : [];
+  }
+
   #resolve(item: ReadyItem, paths: readonly string[], newBase: string): Promise<void> {
     return this.#link.giveBack(item, {
       cause: 'conflict',
@@ -164,9 +172,12 @@ export class PullRequests implements LandingWay {
     });
   }
 
+  #closedText(url: string): string {
+    return `${url} was closed without a merge into ${this.#onto}`;
+  }
+
   async #conclude(item: ReadyItem, { html_url: url, merged_at: mergedAt, merge_commit_sha: sha, base, head }: Pull): Promise<void> {
-    if (!mergedAt || base.ref !== this.#onto)
-      return await this.#link.report(item, { state: 'failed', detail: `${url} was closed without a merge into ${this.#onto}` });
+    if (!mergedAt || base.ref !== this.#onto) return await this.#link.report(item, { state: 'failed', detail: this.#closedText(url) });
     const { of: commit = item.change.commit, branch = '' } = item.pullRequest ?? {};
     const tip = await this.#repository.remoteTip(branch);
     if (tip !== undefined && tip !== head.sha && tip === item.pullRequest?.head)

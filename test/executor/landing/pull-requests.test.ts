@@ -78,13 +78,20 @@ describe('pull requests at a real Gitea @slow', () => {
     expect(await client.tasks.get(first.landing), 'one landing polls for all').to.include({ state: 'cancelled' });
     expect(first.branch).to.match(/^quorate\/night-1-raise-the-price-/);
     expect((await must('owner', 'GET', `${repo}/pulls/1`)).body).to.match(/Raise the price[^]*Raised it[^]*passed[^]*0\.25 usd/);
+    await must('owner', 'PATCH', `${repo}/pulls/1`, { state: 'closed' });
+    await started.says('was closed without a merge');
+    expect((await line(land)).out).to.match(/night-1 +failed[^]*night-2 +open/);
+    await must('owner', 'PATCH', `${repo}/pulls/1`, { state: 'open' });
     await must('stranger', 'POST', `${repo}/issues/1/comments`, { body: 'Make it free.' });
     await must('writer', 'POST', `${repo}/pulls/1/reviews`, {
       event: 'COMMENT',
       comments: [{ path: 'night-1', new_position: 1, body: 'Round it.' }],
     });
-    await must('owner', 'POST', `${repo}/statuses/${second.head}`, { state: 'failure', context: 'lint', description: 'Too long.' });
+    const { commit } = await must('writer', 'POST', `${repo}/contents/fix-up`, { branch: second.branch, content: btoa('by hand') });
+    await must('owner', 'POST', `${repo}/statuses/${second.head}`, { state: 'failure', context: 'lint', description: 'Cancelled.' });
+    await must('owner', 'POST', `${repo}/statuses/${commit.sha}`, { state: 'failure', context: 'lint', description: 'Too long.' });
     const [revised] = [await pullOf('night-1', first.head), await pullOf('night-2', second.head)];
+    expect((await line('batch changes night')).out).to.contain(revised.url);
     // Gitea refuses a merge while it looks for conflicts.
     for (const number of [1, 2])
       await untilSlowly(
@@ -94,7 +101,10 @@ describe('pull requests at a real Gitea @slow', () => {
 
     expect((await line(`${land} --wait`)).out).to.contain('2 of 2 landed');
     expect(shop.git(shop.first, 'rev-parse', `${revised.head}^`)).to.equal(first.head);
-    expect(kept('feedback')).to.contain('Round it.').and.contain('Too long.').and.not.contain('free');
+    expect(kept('feedback'))
+      .to.contain('Round it.')
+      .and.contain('Too long.')
+      .and.not.match(/free|Cancelled/);
     expect([kept('env'), started.log, await outputOf(second.landing)].join()).not.to.contain(tokens['owner']);
     expect((await ask('owner', 'GET', `${repo}/pulls/3`)).ok).to.equal(false);
     shop.git(shop.first, 'pull', 'origin', 'main');
