@@ -8,7 +8,7 @@ type Cell = string | number | boolean | null;
 
 /** The width of a column, in characters. */
 const [minWidth, maxWidth] = [10, 60];
-/** Without wrapping, a long answer is hidden by its neighbour, and the lines of a cell overlap the row above. */
+/** Without wrapping, a long answer is hidden by its neighbour. */
 const style = { alignment: { horizontal: 'left', vertical: 'top', wrapText: true } } as const;
 const cutMark = '… [cut]';
 
