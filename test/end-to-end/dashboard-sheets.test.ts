@@ -154,4 +154,15 @@ describe('end to end: a spreadsheet in the dashboard, with answers by agreement'
     await fill('Prompt', '{{Zip}} {{Change}} {{score}} by {{agreed}}');
     await tab.sees('Preview of row 1 of 260', '001 -3.5% 7 by small, medium');
   });
+
+  it('asks for the sheet of a workbook, and says why no row of its batch runs', async () => {
+    await drop('sheets.xlsx', readFileSync(new URL('../../../test/fixtures/workbooks/sheets.xlsx', import.meta.url)));
+    await tab.page.getByRole('combobox').selectOption({ index: 1 });
+    await fill('Prompt', 'Rate this');
+    await fill('Models, with commas', 'huge');
+    await fill('How many must agree', '');
+    await tab.page.getByRole('button', { name: /^Start/ }).click();
+
+    await tab.sees('No row is running. sheets-1: no agent has huge');
+  });
 });

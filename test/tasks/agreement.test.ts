@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { BareLeader } from '../../sim/balance/bare-leader.ts';
 import { job } from '../../sim/clients/work/tenants.ts';
+import { rowsLike } from '../../sim/drill/rows.ts';
 import { beginRoundTrip } from '../../sim/invariants/tables/round-trip.ts';
 import { schemaOfFields } from '../../src/contract/answer-fields.ts';
 import { defined } from '../../src/core/assert.ts';
@@ -33,10 +34,10 @@ class Panel extends BareLeader {
   }
 
   /** Each runner in turn starts if it is due, and completes with its text. */
-  answer(results: Readonly<Record<string, string>>): this {
+  answer(results: Readonly<Record<string, string>>, race: string = row): this {
     for (const [capability, result] of Object.entries(results)) {
       this.go();
-      const { id: task, fence } = this.task(`row.${capability}`);
+      const { id: task, fence } = this.task(`${race}.${capability}`);
       this.apply({ op: 'CompleteTask', task, fence, result, usage: { usd: 1 } });
     }
     return this;
@@ -139,6 +140,18 @@ describe('tasks: answers by agreement', () => {
 
     expect(before).to.deep.equal([]);
     expect(panel.answer({ c: '2' }).agreed).to.deep.equal(['b', 'c']);
+  });
+
+  it('keeps its answers while the budget of its batch is used up', () => {
+    const panel = new Panel().answer({ a: '1', b: '1' });
+    const batch = taskId('sheet');
+    panel.apply({ ...rowsLike({ ...asked(), task: batch }, 0, 1), budget: { usd: 2 } });
+
+    const before = panel.answer({ a: '1', b: '2' }, 'sheet-1').go();
+    panel.apply({ op: 'PutBatchBudget', batch, budget: { usd: 3 } });
+
+    expect(before).to.deep.equal([]);
+    expect(panel.answer({ c: '2' }, 'sheet-1').task('sheet-1').result).to.equal('2');
   });
 
   it('forgets its answers when it is cancelled and retried', () => {

@@ -41,6 +41,7 @@ export function BatchRows({ batch }: { readonly batch: Batch }) {
             <a href={linkWith({ state: 'disputed', find: undefined })}>Pick the answers</a>
           </p>
         )}
+        {batch.counts.running === 0 && !batch.paused && <Obstacle rows={read.data?.items ?? []} />}
         <div class="row-tools">
           <Filters names={['find']} />
           <div class="actions">
@@ -91,11 +92,25 @@ function useRows(id: string): { readonly read: Read<Rows>; readonly searched?: s
   return { read: { data: search.partial.value }, searched: search.partial.value?.cursor };
 }
 
+/** Says why the first waiting row doesn't start, for example because no worker is up. */
+function Obstacle({ rows }: { readonly rows: readonly Row[] }) {
+  const id = rows.find(({ state, disputed }) => state === 'pending' || (state === 'blocked' && !disputed))?.id;
+  const { data } = useRead(id ?? '', () => readTask(id), { on: [], againMs: () => 3000 });
+  const [reason] = data?.waitsFor ?? [];
+  return reason === undefined ? null : (
+    <p class="remark">
+      <b>No row is running.</b> <a href={linkTo('tasks', id)}>{id}</a>: {reason.detail}
+    </p>
+  );
+}
+
+const readTask = async (id: string | undefined): Promise<Task | undefined> => (id === undefined ? undefined : await get(taskPath(id)));
+
 /** One disputed row after the other. A row stays until it is decided, also if an earlier row becomes disputed. */
 function NextDispute({ rows }: { readonly rows: readonly Row[] }) {
   const shown = useRef<string | undefined>(undefined);
   const id = (shown.current = (rows.find((row) => row.id === shown.current) ?? rows[0])?.id);
-  const { data } = useRead(id ?? '', async () => (id === undefined ? undefined : await get<Task>(taskPath(id))), { on: [] });
+  const { data } = useRead(id ?? '', () => readTask(id), { on: [] });
   return data === undefined ? null : <Dispute key={id} task={data} />;
 }
 
