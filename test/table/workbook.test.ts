@@ -121,6 +121,16 @@ describe('the workbook of a batch', () => {
     expect(cells[1]?.slice(0, 6)).to.deep.equal(['Zoë & Co 😀', 37, new Date('1999-03-04'), -0.035, 1234.5, '1001']);
   });
 
+  it('keeps the sign of a number that only its colour shows to be negative', async () => {
+    const payload = { loss: '-5.50', debt: '-$1,200', due: '(7)' };
+    const formats = ['0.00;[Red]0.00', '$#,##0_);[Red]$#,##0', '0;[Red](0)'];
+
+    const { bytes, cells } = await written({ columns: Object.keys(payload), formats }, [{ payload }]);
+
+    expect(cells[1]?.slice(0, 3)).to.deep.equal([-5.5, -1200, -7]);
+    expect((await tableIn(bytes)).rows[0]).to.include(payload);
+  });
+
   it('keeps text as text', async () => {
     const texts = ['=1+1', '-3.5%', '007', '12', ' a\r\nb ', '_x000D_', '_x0041_x0042_', '\u0000\u001b\uFFFF'];
 

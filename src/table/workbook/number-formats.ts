@@ -26,10 +26,12 @@ export function numberFormatOf(id: number, pattern = builtIn(id)): NumberFormat 
 }
 
 /** The text of a number in a cell. Without a format it has all 15 digits, of which a narrow column would hide some. */
-export const shownNumber = (pattern: string, value: number): string =>
-  pattern === generalFormat
-    ? String(Number.isSafeInteger(value) ? value : Number(value.toPrecision(15)))
-    : format(pattern, value, { nbsp: false }).trim();
+export function shownNumber(pattern: string, value: number): string {
+  if (pattern === generalFormat) return String(Number.isSafeInteger(value) ? value : Number(value.toPrecision(15)));
+  const text = format(pattern, value, { nbsp: false }).trim();
+  // Some formats mark a negative number only by its colour, which a text lacks.
+  return value < 0 && /[1-9]/.test(text) && text === shownNumber(pattern, -value) ? `-${text}` : text;
+}
 
 const readings: readonly ((text: string) => unknown)[] = [
   Number,
