@@ -85,6 +85,19 @@ describe('end to end: a table and a model', () => {
     }
   });
 
+  it('tells the waiting user why a detached worker has stopped', async () => {
+    const model = new ScriptedModel(() => refusal(401, 'Incorrect key'));
+
+    const { stdout } = await shell(`
+      quorate agent run --id denied --model m --base-url ${await model.start()} --detach
+      echo A > one.txt; : > said
+      quorate task submit rate --from one.txt --id denied --wait --prompt 'Rate this' 2> said &
+      until grep 'has stopped' said; do sleep 0.2; done
+      quorate batch cancel denied; wait`).finally(() => model.stop());
+
+    expect(stdout).to.match(/Agent denied of this machine has stopped: .*Incorrect key/);
+  });
+
   for (const total of [300, 5000])
     it(`ends ${total} rows through limits, errors, bad JSON and a killed leader, at the cost of the bill${total > 300 ? ' @soak' : ''}`, async () => {
       const [id, leader, seen] = [`rows${total}`, await cluster.leader(), new Set<number>()];

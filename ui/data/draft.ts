@@ -2,6 +2,7 @@ import { signal } from '@preact/signals';
 import { feedRows, type PayloadList, roomWaitMs, type TakenRows } from '../../src/client/calls/row-feed.ts';
 import { schemaOfFields } from '../../src/contract/answer-fields.ts';
 import { checkTemplate } from '../../src/contract/template.ts';
+import { QuorateError } from '../../src/core/errors.ts';
 import { ListError } from '../../src/table/list-error.ts';
 import { batchPath } from './changes.ts';
 import { change, Refusal, refusalOf } from './request.ts';
@@ -41,7 +42,8 @@ addEventListener('beforeunload', (event) => sentRows.peek() === undefined || eve
 
 const previewedRows = 20;
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+const messageOf = (error: unknown): string =>
+  error instanceof QuorateError ? error.failure.detail : error instanceof Error ? error.message : String(error);
 
 /** The form has controls in place of the command line's flags. */
 const adviceOf = (error: unknown): string =>

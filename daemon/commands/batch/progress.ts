@@ -9,6 +9,7 @@ import { gateLines, pairsText } from '../../cli/facts.ts';
 import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
+import { DetachedWorker } from '../../machine/workers.ts';
 import { count } from '../explain/explanations.ts';
 import { noteUnchanged } from './changes.ts';
 
@@ -171,7 +172,15 @@ async function followed(
     const row = await firstWaitingRow(batch, session).catch(() => undefined);
     for (const each of row?.waitsFor ?? [])
       line.tellOnce(`${each.gate} ${each.next !== undefined}`, `${row?.id} waits at ${gateLines([each]).join('\n')}`);
+    if (row?.state === 'pending') await tellOfEndedWorkers(session.context, line).catch(() => {});
   }
+}
+
+/** A detached worker that stops, as for a wrong key, has no terminal in which to say so. */
+async function tellOfEndedWorkers({ env }: Context, line: ProgressLine): Promise<void> {
+  for (const worker of await DetachedWorker.all(env))
+    if ((await worker.plan()) !== undefined && (await worker.stage()) === 'ended')
+      line.tellOnce(`ended ${worker.id}`, `Agent ${worker.id} of this machine has stopped: ${await worker.process.lastWords()}`);
 }
 
 async function firstWaitingRow({ id: batch, disputed = 0 }: BatchAnswer, { http }: Session): Promise<TaskAnswer | undefined> {

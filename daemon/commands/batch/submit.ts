@@ -79,7 +79,7 @@ function withAdvice(error: CliError, id: string): CliError {
     return new CliError(
       exitCode,
       message,
-      `choose another --id; with the same one, rows can only be added at the end, and \`quorate batch budget\` changes the budget. With --reuse ${taskArgument(id)}, a new batch keeps the answers of unchanged rows`,
+      `choose another --id; with the same one, rows can only be added at the end, and \`quorate batch budget\` changes the budget. If only rows have changed, --reuse ${taskArgument(id)} keeps the answers of unchanged rows`,
     );
   if (exitCode !== exitCodes.interrupted && exitCode !== exitCodes.timeout && exitCode !== exitCodes.unavailable) return error;
   return withStep(error, `submitted rows go on; run the same command with --id ${taskArgument(id)} to continue`);
