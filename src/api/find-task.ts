@@ -4,7 +4,7 @@ import { versionWith } from '../core/state-rules.ts';
 import type { Gap } from '../history/queries.ts';
 import type { NodeService, TokenBounds } from '../node/service.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
-import type { Task } from '../tasks/task.ts';
+import { isTerminal, type Task } from '../tasks/task.ts';
 import { gapsView } from './history-views.ts';
 import { dateOf } from './views.ts';
 
@@ -56,4 +56,9 @@ function whyAbsent(node: TaskFinder, id: string, last: HistoryRecord | undefined
 /** For `catch`: turns the absence of a task into undefined. */
 export function unlessUnknown(error: unknown): undefined {
   if (!(error instanceof QuorateError) || error.code !== 'unknown_task') throw error;
+}
+
+export function unfinishedTask(node: TaskFinder, id: string | undefined): Task | undefined {
+  const task = id === undefined ? undefined : node.state().tasks.get(taskId(id));
+  return task === undefined || isTerminal(task.state) ? undefined : task;
 }

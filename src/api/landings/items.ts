@@ -41,7 +41,7 @@ export async function itemOfLineage(
   return {
     id,
     task: (next ?? newest.task).id,
-    ...stateOf(node, lineage, terms),
+    ...itemStateOf(node, lineage, terms),
     change: newest.facts,
     roundsLeft: roundsLeftOf(lineage),
     after,
@@ -61,7 +61,7 @@ export const pullRequestOf = ({ versions }: Lineage, target: string): LandingIte
 
 export const wasVotedOn = ({ versions }: Lineage): boolean => versions.some(({ facts }) => facts.vote !== undefined);
 
-export function stateOf(node: NodeService, lineage: Lineage, terms: LandingTerms): ItemState {
+export function itemStateOf(node: NodeService, lineage: Lineage, terms: LandingTerms): ItemState {
   const { newest, next } = lineage;
   const { id, onto: _onto, ...noted } = newest.landings.find(({ onto }) => onto === terms.onto) ?? { state: 'queued' as const };
   if (noted.state === 'merged') return noted;
@@ -107,7 +107,7 @@ async function unlandedBefore(node: NodeService, { task }: FoundChange, terms: L
   for (const id of (await rowOfChange(node, task, bounds)).extras?.after ?? []) {
     const found = await changeOrWhyNot(node, id, bounds);
     if (typeof found === 'string' || found.facts.files === 0 || found.task.state !== 'succeeded') continue;
-    if (stateOf(node, await lineageOf(node, found, bounds), terms).state !== 'merged') ids.push(id);
+    if (itemStateOf(node, await lineageOf(node, found, bounds), terms).state !== 'merged') ids.push(id);
   }
   return ids;
 }

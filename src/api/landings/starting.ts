@@ -19,11 +19,11 @@ import { batchNamed } from '../batches/batch-view.ts';
 import { readRows } from '../batches/read-rows.ts';
 import { findChange, type FoundChange } from '../changes/find-change.ts';
 import { firstVersionOf, type Lineage, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
-import { unfinishedTask } from '../review-queue/open-change.ts';
+import { unfinishedTask } from '../find-task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sourceOfRequest } from '../sources.ts';
 import { sha256, submissionFor } from '../submitting.ts';
-import { changeOrWhyNot, itemOfLineage, rowOfChange, stateOf } from './items.ts';
+import { changeOrWhyNot, itemOfLineage, rowOfChange, itemStateOf } from './items.ts';
 import { wakeLanding } from './waking.ts';
 
 interface Chosen {
@@ -49,7 +49,7 @@ export async function startLanding(node: NodeService, { batch, tasks, ...terms }
     else if (tasks === undefined) skipped.push({ id, why: choice });
     else throw new QuorateError(failure('wrong_state', `the change of task ${id} is not approved (${choice})`));
   }
-  const isDone = [...chosen.values()].every(({ lineage }) => stateOf(node, lineage, terms).state === 'merged');
+  const isDone = [...chosen.values()].every(({ lineage }) => itemStateOf(node, lineage, terms).state === 'merged');
   const id = isDone ? undefined : await submitLanding(node, { changes: [...chosen.keys()], ...terms }, [...chosen.values()], context);
   const items: LandingItem[] = [];
   for (const [change, { lineage }] of chosen) items.push(await itemOfLineage(node, change, lineage, { ...terms, id }, context));

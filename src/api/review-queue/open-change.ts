@@ -1,12 +1,11 @@
 import { landingOrderSchema } from '../../contract/landing.ts';
 import { splitPayload } from '../../contract/prompt.ts';
 import type { OpenChange } from '../../contract/reviews.ts';
-import { taskId } from '../../core/ids.ts';
 import { jsonIn } from '../../core/parse-json.ts';
 import { promptLineOf } from '../../core/prompt-line.ts';
 import type { NodeService } from '../../node/service.ts';
 import { rowOf } from '../../tasks/rows.ts';
-import { isTerminal, type Task } from '../../tasks/task.ts';
+import { unfinishedTask } from '../find-task.ts';
 import { landingItemOf } from '../landings/items.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { keptRunner } from '../races.ts';
@@ -63,9 +62,4 @@ async function stageOf(
   if (order === undefined || note?.state === 'failed') return verdict;
   // Its landing may take it without an approval, or have it reviewed in a pull request.
   return (await landingItemOf(node, first.task.id, order, bounds)).state === 'unapproved' ? verdict : 'landing';
-}
-
-export function unfinishedTask(node: NodeService, id: string | undefined): Task | undefined {
-  const task = id === undefined ? undefined : node.state().tasks.get(taskId(id));
-  return task === undefined || isTerminal(task.state) ? undefined : task;
 }

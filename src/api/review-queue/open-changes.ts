@@ -6,10 +6,11 @@ import { byText } from '../../core/text-order.ts';
 import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { changesGroup, type HistoryRecord, type RecordPosition } from '../../tasks/history-records.ts';
+import { unfinishedTask } from '../find-task.ts';
 import { changeOrWhyNot } from '../landings/items.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { revisionOfTask } from '../changes/lineage.ts';
-import { openChangeOf, unfinishedTask } from './open-change.ts';
+import { openChangeOf } from './open-change.ts';
 
 /** All that may alter the assessment of a change, besides its own records. */
 interface Ties {
