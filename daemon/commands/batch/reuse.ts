@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { rowContent } from '../../../src/contract/row-content.ts';
 import { readBatch } from '../../cli/answers/batches.ts';
+import { usageError } from '../../cli/errors.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import type { Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
@@ -15,7 +16,7 @@ export interface EqualRows {
 
 /** Matches rows by their content, wherever they stand. Rows that are equal to each other are matched in their order. */
 export async function equalRows(list: PayloadList, batch: string, session: Session): Promise<EqualRows> {
-  const { prompt, counts } = await readBatch(batch, session);
+  const { prompt, counts, columns } = await readBatch(batch, session);
   const digestOf = (payload: unknown): string => createHash('sha256').update(rowContent(payload, prompt)).digest('binary');
   const earlier = new Map<string, number[]>();
   let lost = counts.succeeded;
@@ -35,5 +36,11 @@ export async function equalRows(list: PayloadList, batch: string, session: Sessi
     const equal = earlier.get(digestOf(payload)) ?? [];
     rows.push((equal.length > 1 ? equal.pop() : equal[0]) ?? 0);
   }
+  const other = [...list.columns, ...columns].find((name) => name !== '' && list.columns.includes(name) !== columns.includes(name));
+  if (other !== undefined && rows.every((row) => row === 0))
+    throw usageError(
+      `no answer of batch ${batch} can be reused, because only ${columns.includes(other) ? 'that batch' : 'this file'} has the column ${other}`,
+      'give the file the same columns, or leave out --reuse to run all rows',
+    );
   return { batch, rows };
 }

@@ -9,6 +9,7 @@ import { ApiError, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
+import { notingEmptyPrompts } from './empty-prompts.ts';
 import { withListFile } from './input/list-file.ts';
 import { type InputFlags, payloadsIn } from './input/payloads.ts';
 import { awaitBatch, bar, endOfWait, ProgressLine, submittedText } from './progress.ts';
@@ -25,7 +26,7 @@ export interface BatchOrder extends InputFlags {
   readonly from: string;
   readonly id: string;
   /** The fields of all rows. */
-  readonly task: { readonly type: string; readonly after?: readonly string[] };
+  readonly task: { readonly type: string; readonly prompt?: string | undefined; readonly after?: readonly string[] };
   /** The limits for each row, and for all rows together. */
   readonly rowBudget: Limits | undefined;
   readonly batchBudget: Limits | undefined;
@@ -52,7 +53,9 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
       const list = await payloadsIn(file, order, (text) => printer.note(text));
       if (order.rowBudget !== undefined && order.batchBudget === undefined) printer.note(rowBudgetText(order.rowBudget, list.total));
       const equal = reuse === undefined ? undefined : await equalRows(list, reuse, session);
-      const sent = limit === undefined ? list : await firstRows(list, limit, id, session);
+      const chosen = limit === undefined ? list : await firstRows(list, limit, id, session);
+      const { prompt } = order.task;
+      const sent = prompt === undefined ? chosen : notingEmptyPrompts(chosen, prompt, (text) => line.tellOnce('empty', text));
       const fed = await new Feeder({ ...order, headers }, session, line, endMs).feed(sent, equal).finally(() => line.end());
       const unpaid = equal?.rows.slice(sent.total).filter((row) => row === 0).length ?? list.total - sent.total;
       return { ...fed, total: sent.total, trial: limit === undefined ? undefined : { limit, total: list.total, unpaid } };

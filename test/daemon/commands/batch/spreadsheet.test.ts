@@ -126,7 +126,12 @@ describe('a spreadsheet as a batch @slow', () => {
       [`rate ${asked} --approval person`, 'an approval'],
     ] as const)
       expect((await quorate(`task submit ${flags} --from - --id other --reuse first`, firms('z', 'a'))).err).to.contain(why);
+    expect((await submit(`--id other --reuse first ${asked}`, 'firm,by\na,x')).err).to.contain('only this file has the column by');
     expect((await quorate('batch get other')).code).to.equal(3);
+  });
+
+  it('names the rows that put nothing into the prompt', async () => {
+    expect((await submit(`--id blank ${asked}`, 'firm,city\na,Oslo\n,Rome\nc,Bern')).err).to.contain('empty in 1 row, first in row 2');
   });
 
   it('runs a row for which a client suggests a different, failed or absent row', async () => {

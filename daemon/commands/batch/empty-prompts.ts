@@ -1,0 +1,22 @@
+import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
+import { renderTemplate } from '../../../src/contract/template.ts';
+import type { Remark } from '../../../src/table/list-error.ts';
+import { count } from '../explain/explanations.ts';
+
+/** Passes the list on, and notes the rows that put nothing into the prompt, because a model answers them anyway. */
+export function notingEmptyPrompts(list: PayloadList, prompt: string, note: Remark): PayloadList {
+  const bare = renderTemplate(prompt, undefined);
+  async function* payloads(): AsyncGenerator {
+    let [row, empty, first] = [0, 0, 0];
+    for await (const payload of list.payloads) {
+      row++;
+      if (renderTemplate(prompt, payload) === bare && empty++ === 0) first = row;
+      if (row === list.total && empty > 0)
+        note(
+          `The prompt's cells are empty in ${count(empty, 'row')}, first in row ${first}. Such rows are asked too, so check their answers`,
+        );
+      yield payload;
+    }
+  }
+  return { ...list, payloads: { [Symbol.asyncIterator]: payloads } };
+}
