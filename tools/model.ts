@@ -36,10 +36,12 @@ export function addModelBench(bench: Command, context: Context, isJson: () => bo
 
 /** The time from the first request to the last answer, as the model's server sees it. */
 function timeRows({ slots, rows, nodes }: ModelBenchFlags, { executable, interrupt: signal }: Context): Promise<number> {
-  let [firstMs, lastMs] = [Infinity, 0];
+  let [firstMs, lastMs, open, mostOpen] = [Infinity, 0, 0, 0];
   const model = new ScriptedModel(async () => {
     firstMs = Math.min(firstMs, performance.now());
+    mostOpen = Math.max(mostOpen, ++open);
     await pause(requestMs);
+    open--;
     lastMs = performance.now();
     return { content: '{"score":3,"why":"It has much debt."}' };
   });
@@ -52,6 +54,7 @@ function timeRows({ slots, rows, nodes }: ModelBenchFlags, { executable, interru
     try {
       const submit = ['task', 'submit', 'rate', '--from', file, '--wait', '--prompt', 'Rate {{name}}', '--fields', 'score: int, why: text'];
       await promisify(execFile)(process.execPath, [...quorate, ...submit], { signal });
+      if (mostOpen > slots) throw new Error(`the worker has sent ${mostOpen} requests at once`);
       return lastMs - firstMs;
     } finally {
       worker.kill();

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import type { AgentRegistration } from '../../../src/client/types.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { modelCapability } from '../../../src/core/instructions.ts';
 import { isObject } from '../../../src/core/object-of.ts';
@@ -11,6 +12,7 @@ import { usageError } from '../../cli/errors.ts';
 
 export interface ModelFlags {
   readonly model?: string;
+  readonly concurrency?: number;
   readonly baseUrl?: string;
   readonly apiKeyEnv?: string;
   readonly price?: Prices;
@@ -18,6 +20,7 @@ export interface ModelFlags {
 }
 
 const usualKeyVariable = 'OPENAI_API_KEY';
+const manyRequests = 64;
 
 /** For commander: `in=0.15,out=0.6`, or the amounts alone in that order. */
 function prices(text: string): Prices {
@@ -68,7 +71,16 @@ export function modelDriverOf(flags: ModelFlags, args: readonly string[], env: E
   if (key === undefined && apiKeyEnv !== undefined)
     throw usageError('the variable that --api-key-env names is not set', 'export the key, and give the name of its variable without $');
   if (/[^ -~]/.test(key ?? '')) throw usageError(`${keyVariable} has a line break, or a character that is not ASCII`, 'copy the key again');
-  return new ModelDriver({ model, baseUrl: url, key, keyVariable, prices: price, params });
+  return new ModelDriver({ model, baseUrl: url, key, keyVariable, prices: price, params, concurrency: flags.concurrency });
+}
+
+/**
+ * A task takes three commits to begin, and those are slow when hundreds begin each second. So a worker with many
+ * requests holds 50 % more tasks, which wait in its driver. Its label tells estimates the number of requests.
+ */
+export function modelSlotsOf({ model, concurrency = 0 }: ModelFlags): Pick<AgentRegistration, 'concurrency' | 'labels'> {
+  if (model === undefined || concurrency < manyRequests) return {};
+  return { concurrency: Math.floor(1.5 * concurrency), labels: { requests: `${concurrency}` } };
 }
 
 function serverUrl(text = ''): URL {

@@ -24,7 +24,7 @@ import { detachedVariable, DetachedWorker } from '../../machine/workers.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
 import { detachWorker } from './detached.ts';
 import { Judge } from './judge.ts';
-import { type ModelFlags, modelCapabilitiesOf, modelDriverOf, withModelFlags } from './model-flags.ts';
+import { modelCapabilitiesOf, modelDriverOf, type ModelFlags, modelSlotsOf, withModelFlags } from './model-flags.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
 import { runCommands } from './worker.ts';
 
@@ -252,7 +252,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   // `--race` names tools as capabilities.
   const implied = worktree === undefined || preset === undefined ? modelCapabilitiesOf(flags) : [preset];
   const all = [...new Set([...capabilities, ...implied])];
-  const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account };
+  const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account, ...modelSlotsOf(flags) };
   // The backup of a group has to take over at once.
   const { patience: patienceMs = group === undefined && driver !== undefined ? defaultPatienceMs : 0 } = flags;
   const rules = { format: flags.stdout, kind: flags.result };

@@ -20,7 +20,9 @@ import { printTable, rowPages } from './results.ts';
 /** The time is estimated from at most so many rows. */
 const maxTimedRows = 50;
 const runSchema = pickFields(taskAnswer, 'agent', 'durationMs', 'runners');
-const slotsSchema = z.object({ concurrency: z.number() });
+const slotsSchema = z
+  .object({ concurrency: z.number(), labels: z.object({ requests: z.coerce.number().int().positive() }).optional().catch(undefined) })
+  .transform(({ concurrency, labels }) => labels?.requests ?? concurrency);
 
 function unlessMissing(error: unknown): undefined {
   if (error instanceof CliError && error.exitCode === exitCodes.notFound) return undefined;
@@ -93,7 +95,7 @@ async function timeText(rows: readonly TableRow[], unpaid: number, { http }: Ses
   let slowest = { ms: 0, slots: 1 };
   for (const [place, ids] of agents) {
     let slots = 0;
-    for (const id of ids) slots += (await read(slotsSchema, `/v1/agents/${encodeURIComponent(id)}`))?.concurrency ?? 1;
+    for (const id of ids) slots += (await read(slotsSchema, `/v1/agents/${encodeURIComponent(id)}`)) ?? 1;
     const ms = ((busyMs.get(place) ?? 0) / rows.length) * Math.ceil(unpaid / slots);
     if (ms >= slowest.ms) slowest = { ms, slots };
   }

@@ -1,7 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../../client/index.ts';
+import { Lane } from '../../client/lane.ts';
 import { anySignal } from '../../core/any-signal.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
+import { systemTimers } from '../../core/system-time.ts';
 import type { Driver, Turn } from '../drivers/driver.ts';
 import { questionOf } from '../drivers/prompt.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -15,6 +17,8 @@ export interface ModelOptions extends ChatServerOptions {
   readonly model: string;
   /** The variable from which the key comes, for messages. */
   readonly keyVariable: string;
+  /** Requests at once. Further tasks wait here. */
+  readonly concurrency?: number | undefined;
   readonly prices?: Prices | undefined;
   /** Further fields of each request, such as `temperature`. */
   readonly params?: Readonly<Record<string, unknown>> | undefined;
@@ -39,6 +43,7 @@ export class ModelDriver implements Driver {
   readonly #options: ModelOptions;
   readonly #server: ChatServer;
   readonly #bill: Bill;
+  readonly #requests: Lane;
   /** The messages after each execution's prompt. */
   readonly #conversations = new WeakMap<Execution, readonly ChatMessage[]>();
   /** The mode that has worked for each schema. */
@@ -50,6 +55,7 @@ export class ModelDriver implements Driver {
     this.#options = options;
     this.#server = new ChatServer(options);
     this.#bill = new Bill(options.prices);
+    this.#requests = new Lane(systemTimers, options.concurrency ?? Infinity);
   }
 
   async takeTurn(execution: Execution, { request }: Turn): Promise<string> {
@@ -59,7 +65,8 @@ export class ModelDriver implements Driver {
     if (questionOf(task).trim() === '') throw new FatalTaskError('the prompt is empty, because its cells are');
     const later: readonly ChatMessage[] =
       request === undefined ? [] : [...(this.#conversations.get(execution) ?? []), { role: 'user', content: request }];
-    const reply = await this.#askInAnyMode(execution, later);
+    if (!(await this.#requests.enter(execution.ended))) execution.ended.throwIfAborted();
+    const reply = await this.#askInAnyMode(execution, later).finally(() => this.#requests.leave());
     if (reply.is !== 'answer') throw this.#errorOf(reply.is, reply, execution);
     if (reply.text === '' && task.answerSchema === undefined) throw new Error("the model's answer is empty");
     // Some servers refuse an empty message.

@@ -50,8 +50,8 @@ describe('model: a worker @slow', () => {
     client.tasks.submit({ id, type: id, prompt: 'Rate {{name}}', payload: { name: 'A' }, answerSchema, ...fields });
   const driverAt = (base: string) => new ModelDriver({ model: 'm', baseUrl: new URL(base), key, keyVariable: 'KEY' });
 
-  async function work(driver: Driver = driverAt(url)): Promise<void> {
-    worker = createWorker({ client, agent: { id, capabilities: [], account: id } });
+  async function work(driver: Driver = driverAt(url), concurrency = 1): Promise<void> {
+    worker = createWorker({ client, agent: { id, capabilities: [], account: id, concurrency } });
     worker.onTask(id, await createExecutor({ client, driver, folder, env: process.env }));
     await worker.start();
   }
@@ -120,6 +120,24 @@ describe('model: a worker @slow', () => {
       .to.include('Incorrect key ***')
       .and.not.include(key);
     expect(task).to.include({ state: 'pending', attempt: 0 });
+  });
+
+  it('keeps further tasks ready without asking for them', async () => {
+    const driver = new ModelDriver({ model: 'm', baseUrl: new URL(url), key, keyVariable: 'KEY', concurrency: 1 });
+    await Promise.all([work(driver, 3), submit({ leaseMs: 2000 })]);
+    await until('the request', () => calls[0]);
+    moves = [{ content: '{"score":2}' }];
+    for (const spare of ['dropped', 'next']) {
+      await submit({ id: spare, leaseMs: 2000, payload: { name: spare } });
+      await until('its start', async () => (await client.tasks.get(spare))?.state === 'running' || undefined);
+    }
+
+    await client.tasks.cancel('dropped');
+    await ended('dropped');
+    await client.tasks.cancel(id);
+
+    expect((await ended('next')).result).to.deep.equal({ score: 2 });
+    expect(calls.map(({ prompt }) => prompt)).to.deep.equal(['Rate A', 'Rate next']);
   });
 
   it('closes the request of a cancelled task', async () => {
