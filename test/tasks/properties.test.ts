@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { rowsLike } from '../../sim/drill/rows.ts';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
+import { isRepositoryCapability } from '../../src/core/source.ts';
 import { restoreForeign } from '../../src/replica/liars/contradictions.ts';
 import type { Command, SessionCommand, SingleCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
@@ -651,7 +652,9 @@ function check(
       expect(agent?.generation, 'T1: the holder is registered under the generation it was given the task').to.equal(task.generation);
       expect([...state.tasks.assignedTo(agent?.id ?? agentId('none'))]).to.include(task);
       expect(agent?.load).to.be.at.most(agent === undefined ? 0 : capacityOf(agent));
-      expect(agent?.capabilities).to.include.members([...task.requires]);
+      // A holder may bind its task to another repository, and then hands it on (decision 70).
+      const needs = task.requires.filter((need) => task.fence !== was?.fence || !isRepositoryCapability(need));
+      expect(agent?.capabilities).to.include.members(needs);
     }
   }
   for (const group of state.tasks.pending.groups()) for (const lane of group.lanes.values()) inQueue += lane.size;
@@ -680,6 +683,11 @@ const expiryDuringBackoff: Step[] = [
   ...(['RegisterAgent', 'SubmitTask', 'Schedule', 'FailTask'] as const).map((op) => Object.assign({ op }, plainStep)),
   { ...plainStep, op: 'Tick', laterMs: 35_000 },
 ];
+const expiryWhileHeld: Step[] = [
+  ...expiryDuringBackoff.slice(0, 3),
+  { ...plainStep, op: 'Tick', laterMs: 35_000 },
+  { ...plainStep, op: 'FailTask' },
+];
 const successDespiteCancel = (['RegisterAgent', 'SubmitTask', 'Schedule', 'CancelTask', 'CompleteTask'] as const).map(
   (op): Step => Object.assign({ op }, plainStep),
 );
@@ -706,7 +714,7 @@ describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
           for (const event of events) if (event.kind === 'task') reached.add(`${before.get(event.task)?.state ?? 'none'}→${event.state}`);
         }
       }),
-      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff], [successDespiteCancel], [retryAfterCancel]] },
+      { numRuns: 400, seed: 3, examples: [[expiryDuringBackoff], [expiryWhileHeld], [successDespiteCancel], [retryAfterCancel]] },
     );
 
     // The random logs are useful only if they cover the transitions of the table.
