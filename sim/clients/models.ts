@@ -3,7 +3,7 @@ import type { Answer } from '../../src/core/errors.ts';
 import type { HandedTask } from '../../src/replica/work/claims.ts';
 import { ttlMs } from '../../src/state/bounds.ts';
 import { AnswersAgree } from '../invariants/agreement.ts';
-import { type ClientPorts, Connection } from './clients.ts';
+import { type ClientPorts, Connection, type WorkloadCounts } from './clients.ts';
 import { Office } from './work/office.ts';
 import { job } from './work/tenants.ts';
 
@@ -13,10 +13,11 @@ const capabilities = ['m1', 'm2', 'm3', 'm4'];
 const abilities = [['m1', 'm2'], ['m3', 'm4'], ['m4'], ['m2', 'm3']];
 
 /** Starts agents that answer like models, and a person who asks them for agreement. Returns what stops them. */
-export function startModels(ports: ClientPorts, count: number): () => void {
+export function startModels(ports: ClientPorts, counts: WorkloadCounts, count: number): () => void {
   const office = new Office(new Connection(ports), ports.observer);
   ports.observer.add(new AnswersAgree(batch));
-  for (let number = 0; number < count; number++) register(office, agentId(`model-${number}`), abilities[number % abilities.length] ?? []);
+  for (let number = 0; number < count; number++)
+    register(office, counts, agentId(`model-${number}`), abilities[number % abilities.length] ?? []);
   office.every(120, () => submit(office));
   office.every(80, () => intervene(office));
   return () => {
@@ -50,30 +51,33 @@ function intervene(office: Office): void {
   else for (const who of ['first', 'second']) office.send({ op: 'PickAnswer', task: race.id, runner: office.pick(runners), who });
 }
 
-function register(office: Office, agent: AgentId, own: readonly string[]): void {
+function register(office: Office, counts: WorkloadCounts, agent: AgentId, own: readonly string[]): void {
   const terms = { capabilities: ['job', ...own], swarms: [], concurrency: 8, weight: 1, labels: {}, role: undefined, group: undefined };
   office.send({ op: 'RegisterAgent', agent, ...terms, ttlMs: ttlMs.max, node: 'n1' }, (result) => {
-    if (result?.ok === true && result.value.kind === 'agent') claim(office, agent, result.value.generation);
-    else if (office.isOpen) office.within(200, () => register(office, agent, own));
+    if (result?.ok === true && result.value.kind === 'agent') claim(office, counts, agent, result.value.generation);
+    else if (office.isOpen) office.within(200, () => register(office, counts, agent, own));
   });
 }
 
-function claim(office: Office, agent: AgentId, generation: number): void {
+function claim(office: Office, counts: WorkloadCounts, agent: AgentId, generation: number): void {
   if (!office.isOpen) return;
-  office.within(300, () => claim(office, agent, generation));
+  office.within(300, () => claim(office, counts, agent, generation));
   const replica = office.connection.anyReplica();
   if (replica === undefined) return;
   const ask = (done: (answer: Answer<readonly HandedTask[]>) => void): void =>
     void replica.requests.claim({ agent, generation, max: 4, waitMs: 200, types: ['rate'] }, done);
   office.connection.ask(replica, ask, (answer) => {
-    for (const task of answer.ok ? answer.value : []) office.within(100, () => report(office, task));
+    for (const task of answer.ok ? answer.value : []) office.within(100, () => report(office, counts, task));
   });
 }
 
-function report(office: Office, { taskId: task, fence }: HandedTask): void {
+function report(office: Office, counts: WorkloadCounts, { taskId: task, fence }: HandedTask): void {
   const end = { task, fence, usage: { usd: 1 } };
   if (office.oneIn(8)) office.send({ op: 'FailTask', ...end, error: 'refused', retryable: office.oneIn(3) });
-  else office.send({ op: 'CompleteTask', ...end, result: JSON.stringify(drawAnswer(office)) });
+  else
+    office.send({ op: 'CompleteTask', ...end, result: JSON.stringify(drawAnswer(office)) }, (result) => {
+      if (result?.ok === true) counts.completions++;
+    });
 }
 
 /** Equal answers may differ in the order of their keys, at both levels. */

@@ -65,7 +65,7 @@ export class Workload {
     for (let client = 0; client < readers; client++) soon(100_000, () => this.#keys.read(writers + client));
     if (tenants > 0) (this.#queues = this.#makeQueueClients()).start(tenants);
     this.#stopClaimers = startClaimers(this.#ports, claimers);
-    if (models > 0) this.#stopModels = startModels(this.#ports, models);
+    if (models > 0) this.#stopModels = startModels(this.#ports, this.counts, models);
     if (agents === 0) return;
     // If all agents here have lost a task without requirements, it would wait for the workers of `People`, which never
     // claim its type. The agents of tenants would take it, and not tell the history.
