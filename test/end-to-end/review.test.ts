@@ -79,6 +79,8 @@ describe('end to end: reviews and signed approvals of changes', function () {
       '--vote',
       '--endpoints',
       `${cluster.endpoints[2]}`,
+      // Each node has its own limit of open votes, and a worker leaves a node that is slow.
+      '--no-learn-voters',
       ...flags,
     );
     await served(api('queues/night'), { ...posting({ keepMs: 0, dead: { forMs: 1 } }), method: 'PUT' });
