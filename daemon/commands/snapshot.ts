@@ -149,7 +149,9 @@ interface Description extends Pick<SnapshotContents['header'], 'clusterId' | 'in
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   readonly counts: SnapshotContents['counts'];
+  /** As in the file's header, which names only parts of the state. */
   readonly leftOut: readonly string[];
+  readonly historyLeftOut: boolean;
   readonly stateHash: string;
   readonly checksum: 'ok';
   readonly history: ReturnType<typeof historyOf> | undefined;
@@ -182,14 +184,17 @@ async function describe(
     voters,
     learners,
     counts,
-    leftOut: history === undefined && historyTo > 0 ? [...leftOut, 'history'] : leftOut,
+    leftOut,
+    historyLeftOut: history === undefined && historyTo > 0,
     stateHash,
     checksum: 'ok',
     history: history && historyOf(history),
   };
 }
 
-function textOf({ bytes, clusterId, index, term, voters, learners, counts, leftOut, stateHash, checksum, history }: Description): string {
+function textOf(description: Description): string {
+  const { bytes, clusterId, index, term, voters, learners, counts, stateHash, checksum, history } = description;
+  const leftOut = [...description.leftOut, ...(description.historyLeftOut ? [`history (${historyParts})`] : [])];
   const lines: readonly (readonly [string, unknown])[] = [
     ['cluster', clusterId],
     ['index', index],
@@ -197,9 +202,7 @@ function textOf({ bytes, clusterId, index, term, voters, learners, counts, leftO
     ['voters', voters.join(', ')],
     ...(learners.length === 0 ? [] : [['learners', learners.join(', ')] as const]),
     ...Object.entries(counts).map(([kind, count]) => [`records: ${kind}`, count] as const),
-    ...(leftOut.length === 0
-      ? []
-      : [['left out', leftOut.map((part) => (part === 'history' ? `history (${historyParts})` : part)).join(', ')] as const]),
+    ...(leftOut.length === 0 ? [] : [['left out', leftOut.join(', ')] as const]),
     ['not restored', 'tokens, members'],
     ...(history === undefined ? [] : [['history', historyText(history)] as const]),
     ['bytes', bytes],

@@ -288,6 +288,8 @@ describe('end to end: pairs of features', function () {
 
       expect(out).to.match(/left out +secrets, history .*diffs, transcripts, files.*\nnot restored +tokens/);
       expect(err).to.contain('--history');
+      const inspected = await admin.try(`snapshot inspect ${stage.path('bare.snap')} -o json`);
+      expect(JSON.parse(inspected.out)).to.deep.include({ leftOut: ['secrets'], historyLeftOut: true });
     });
   });
 
