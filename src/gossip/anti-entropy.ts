@@ -2,6 +2,7 @@ import type { NodeId } from '../core/ids.ts';
 import type { Random } from '../core/random.ts';
 import { type Budgets, prices } from '../intake/budgets.ts';
 import { type BucketHashes, bucketCount, bucketOf, differing } from './buckets.ts';
+import { BusyWriters } from './busy-writers.ts';
 import { bootOf, counterOf } from './dot.ts';
 import type { GossipEntry } from './entry.ts';
 import { gossipLimits } from './limits.ts';
@@ -17,10 +18,6 @@ const hurryForMs = 2000;
 /** The interval once this node has seen no write for `calmAfterMs`. Nodes with a new one ask at the usual pace. */
 const calmMs = 1000;
 const calmAfterMs = 10_000;
-/** A writer is busy for one interval after a batch of so many updates has arrived in order. */
-const busyUpdates = 64;
-/** The interval of whole digests beside busy writers. Only those digests find new writers and differing buckets. */
-const besideBusyMs = 2000;
 
 /** The last comparison of whole buckets with a peer. */
 interface Comparison {
@@ -39,13 +36,12 @@ interface Comparison {
  * continues.
  */
 export class AntiEntropy {
+  readonly busyWriters = new BusyWriters();
   readonly #store: Store;
   readonly #random: Random;
   readonly #budgets: Budgets<NodeId>;
   readonly #linked: NodeId[] = [];
   readonly #comparisons = new Map<NodeId, Comparison>();
-  readonly #busyUntilMs = new Map<NodeId, number>();
-  #digestMs = Number.NEGATIVE_INFINITY;
   #epoch = 0;
   #isMember: (node: NodeId) => boolean = () => false;
   #dueMs: number;
@@ -67,6 +63,7 @@ export class AntiEntropy {
   setMembers(isMember: (node: NodeId) => boolean, epoch: number): void {
     this.#isMember = isMember;
     this.#epoch = epoch;
+    this.busyWriters.keepOnly(isMember);
     for (const node of this.#comparisons.keys()) if (!isMember(node)) this.#comparisons.delete(node);
   }
 
@@ -108,20 +105,7 @@ export class AntiEntropy {
     this.#dueMs = nowMs + this.#pause(nowMs);
     const candidates = awaited.length > 0 ? awaited : this.#linked;
     const to = candidates[this.#random.below(candidates.length)];
-    if (to === undefined) return undefined;
-    for (const [node, untilMs] of this.#busyUntilMs) if (untilMs <= nowMs) this.#busyUntilMs.delete(node);
-    if (this.#busyUntilMs.size > 0 && awaited.length === 0 && nowMs < this.#digestMs + besideBusyMs) return this.#askForQuiet(to);
-    this.#digestMs = nowMs;
-    return this.ask(to);
-  }
-
-  onBatchInOrder(origin: NodeId, updates: number, nowMs: number): void {
-    if (updates >= busyUpdates) this.#busyUntilMs.set(origin, nowMs + intervalMs);
-  }
-
-  /** Leaves out busy writers. Their newest writes are always on the way, and their next batch reveals a loss. */
-  #askForQuiet(to: NodeId): OutgoingGossip {
-    return { to, message: { type: 'need', have: this.#store.streams.digest().filter(({ node }) => !this.#busyUntilMs.has(node)) } };
+    return to === undefined ? undefined : this.ask(to);
   }
 
   ask(to: NodeId): OutgoingGossip {
@@ -137,7 +121,11 @@ export class AntiEntropy {
       return whole === undefined ? [] : [{ to: from, message: whole }];
     }
     const answers: OutgoingGossip[] = [];
-    const delta = this.#delta(countersOf(have), 'all');
+    const places = countersOf(have);
+    const delta = this.#delta((node, boot) => {
+      const place = places.get(node)?.get(boot) ?? counterOf(boot, 0);
+      return this.busyWriters.isKeepingUp(node, place, nowMs) ? undefined : place;
+    });
     if (delta !== undefined) answers.push({ to: from, message: delta });
     if (!isAnswer && have.some((dot) => this.#isMember(dot.node) && !this.#store.streams.isSeen(dot)))
       answers.push({ to: from, message: this.#digest(true) });
@@ -146,7 +134,8 @@ export class AntiEntropy {
 
   onNeed(from: NodeId, have: StreamDigest): OutgoingGossip[] {
     this.#budgets.charge(prices.comparison + prices.item * have.length);
-    const delta = this.#delta(countersOf(have), 'named');
+    const places = countersOf(have);
+    const delta = this.#delta((node, boot) => places.get(node)?.get(boot));
     return delta === undefined ? [] : [{ to: from, message: delta }];
   }
 
@@ -159,14 +148,12 @@ export class AntiEntropy {
     return { type: 'digest', have: this.#store.streams.digest(), buckets: this.#store.buckets, epoch: this.#epoch, isAnswer };
   }
 
-  /** The writes after these counters; `undefined` if there are none. */
-  #delta(places: ReadonlyMap<NodeId, ReadonlyMap<number, number>>, streams: 'all' | 'named'): DeltaMessage | undefined {
+  /** The writes after these counters, of the streams that have one; `undefined` if there are none. */
+  #delta(placeOf: (node: NodeId, boot: number) => number | undefined): DeltaMessage | undefined {
     const entries = new Map<string, GossipEntry>();
     const ranges: Range[] = [];
     let dots = 0;
     let isPart = false;
-    const placeOf = (node: NodeId, boot: number): number | undefined =>
-      places.get(node)?.get(boot) ?? (streams === 'all' ? counterOf(boot, 0) : undefined);
     for (const { node, have, values } of this.#store.streams.after(placeOf)) {
       let last = have;
       for (const [counter, key] of values) {

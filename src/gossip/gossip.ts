@@ -295,6 +295,7 @@ export class Gossip {
     for (const { low, high, updates } of this.#outbox.take()) {
       const header = { origin: this.#self, epoch: this.#members.epoch, low, high, stamp, count: updates.length };
       this.#batches.push(this.#sealer.seal(header, updates));
+      this.#antiEntropy.busyWriters.onBatch(header, now.ms);
     }
   }
 
@@ -338,7 +339,7 @@ export class Gossip {
     this.counters.batchesTaken++;
     if (this.#store.streams.haveOf(origin, bootOf(high)) >= low - 1) {
       this.#store.streams.advance({ node: origin, counter: high });
-      this.#antiEntropy.onBatchInOrder(origin, updates.length, now.ms);
+      this.#antiEntropy.busyWriters.onBatch(header, now.ms);
     } else {
       this.#early.set(batchId(origin, high), true);
       this.#missed(from, header, undefined, now);

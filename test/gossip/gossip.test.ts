@@ -371,8 +371,13 @@ describe('gossip: tombstones', () => {
     flushed(n1, 'busy', 100);
 
     expect(repair()).to.deep.equal(['v', undefined]);
-    circle.nowMs += 250;
+    circle.nowMs += 1000;
     expect(repair()).to.deep.equal(['v', 'v']);
+
+    // A peer that gets no batch at all doesn't wait for the writer to pause.
+    for (let batches = 0; batches < 90; batches++) flushed(n1, 'unheard', 100);
+    repair();
+    expect(circle.read(n2, 'unheard0')).to.equal('v');
   });
 
   it('compares a large store in parts, so that no answer holds up a node', () => {
