@@ -7,6 +7,11 @@ const turnMs = 50;
 const lastMs = 3 * turnMs;
 /** A connection that takes less in a turn never has to wait, so that a flood doesn't delay workers. */
 const quickMs = 0.5;
+/**
+ * So few bytes in a turn are no flood, however long they take. On an overloaded machine each renewal is slow, and
+ * hundreds of paused workers would wait for longer than their leases.
+ */
+const lightBytes = 1024;
 /** Paused connections that go on in each turn. */
 const resumedPerTurn = 4;
 
@@ -25,23 +30,25 @@ export class CostlyReads {
   readonly #paused = new Set<Pausable>();
   /** Those that are paused only for the rest of this turn. */
   readonly #resting: Pausable[] = [];
-  /** The time that each connection has taken in this turn. */
-  readonly #ownMs = new Map<Pausable, number>();
+  /** The time and the bytes of each connection in this turn. */
+  readonly #own = new Map<Pausable, { ms: number; bytes: number }>();
 
   constructor(timers: Pick<Timers, 'defer'>, all: () => Iterable<Pausable>) {
     this.#turn = new TurnMeter(timers, () => this.#next());
     this.#all = all;
   }
 
-  /** Counts a read, and pauses the connection if it has to wait. */
-  charge(connection: Pausable, ms: number): void {
-    const ownMs = (this.#ownMs.get(connection) ?? 0) + ms;
-    this.#ownMs.set(connection, ownMs);
+  /** Counts a read, and pauses the connection if it has to wait. A time that was measured needs its `bytes`. */
+  charge(connection: Pausable, ms: number, bytes = Infinity): void {
+    const own = this.#own.get(connection) ?? { ms: 0, bytes: 0 };
+    own.ms += ms;
+    own.bytes += bytes;
+    this.#own.set(connection, own);
     const beforeMs = this.#turn.used;
     this.#turn.charge(ms);
     const usedMs = this.#turn.used;
     if (beforeMs < lastMs && usedMs >= lastMs) this.#endTurn();
-    if (usedMs < turnMs || ownMs < quickMs) return;
+    if (usedMs < turnMs || own.ms < quickMs || own.bytes <= lightBytes) return;
     connection.pause();
     this.#paused.add(connection);
   }
@@ -50,14 +57,16 @@ export class CostlyReads {
   #endTurn(): void {
     for (const connection of this.#all()) {
       connection.pause();
-      if ((this.#ownMs.get(connection) ?? 0) >= quickMs / 8) this.#paused.add(connection);
+      const own = this.#own.get(connection);
+      if (own !== undefined && own.ms >= quickMs / 8 && own.bytes > lightBytes) this.#paused.add(connection);
       else if (!this.#paused.has(connection)) this.#resting.push(connection);
     }
   }
 
   #next(): void {
-    this.#ownMs.clear();
-    for (const connection of this.#resting.splice(0)) connection.resume();
+    const unreadFirst = this.#resting.splice(0).toSorted((a, b) => Number(this.#own.has(a)) - Number(this.#own.has(b)));
+    this.#own.clear();
+    for (const connection of unreadFirst) connection.resume();
     let count = 0;
     for (const connection of this.#paused) {
       if (count++ === resumedPerTurn) break;

@@ -26,6 +26,13 @@ describe('intake: connections whose reads take long', () => {
     expect([paused.size, turns.length]).to.deep.equal([0, 0]);
   });
 
+  it('all go on in the next turn if they have sent little, however slow the machine is', () => {
+    for (const connection of all) reads.charge(connection, 20, 300);
+    turns.shift()?.();
+
+    expect(paused.size).to.equal(0);
+  });
+
   it('wait also if each of their reads is quick', () => {
     for (let count = 0; count < 1000; count++) read(0, 0.1);
 

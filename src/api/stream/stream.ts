@@ -75,7 +75,7 @@ export function attachStream(
         socket.prependListener('data', (chunk: Buffer) => connection.onBytes(chunk));
         let beganMs = 0;
         socket.prependListener('data', () => (beganMs = systemClock.monotonicMs()));
-        socket.on('data', () => reads.charge(client, systemClock.monotonicMs() - beganMs));
+        socket.on('data', ({ length }: Buffer) => reads.charge(client, systemClock.monotonicMs() - beganMs, length));
       });
     if (!access.asksFor('token')) return accept(anyone);
     return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error, logger))));
