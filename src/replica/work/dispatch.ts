@@ -144,6 +144,7 @@ export class Dispatch {
       if (event.kind !== 'key') this.#matcher.wake();
       if (event.kind === 'task') {
         if (event.state === 'assigned') this.#matcher.onAssigned(event.task);
+        else if (event.agent !== undefined) this.#matcher.onSettled(event.agent);
       } else if (event.kind === 'agent' && event.state !== 'draining') {
         this.#matcher.forget(event.agent);
         this.#heirs.forget(event.agent);

@@ -1,3 +1,4 @@
+import { defined } from '../../core/assert.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -16,6 +17,7 @@ import type { StoredTask } from '../../tasks/stored-task.ts';
 import { fenceOf, maxAssignmentsPerCommand, type Task } from '../../tasks/task.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { Links } from '../links.ts';
+import { DeliveryWindow, maxOwingAgents } from './delivery-window.ts';
 import { Demands, type OpenSlots } from './demands.ts';
 import type { Liveness } from './liveness.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
@@ -53,6 +55,7 @@ export class Matcher {
   readonly #liveness: Pick<Liveness, 'evidence'>;
   /** Proposed assignments that are not applied yet. */
   readonly #inFlight = new Map<TaskId, AgentId>();
+  readonly #window = new DeliveryWindow();
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
   #beganAt: LogIndex = 0;
   /** Index of the last proposed task that has to pass a gate. Until it is applied, no new one may take its slot. */
@@ -67,7 +70,7 @@ export class Matcher {
   }
 
   get sizes(): Sizes {
-    return { ...this.#demands.sizes, assignments: this.#inFlight.size, askedClaims: this.#asked.length };
+    return { ...this.#demands.sizes, assignments: this.#inFlight.size, askedClaims: this.#asked.length, owedReceipts: this.#window.size };
   }
 
   /** False if `match` would do nothing. */
@@ -102,6 +105,12 @@ export class Matcher {
     this.#inFlight.delete(task);
   }
 
+  /** The agent's tasks are no longer on their way to it. */
+  onSettled(agent: AgentId): void {
+    if (this.#window.isFull) this.wake();
+    this.#window.onSettled(agent);
+  }
+
   /** Frees the pairs that `apply` skipped, so that they can be proposed again. */
   onAssignApplied({ assignments }: CommandOf<'AssignTasks'>, state: ClusterState): void {
     // A pair is also skipped if its agent has had the task since an earlier assignment.
@@ -110,12 +119,16 @@ export class Matcher {
       this.#inFlight.delete(task);
       if (served.get(agent) !== true) served.set(agent, state.tasks.get(task)?.fence === fenceOf(state.index, k));
     }
-    for (const [agent, isServed] of served) this.#demands.onApplied(agent, isServed);
+    for (const [agent, isServed] of served) {
+      this.#demands.onApplied(agent, isServed);
+      if (!isServed) this.#window.onSettled(agent);
+    }
     this.wake();
   }
 
   /** Searches for pairs if that is due, and tells each node that has reported claims where its assignments end. */
   match(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+    this.#window.expire(nowMs);
     if (this.#search === 'due') this.#search = hasWork(state) ? this.#assign(state, state.tasks, ts, nowMs, propose) : 'done';
     // A claim that doesn't wait must not end before the scheduler has got to it.
     const stays = ({ agent, ending }: AskedClaim): boolean =>
@@ -180,24 +193,19 @@ export class Matcher {
   #assign(state: ClusterState, tasks: Pick<ClusterState['tasks'], 'pending' | 'get'>, ts: number, nowMs: number, propose: Propose): Search {
     const lastLookup = this.#memory.lookups + maxLookups;
     for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight && this.#memory.lookups < lastLookup; round++) {
-      const assignments = schedule(
-        state,
-        this.#demands.at(nowMs, this.#silenceTest(state, nowMs)),
-        ts,
-        this.#inFlight,
-        maxAssignmentsPerCommand,
-        {
-          memory: this.#memory,
-          pending: tasks.pending,
-        },
-      );
+      if (this.#window.isFull) break;
+      const demand = this.#demands.at(nowMs, this.#silenceTest(state, nowMs));
+      // Each task may go to another agent.
+      const limit = demand.size > maxOwingAgents ? maxOwingAgents : maxAssignmentsPerCommand;
+      const assignments = schedule(state, demand, ts, this.#inFlight, limit, { memory: this.#memory, pending: tasks.pending });
       if (assignments.length === 0) return 'done';
       const nodes = this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs);
       const index = propose({ op: 'AssignTasks', assignments, ...namedNodes(nodes, state.version) });
       if (index === undefined) return 'done';
-      for (const { task, agent } of assignments) {
-        this.#inFlight.set(task, agent);
+      for (const { task, agent } of assignments) this.#inFlight.set(task, agent);
+      for (const [{ agent }] of streaksOf(assignments, (a, b) => a.agent === b.agent)) {
         this.#demands.onProposed(agent, index);
+        this.#window.onAssigned(defined(state.registry.get(agent), 'only a registered agent gets tasks'), nowMs);
       }
     }
     return 'cut';

@@ -69,7 +69,7 @@ export interface LeaseParts {
   readonly progress: Pick<TaskProgress, 'hear'>;
 }
 
-type Wants = Pick<Matcher, 'takeWanted' | 'hasSeenAllOverdue'>;
+type Wants = Pick<Matcher, 'takeWanted' | 'hasSeenAllOverdue' | 'onSettled'>;
 
 /** Moves of tasks after which a command of the leader ends. All nodes stand still while they apply it. */
 export const maxMoves = 1024;
@@ -157,6 +157,7 @@ export class TaskLeases {
     }
     for (const run of streaksOf(received, continuesRun)) {
       const [{ fence, agent, generation }] = run;
+      if (agent !== undefined) this.#wants.onSettled(agent);
       for (const lease of this.#leases.cut(fence, run.length)) {
         if (agent !== undefined) this.#parts.liveness.beat(agent, generation, { atMs: nowMs });
         if (lease.phase.is !== 'ending') this.#extend(lease, nowMs);

@@ -13,7 +13,7 @@ function leaderWith(taskState: 'assigned' | 'running', accused: readonly AgentId
   const log = taskIn(taskState, { leaseMs });
   const holding = { task: t1, fence: log.task().fence };
   const parts = { ...given, links: { mayDeliver: () => false } };
-  const leases = new TaskLeases(parts, new Set(accused), { takeWanted: () => [], hasSeenAllOverdue: true });
+  const leases = new TaskLeases(parts, new Set(accused), { takeWanted: () => [], hasSeenAllOverdue: true, onSettled: () => {} });
   leases.begin(log.state, 0);
   return {
     receive: (nowMs: number) => leases.onReceived({ op: 'ReceiveTasks', tasks: [holding] }, log.state, nowMs),
