@@ -231,9 +231,11 @@ export class Dialer {
     this.#ports.onReply(reply);
   }
 
-  #tick(): void {
-    this.#setTimer(watchTickMs, () => this.#tick());
+  #tick(restedMs = 0): void {
+    const restMs = this.herd.isMember ? herdTimes.restMs : 0;
+    this.#setTimer(watchTickMs + restMs, () => this.#tick(restMs));
     if (this.#state.connection?.isReceiving === true) return;
+    if (this.herd.isMember) this.#watch.onHerdTick(restedMs);
     this.#ports.onTick();
     if (this.#state.is === 'idle') return;
     const verdict = this.#watch.tick(this.#ports.expected(), !this.#search.isUnderWay);

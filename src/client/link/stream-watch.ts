@@ -66,6 +66,14 @@ export class StreamWatch {
     this.#debt = { is: 'doubted', sinceMs: this.#debt.is === 'settled' ? this.#nowMs : this.#debt.sinceMs };
   }
 
+  /** A herd's node gets the time of a slow link. `restedMs`: by how much the caller has put off this tick. */
+  onHerdTick(restedMs: number): void {
+    // A sign since the last tick may have come at the end of the rest.
+    if (this.#heardMs === this.#nowMs) this.#heardMs += restedMs;
+    this.#nowMs += restedMs;
+    if (this.#link.is === 'fast' || this.#link.untilMs < this.#nowMs + slowForMs.suspected) this.#becomeSlow(slowForMs.suspected);
+  }
+
   /** `probe`: ask the node something, so that it owes an answer. `hasServed`: the stream isn't in search of a node. */
   tick(expected: Expected, hasServed: boolean): 'stay' | 'probe' | 'leave' {
     this.#advance(expected);

@@ -55,7 +55,9 @@ export class VoterDirectory {
 
   constructor(options: DirectoryOptions) {
     const { endpoints, tls, memory, signal } = options;
-    const surroundings = { ...backgroundTimers, ...backgroundTime, fetch: secureFetch({ ...tls, maxTextBytes: maxListBytes }) };
+    // Looks are rare, and a kept connection would double the sockets of a fleet.
+    const fetch = secureFetch({ ...tls, maxTextBytes: maxListBytes, keepAlive: false });
+    const surroundings = { ...backgroundTimers, ...backgroundTime, fetch };
     this.#options = options;
     this.#exchange = new HttpExchange({ endpoints, timeoutMs: answerMs, signal, surroundings });
     this.#learned = memory?.read();
@@ -143,7 +145,7 @@ export class VoterDirectory {
   async #keepLooking(): Promise<void> {
     await this.#firstLook;
     for (;;) {
-      await pause(backgroundTimers, this.#pauseMs);
+      await pause(backgroundTimers, this.#looksSeldom ? 10 * this.#pauseMs : this.#pauseMs);
       if (this.#isOver) return;
       await this.#lookAgain();
     }

@@ -64,15 +64,19 @@ class Round {
       // Many processes may have started at the same moment.
       this.#step = Math.floor(this.#surroundings.random() * steps);
       this.#dueMs = this.#surroundings.now() + this.#stepMs * this.#surroundings.random();
-      this.#wait();
     }
+    if (beats.size === 1) this.#wait();
     return () => {
       if (beats.delete(beat) && --this.size === 0) this.#stop();
     };
   }
 
+  /** Sleeps through the steps without a beat: most clients have one worker. */
   #wait(): void {
-    this.#stop = this.#surroundings.after(Math.max(0, this.#dueMs - this.#surroundings.now()), () => this.#turn());
+    let empty = 0;
+    while (empty < steps - 1 && this.#beats[(this.#step + 1 + empty) % steps]?.size === 0) empty++;
+    this.#stop();
+    this.#stop = this.#surroundings.after(Math.max(0, this.#dueMs + empty * this.#stepMs - this.#surroundings.now()), () => this.#turn());
   }
 
   #turn(): void {

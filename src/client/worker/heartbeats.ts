@@ -71,7 +71,7 @@ export class Heartbeats {
   /** Sends the heartbeat of this interval in the message of a renewal, which is a sign of life too. */
   joinRenewal(): void {
     const nowMs = this.#parts.client.surroundings.now();
-    if (this.#timer === undefined || nowMs < this.#joinedMs + 0.9 * this.#timer.intervalMs) return;
+    if (this.#timer === undefined || nowMs < this.#joinedMs + 0.85 * this.#timer.intervalMs) return;
     this.#joinedMs = nowMs;
     void this.beat();
   }

@@ -3,7 +3,10 @@ import { isTemporary } from '../../core/retry.ts';
 import type { QuorateClient } from '../client.ts';
 import { type Attempt, type AttemptEvent, isProgressReport, type HeldRun } from './attempt.ts';
 import { renewalTimeoutMs, WorkerLease } from './lease.ts';
-import { cellOfTask, leaveSilentNode } from './silent-node.ts';
+import { cellOfTask, firstAnswerMs, leaveSilentNode } from './silent-node.ts';
+
+/** The time between two ticks of an attempt at a crowded node. A long lease needs fewer. */
+const restMs = { least: 250, most: 500 };
 
 export interface LeasesParts {
   readonly client: QuorateClient;
@@ -67,6 +70,12 @@ export class Leases {
     this.#check(attempt, nowMs);
   }
 
+  /** For how long the attempt needs no tick. One process may have thousands of workers. */
+  restMsOf(attempt: Attempt): number {
+    if (!attempt.news.isUnhurried) return 0;
+    return Math.min(Math.max(this.#leaseOf(attempt).certainMs / 100, restMs.least), restMs.most);
+  }
+
   /** True until the lease with which the run came is due for a renewal. */
   isFresh(run: HeldRun, nowMs: number): boolean {
     return this.#leases.get(run)?.isFresh(nowMs) === true;
@@ -104,7 +113,11 @@ export class Leases {
     const { task, news } = attempt;
     onRenewing(attempt);
     const { progress, note, output, onTaken } = news.tell({ hasOutput: news.waitsForRenewal });
-    const options = { note, output, usage: news.usage, timeoutMs: renewalTimeoutMs(task.leaseMs, ttlMs) };
+    const usualMs = renewalTimeoutMs(task.leaseMs, ttlMs);
+    // After the loss of a crowded node, answers are late. To discard one, and to ask again, would double the wait.
+    const options = { note, output, usage: news.usage, timeoutMs: news.isUnhurried ? 3 * usualMs : usualMs };
+    const leave = (): void => client.reconnect(firstAnswerMs, cellOfTask(client, task));
+    const stay = news.isUnhurried && !attempt.isPatient ? client.surroundings.after(usualMs, leave) : undefined;
     const sentMs = this.#nowMs;
     lease.onRenewalSent();
     try {
@@ -124,6 +137,8 @@ export class Leases {
         step(attempt, { is: 'stop', reason: 'lost' });
         this.#resumeStart(attempt);
       }
+    } finally {
+      stay?.();
     }
   }
 

@@ -2,14 +2,13 @@ import type { Surroundings } from '../surroundings.ts';
 import { afterSending } from '../timers.ts';
 
 const tickMs = 50;
-/** The tick while all handlers run at a crowded node. One process may have a thousand workers. */
-const unhurriedTickMs = 250;
 
 export interface PacerParts {
   readonly surroundings: Pick<Surroundings, 'now' | 'after' | 'defer'>;
   /** `lateMs`: for how long the process was blocked or paused. Returns false if no further tick is needed. */
   readonly onTick: (nowMs: number, lateMs: number) => boolean;
-  readonly isUnhurried: () => boolean;
+  /** For how long the attempts need no tick; 0 if they need each one. */
+  readonly restMs: () => number;
   /** Resolves when no report waits to be sent. */
   readonly allSent: () => Promise<void>;
 }
@@ -81,7 +80,7 @@ export class Pacer {
   }
 
   #schedule(nowMs: number): void {
-    const afterMs = this.#parts.isUnhurried() ? unhurriedTickMs : tickMs;
+    const afterMs = Math.max(tickMs, this.#parts.restMs());
     const dueMs = nowMs + afterMs;
     this.#timer = { dueMs, cancel: this.#parts.surroundings.after(afterMs, () => this.#tick(dueMs)) };
   }

@@ -112,7 +112,7 @@ export class TaskRunner {
     this.#pacer = new Pacer({
       surroundings: client.surroundings,
       onTick: (nowMs, lateMs) => this.#tick(nowMs, lateMs),
-      isUnhurried: () => this.#line.size === 0 && this.#slots.size > 0 && [...this.#slots.keys()].every(({ news }) => news.isUnhurried),
+      restMs: () => this.#restMs,
       allSent: () => this.#reporter.allSent(),
     });
   }
@@ -197,6 +197,11 @@ export class TaskRunner {
 
   get #nowMs(): number {
     return this.#parts.client.surroundings.now();
+  }
+
+  get #restMs(): number {
+    if (this.#line.size > 0 || this.#slots.size === 0) return 0;
+    return Math.min(...[...this.#slots.keys()].map((attempt) => this.#leases.restMsOf(attempt)));
   }
 
   /** Number of further tasks that handlers would begin within this time, if so many are in line before them. */

@@ -12,6 +12,7 @@ import { expect } from 'chai';
 import { writeClusters } from '../../../daemon/cli/known-clusters.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { clientAccessOf } from '../../../src/client/contexts/client-access.ts';
+import { VoterDirectory } from '../../../src/client/link/voter-directory.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
 import type { CurrentMember } from '../../../src/node/members/genesis.ts';
@@ -91,6 +92,16 @@ describe('client: a context and its voters @slow', () => {
     expect(clientAccessOf({ endpoints: [other.url] }, env).token).to.equal(undefined);
     expect(clientAccessOf({}, { ...env, QUORATE_ENDPOINTS: other.url }).token).to.equal(undefined);
     expect(() => clientAccessOf({ context: 'hom' }, env)).to.throw('did you mean home?');
+  });
+
+  it('keep no connection open for the list', async () => {
+    const ended = new AbortController();
+    const asked = once(given.server, 'request');
+
+    await new VoterDirectory({ endpoints: [given.url], signal: ended.signal }).start();
+    ended.abort();
+
+    expect((await asked)[0].headers.connection).to.equal('close');
   });
 
   const doubts: Readonly<Record<string, () => unknown>> = {

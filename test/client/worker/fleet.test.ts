@@ -45,6 +45,27 @@ describe('client: a worker in a fleet', () => {
     expect(cluster.outputs.join('')).to.have.length(written);
   });
 
+  it('leaves a crowded node that freezes, and keeps its renewal and its task', async () => {
+    const { heartbeat } = client.tasks;
+    const troubles: unknown[] = [];
+    client.tasks.heartbeat = (...renewal) =>
+      heartbeat(...renewal).then(
+        (answer) => ({ ...answer, unhurried: true }),
+        (error: unknown) => (troubles.push(error), Promise.reject(error)),
+      );
+    for (let other = 0; other < 256; other++) nodeAt(0).room.streams.add({});
+    worker.onTask('t', (_, { signal }) => new Promise(() => signal.addEventListener('abort', () => troubles.push(signal.reason))));
+    await cluster.outcome(worker.start());
+    await cluster.outcome(client.tasks.submit({ type: 't' }));
+    await cluster.run(10_000);
+
+    nodeAt(0).isFrozen = true;
+    await cluster.run(20_000);
+
+    expect(troubles).to.deep.equal([]);
+    expect(nodeAt(1).sockets.length + nodeAt(2).sockets.length).to.equal(1);
+  });
+
   it('opens one connection after the loss of a crowded node, and stays there', async () => {
     for (let other = 0; other < 256; other++) nodeAt(0).room.streams.add({});
     await cluster.outcome(worker.onTask('t', () => Promise.resolve()).start());
@@ -56,6 +77,23 @@ describe('client: a worker in a fleet', () => {
     }
 
     expect(nodeAt(1).sockets.length + nodeAt(2).sockets.length).to.equal(1);
+  });
+
+  it('needs few timers, and sends only its heartbeats, while it is idle at a crowded node', async () => {
+    for (let other = 0; other < 256; other++) nodeAt(0).room.streams.add({});
+    await cluster.outcome(worker.onTask('t', () => Promise.resolve()).start());
+    await cluster.run(5000);
+    const { surroundings } = client;
+    const after = surroundings.after.bind(surroundings);
+    let [timers, messages] = [0, 0];
+    // The cluster's own steps are shorter.
+    surroundings.after = (ms, job) => ((timers += Number(ms > 10)), after(ms, job));
+    for (const socket of nodeAt(0).sockets) socket.on('message', () => messages++);
+
+    await cluster.run(60_000);
+
+    expect(timers).to.be.within(30, 120);
+    expect(messages).to.equal(12);
   });
 
   it('waits at its start until the node has room for its session', async () => {
