@@ -5,6 +5,8 @@ import { setFlagsFromString } from 'node:v8';
 const busyShare = 0.2;
 /** The first links and the election may keep a node busy for two. */
 const busySeconds = 3;
+/** A client's stream has a socket and a timer, so a node has this many of both with 2,000 clients. */
+const fleetResources = 4000;
 
 /** Sets flags of the V8 in Node.js 20. Later releases have other flags. */
 export function tuneV8(): void {
@@ -12,6 +14,7 @@ export function tuneV8(): void {
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
   optimiseWhenBusy();
+  collectEarlyForFleets();
 }
 
 /**
@@ -28,4 +31,17 @@ function optimiseWhenBusy(): void {
     clearInterval(timer);
     setFlagsFromString('--interrupt-budget=8000 --ticks-before-optimization=1');
   }, 1000).unref();
+}
+
+/**
+ * V8 lets the heap grow to four times its content before it collects. That suits a backlog. But the heartbeats of a
+ * fleet leave old garbage all day, and would take a gigabyte. With 0, V8 chooses the growth itself.
+ */
+function collectEarlyForFleets(): void {
+  let percent = 0;
+  setInterval(() => {
+    const wanted = process.getActiveResourcesInfo().length >= fleetResources ? 25 : 0;
+    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+    percent = wanted;
+  }, 3000).unref();
 }

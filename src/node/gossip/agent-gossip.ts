@@ -82,8 +82,8 @@ export class AgentGossip {
    * only a few times per heartbeat interval.
    */
   heard(gossip: Told, { id, generation, node, ttlMs }: Agent, { atMs, said, heartbeat }: SignOfLife): void {
-    // All nodes know of the agent's last heartbeat, and the next one is not due yet.
-    const isKnownAlive = heartbeat?.by === this.#parts.self && atMs < heartbeat.atMs + heartbeatMsOf(ttlMs);
+    // All nodes know of the agent's last heartbeat, and the next one is not late yet.
+    const isKnownAlive = heartbeat?.by === this.#parts.self && atMs < heartbeat.atMs + 1.15 * heartbeatMsOf(ttlMs);
     if (isKnownAlive && said?.atMs !== atMs && this.#parts.agents() >= fleetAgents) return;
     const { self, nameOf, clock } = this.#parts;
     const key = `${agentPrefix}${id}`;

@@ -17,7 +17,7 @@ interface KeeperPorts {
   readonly propose: (command: CommandOf<'KeepOutput'>, done: (isApplied: boolean) => void) => void;
   /** True while the node sends its clients away before it stops. Then no output waits for more. */
   readonly isDraining?: () => boolean;
-  /** While it is true, most ticks are skipped, so that many pieces share an entry. */
+  /** While it is true, first pieces wait too and most ticks are skipped, so that many pieces share an entry. */
   readonly isCrowded?: () => boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
@@ -85,7 +85,8 @@ export class OutputKeeper {
   }
 
   write(task: TaskId, fence: number, { offset, text }: WrittenOutput): void {
-    const phase = { is: 'gathering', untilMs: this.#ports.clock.monotonicMs() } as const;
+    const firstWaitMs = this.#ports.isCrowded?.() === true ? gatherMs : 0;
+    const phase = { is: 'gathering', untilMs: this.#ports.clock.monotonicMs() + firstWaitMs } as const;
     const written = this.#take(fence) ?? { task, fence, output: new AttemptOutput(), loggedEnd: 0, phase };
     written.output.add(pieceOf(offset ?? written.output.end, text));
     // Nodes of earlier releases ask once, and expect the end.
