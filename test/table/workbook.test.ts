@@ -131,6 +131,21 @@ describe('the workbook of a batch', () => {
     expect((await tableIn(bytes)).rows[0]).to.include(payload);
   });
 
+  for (const [format, text, value] of [
+    ['+0.0%;[Red]0.0%', '-12.5%', -0.125],
+    ['[Green]+0.0;0.0', '-12.5', -12.5],
+    ['"$"#,##0.00;[Red]#,##0.00', '-12.50', -12.5],
+    ['#,##0.00;[Red]0.00', '-1234.50', -1234.5],
+    ['0" kg";[Red]0.0" kg"', '-2.5 kg', -2.5],
+    ['+0;[Red]-0', '-3', -3],
+  ])
+    it(`gives a negative number one minus sign in the format ${format}`, async () => {
+      const { bytes, cells } = await written({ columns: ['change'], formats: [`${format}`] }, [{ payload: { change: text } }]);
+
+      expect(cells[1]?.[0]).to.equal(value);
+      expect((await tableIn(bytes)).rows[0]).to.include({ change: text });
+    });
+
   it('keeps text as text', async () => {
     const texts = ['=1+1', '-3.5%', '007', '12', ' a\r\nb ', '_x000D_', '_x0041_x0042_', '\u0000\u001b\uFFFF'];
 

@@ -1,4 +1,4 @@
-import { format, getFormatFromId, isDateFormat, isValidFormat, parseValue } from 'numfmt';
+import { format, formatColor, getFormatFromId, isDateFormat, isValidFormat, parseValue } from 'numfmt';
 
 export const generalFormat = 'General';
 
@@ -29,8 +29,17 @@ export function numberFormatOf(id: number, pattern = builtIn(id)): NumberFormat 
 export function shownNumber(pattern: string, value: number): string {
   if (pattern === generalFormat) return String(Number.isSafeInteger(value) ? value : Number(value.toPrecision(15)));
   const text = format(pattern, value, { nbsp: false }).trim();
-  // Some formats mark a negative number only by its colour, which a text lacks.
-  return value < 0 && /[1-9]/.test(text) && text === shownNumber(pattern, -value) ? `-${text}` : text;
+  return value < 0 && /[1-9]/.test(text) && lacksSign(pattern, value, text) ? `-${text}` : text;
+}
+
+/** The characters that may say "negative": a minus, parentheses, an arrow or a word such as `CR`. */
+const marksIn = (text: string): string => text.replaceAll(/[\d\s.,%+\p{Sc}]/gu, '');
+
+/** True if the text of this negative number reads as a positive one. Some formats rely on a colour, which a text lacks. */
+function lacksSign(pattern: string, value: number, text: string): boolean {
+  const positive = shownNumber(pattern, -value);
+  const isColoured = formatColor(pattern, value) !== formatColor(pattern, -value);
+  return isColoured ? marksIn(positive).includes(marksIn(text)) : text === positive;
 }
 
 const readings: readonly ((text: string) => unknown)[] = [
