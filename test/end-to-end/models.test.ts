@@ -85,18 +85,22 @@ describe('end to end: a table and a model', () => {
     }
   });
 
-  it('tells the waiting user why a detached worker has stopped', async () => {
-    const model = new ScriptedModel(() => refusal(401, 'Incorrect key'));
+  for (const [id, flags] of [
+    ['denied', ''],
+    ['racing', "--race m,other --agree 2 --fields 'risk: low|high'"],
+  ])
+    it(`tells the waiting user why a detached worker has stopped${flags && ', in a race'}`, async () => {
+      const model = new ScriptedModel(() => refusal(401, 'Incorrect key'));
 
-    const { stdout } = await shell(`
-      quorate agent run --id denied --model m --base-url ${await model.start()} --detach
-      echo A > one.txt; : > said
-      quorate task submit rate --from one.txt --id denied --wait --prompt 'Rate this' 2> said &
-      until grep 'has stopped' said; do sleep 0.2; done
-      quorate batch cancel denied; wait`).finally(() => model.stop());
+      const { stdout } = await shell(`
+        quorate agent run --id ${id} --model m --base-url ${await model.start()} --detach
+        echo A > one.txt; : > said
+        quorate task submit rate --from one.txt --id ${id} --wait --prompt 'Rate this' ${flags} 2> said &
+        until grep '${id} of this machine has stopped' said; do sleep 0.2; done
+        quorate batch cancel ${id}; wait`).finally(() => model.stop());
 
-    expect(stdout).to.match(/Agent denied of this machine has stopped: .*Incorrect key/);
-  });
+      expect(stdout).to.match(new RegExp(`Agent ${id} of this machine has stopped: .*Incorrect key`));
+    });
 
   for (const total of [300, 5000])
     it(`ends ${total} rows through limits, errors, bad JSON and a killed leader, at the cost of the bill${total > 300 ? ' @soak' : ''}`, async () => {

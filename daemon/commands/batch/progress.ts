@@ -172,7 +172,7 @@ async function followed(
     const row = await firstWaitingRow(batch, session).catch(() => undefined);
     for (const each of row?.waitsFor ?? [])
       line.tellOnce(`${each.gate} ${each.next !== undefined}`, `${row?.id} waits at ${gateLines([each]).join('\n')}`);
-    if (row?.state === 'pending') await tellOfEndedWorkers(session.context, line).catch(() => {});
+    if (row?.state === 'pending' || row?.runners !== undefined) await tellOfEndedWorkers(session.context, line).catch(() => {});
   }
 }
 
