@@ -5,16 +5,16 @@ import { count } from '../explain/explanations.ts';
 
 /** Passes the list on, and notes the rows that put nothing into the prompt, because a model answers them anyway. */
 export function notingEmptyPrompts(list: PayloadList, prompt: string, note: Remark): PayloadList {
-  const bare = renderTemplate(prompt, undefined);
+  const wordsOf = (payload: unknown): string => renderTemplate(prompt, payload).replaceAll(/\s/g, '');
+  const bare = wordsOf(undefined);
+  const outcome = bare === '' ? 'Such rows have nothing to ask' : 'Such rows are asked too, so check their answers';
   async function* payloads(): AsyncGenerator {
     let [row, empty, first] = [0, 0, 0];
     for await (const payload of list.payloads) {
       row++;
-      if (renderTemplate(prompt, payload) === bare && empty++ === 0) first = row;
+      if (wordsOf(payload) === bare && empty++ === 0) first = row;
       if (row === list.total && empty > 0)
-        note(
-          `The prompt's cells are empty in ${count(empty, 'row')}, first in row ${first}. Such rows are asked too, so check their answers`,
-        );
+        note(`The prompt's cells are empty in ${count(empty, 'row')}, first in row ${first}. ${outcome}`);
       yield payload;
     }
   }

@@ -64,7 +64,8 @@ export async function reportTrial(batch: BatchAnswer, trial: Trial, session: Ses
         .filter(({ state, disputed, reusedFrom }) => (state === 'succeeded' || disputed === true) && reusedFrom === undefined)
         .slice(0, maxTimedRows - timed.length),
     );
-  if (timed.length === 0)
+  if (trial.unpaid === 0) printer.note('All other rows can be reused, and cost nothing');
+  else if (timed.length === 0)
     printer.note(`No estimate for the ${count(trial.unpaid, 'row')} left to run, because none of these rows has run and succeeded`);
   else printer.note(`Estimate for all ${trial.total} rows: ${costText(batch, trial)}; ${await timeText(timed, trial.unpaid, session)}`);
   printer.note('To go on, run the same command without --limit; no row runs twice');

@@ -62,7 +62,7 @@ export class ModelDriver implements Driver {
     const { task } = execution;
     // An attempt that reports nothing would cost the reserve of its queue.
     execution.spend({});
-    if (questionOf(task).trim() === '') throw new FatalTaskError('the prompt is empty, because its cells are');
+    if (questionOf(task).trim() === '') throw new FatalTaskError('the prompt is empty, because the row has only empty cells for it');
     const later: readonly ChatMessage[] =
       request === undefined ? [] : [...(this.#conversations.get(execution) ?? []), { role: 'user', content: request }];
     if (!(await this.#requests.enter(execution.ended))) execution.ended.throwIfAborted();

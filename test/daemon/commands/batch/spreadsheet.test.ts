@@ -107,6 +107,12 @@ describe('a spreadsheet as a batch @slow', () => {
     expect((await rowsOf('down')).map(({ by }) => String(by).trim())).to.deep.equal(names.map((_, at) => `up-${600 - at}`));
   });
 
+  it('says that a trial leaves nothing to pay if all rows can be reused', async () => {
+    await submit(`--id paid ${asked}`, firms('a', 'b'));
+
+    expect((await submit(`--id free --reuse paid --limit 1 ${asked}`, firms('a', 'b'))).err).to.contain('All other rows can be reused');
+  });
+
   it('reuses the answers of races without starting a runner', async () => {
     await submit(`--id raced --race a,b ${asked}`, firms('a'));
 
@@ -132,6 +138,8 @@ describe('a spreadsheet as a batch @slow', () => {
 
   it('names the rows that put nothing into the prompt', async () => {
     expect((await submit(`--id blank ${asked}`, 'firm,city\na,Oslo\n,Rome\nc,Bern')).err).to.contain('empty in 1 row, first in row 2');
+    const { err } = await submit(`--id spaces ${asked}`, 'firm,city\na,Oslo\n"  ",Rome');
+    expect(err).to.contain('empty in 1 row, first in row 2');
   });
 
   it('runs a row for which a client suggests a different, failed or absent row', async () => {
