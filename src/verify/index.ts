@@ -124,7 +124,7 @@ export interface Approval extends KnownEpochs {
 export function verifyApproval(certificate: FileText, genesis: FileText, approval: Approval): Verdict {
   const { kind, subject, payload, nowMs = Date.now(), ...known } = approval;
   if (typeof kind !== 'string' || typeof subject !== 'string' || (typeof payload !== 'string' && !(payload instanceof Uint8Array)))
-    throw new RangeError('an approval needs a kind, a subject and a payload');
+    throw new RangeError('an approval needs a kind, a subject and a payload; the payload is text or bytes');
   const bytes = typeof payload === 'string' ? new TextEncoder().encode(payload) : payload;
   const payloadDigest = digestOf(nodeHashes.sha256(bytes));
   return verifyCertificate(certificate, genesis, { ...known, kind, subject, payloadDigest, option: 'approve', nowMs });
