@@ -9,8 +9,8 @@ export const crowdTasks = 128;
 /** Longer than the interval of a worker's renewals. */
 const windowMs = 6000;
 /** The longest time for which a crowded node holds a request back. A lease or a task must be long beside it. */
-const gatherMs = 200;
-export const minGatheredMs = 25 * gatherMs;
+const gatherMs = 400;
+export const minGatheredMs = 5000;
 const maxBetweenTasks = 1024;
 
 /**
