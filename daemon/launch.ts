@@ -8,10 +8,10 @@ import { startedChannel } from './node/started.ts';
 const url = new URL('./daemon.js', import.meta.url);
 const { script, save } = cachedScript(url);
 // By then V8 has compiled what a start needs. Later it would drop that code as unused.
-subscribe(startedChannel, function onStarted() {
+subscribe(startedChannel, function onStarted(node) {
   unsubscribe(startedChannel, onStarted);
   save();
   // After the cache is written, because V8 takes it only with the same flags.
-  tuneV8();
+  tuneV8(Object(node));
 });
 script.runInThisContext()(createRequire(url), url.href, (name: string) => import.meta.resolve(name));

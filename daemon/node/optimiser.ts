@@ -1,5 +1,9 @@
+import { subscribe } from 'node:diagnostics_channel';
 import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
+import { backgroundTimers, systemClock } from '../../src/core/system-time.ts';
+import { CompilerPace } from './compiler-pace.ts';
+import type { StartedNode } from './started.ts';
 
 /** Share of a second in which the event loop works. An idle node has half as much. */
 const busyShare = 0.2;
@@ -9,11 +13,13 @@ const busySeconds = 3;
 const fleetResources = 4000;
 
 /** Sets flags of the V8 in Node.js 20. Later releases have other flags. */
-export function tuneV8(): void {
+export function tuneV8({ agents }: StartedNode): void {
   if (!process.versions.v8.startsWith('11.')) return;
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
-  optimiseWhenBusy();
+  const pace = new CompilerPace(setFlagsFromString, systemClock, backgroundTimers);
+  subscribe('net.server.socket', () => pace.onConnection(agents()));
+  optimiseWhenBusy(pace);
   collectEarlyForFleets();
 }
 
@@ -21,7 +27,7 @@ export function tuneV8(): void {
  * Lets V8 optimise code early, once the node is busy. Node.js 20 would otherwise take a minute of 300 writes a second
  * for the code of a turn. An idle node gains less than the compiler costs.
  */
-function optimiseWhenBusy(): void {
+function optimiseWhenBusy(pace: CompilerPace): void {
   let before = performance.eventLoopUtilization();
   let seconds = 0;
   const timer = setInterval(() => {
@@ -29,7 +35,7 @@ function optimiseWhenBusy(): void {
     before = performance.eventLoopUtilization();
     if (seconds < busySeconds) return;
     clearInterval(timer);
-    setFlagsFromString('--interrupt-budget=8000 --ticks-before-optimization=1');
+    pace.onBusy();
   }, 1000).unref();
 }
 

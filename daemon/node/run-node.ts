@@ -37,7 +37,7 @@ import { createLogger, logLines } from './logger.ts';
 import { unusedFile } from './moved-aside.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { asOwner, deniedCodes, readKey } from './node-key.ts';
-import { startedChannel } from './started.ts';
+import { startedChannel, type StartedNode } from './started.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { readTls, renewOnHangup, renewWhenReissued } from './tls.ts';
@@ -227,7 +227,7 @@ async function serveClients(
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });
-  channel(startedChannel).publish({});
+  channel(startedChannel).publish({ agents: () => node.service.state().registry.size } satisfies StartedNode);
   if (tls === undefined) return api;
   const endRenewals = (tls.authority === undefined ? renewOnHangup : renewWhenReissued)(
     () => readTls(dataDir, settings),
