@@ -35,7 +35,7 @@ export function shownNumber(pattern: string, value: number): string {
 /** The characters that may say "negative": a minus, parentheses, an arrow or a word such as `CR`. */
 const marksIn = (text: string): string => text.replaceAll(/[\d\s.,%+\p{Sc}]/gu, '');
 
-/** True if the text of this negative number reads as a positive one. Some formats rely on a colour, which a text lacks. */
+/** True if this negative number reads as a positive one. Some formats rely on a colour, which a text lacks. */
 function lacksSign(pattern: string, value: number, text: string): boolean {
   const positive = shownNumber(pattern, -value);
   const isColoured = formatColor(pattern, value) !== formatColor(pattern, -value);
