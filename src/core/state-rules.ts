@@ -189,4 +189,6 @@ export const versionWith = {
   reusedAnswers: 7,
   /** A batch keeps the number formats of its workbook's columns. */
   columnFormats: 7,
+  /** The loss of a task's first attempt doesn't count towards an outage of its queue. */
+  firstLossesMakeNoOutage: 7,
 } as const;

@@ -12,6 +12,14 @@ import { indexOfFence, type Task } from './task.ts';
 /** Length of the error that a queue keeps for explanations. */
 const maxErrorKept = 200;
 
+/**
+ * - `reported`: the agent has answered with an error, or the attempt has timed out.
+ * - `first-loss`: the task was lost, and returns to its queue with at most one attempt used. That says nothing about the
+ *   queue: one broken link loses the tasks of a whole fleet, and an outage would last until a long task succeeds.
+ * - `further-loss`: any other loss.
+ */
+export type FailureKind = 'reported' | 'first-loss' | 'further-loss';
+
 const holderOf = ({ version, registry }: TaskMachine, { agent }: Task): Agent | undefined =>
   version < versionWith.breakers || agent === undefined ? undefined : registry.get(agent);
 
@@ -20,33 +28,37 @@ const holderOf = ({ version, registry }: TaskMachine, { agent }: Task): Agent | 
  * task can't close all agents. An agent that loses many tasks counts once, also if their leases end one by one: a loss
  * counts only if the task was assigned after the last failure.
  */
-export function countFailure(machine: TaskMachine, task: Task, error: string, isLost: boolean): void {
+export function countFailure(machine: TaskMachine, task: Task, error: string, kind: FailureKind): void {
   const { index, ts } = machine;
   const agent = holderOf(machine, task);
   if (agent === undefined || agent.breaker?.lastIndex === index) return;
-  if (isLost && indexOfFence(task.fence) < (agent.breaker?.lastIndex ?? 0)) return;
-  const queue = machine.queues.of(task);
-  const { failures: threshold, openMs, trialMs } = queue.settings.breaker;
-  if (queue.failures?.lastTask !== task.id) {
-    const count = (queue.failures?.count ?? 0) + 1;
-    const trialTs = count === outageFailures ? ts + trialMs : (queue.failures?.trialTs ?? 0);
-    // Not `slice`, which may split a surrogate pair.
-    queue.failures = {
-      count,
-      lastTask: task.id,
-      lastError: Array.from(error.slice(0, 2 * maxErrorKept))
-        .slice(0, maxErrorKept)
-        .join(''),
-      trialTs,
-      sinceTs: machine.version >= versionWith.freeOutages && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
-    };
-    if (count === outageFailures) emitQueue(machine, queue.name, 'outage');
-  }
+  if (kind !== 'reported' && indexOfFence(task.fence) < (agent.breaker?.lastIndex ?? 0)) return;
+  if (kind !== 'first-loss' || machine.version < versionWith.firstLossesMakeNoOutage) countForQueue(machine, task, error);
+  const { failures: threshold, openMs } = machine.queues.of(task).settings.breaker;
   const failures = (agent.breaker?.failures ?? 0) + Number(agent.breaker?.lastTask !== task.id);
   const opens = !isBroken(agent) && failures >= threshold;
   const trialTs = opens ? ts + openMs : agent.breaker?.trialTs;
   machine.registry.setBreaker(agent.id, { failures, lastTask: task.id, lastIndex: index, trialTs });
   if (opens) onBreaker(machine, agent, 'open');
+}
+
+function countForQueue(machine: TaskMachine, task: Task, error: string): void {
+  const { ts } = machine;
+  const queue = machine.queues.of(task);
+  if (queue.failures?.lastTask === task.id) return;
+  const count = (queue.failures?.count ?? 0) + 1;
+  const trialTs = count === outageFailures ? ts + queue.settings.breaker.trialMs : (queue.failures?.trialTs ?? 0);
+  // Not `slice`, which may split a surrogate pair.
+  queue.failures = {
+    count,
+    lastTask: task.id,
+    lastError: Array.from(error.slice(0, 2 * maxErrorKept))
+      .slice(0, maxErrorKept)
+      .join(''),
+    trialTs,
+    sinceTs: machine.version >= versionWith.freeOutages && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
+  };
+  if (count === outageFailures) emitQueue(machine, queue.name, 'outage');
 }
 
 /** A success closes the breaker of the task's agent, and ends the outage of its queue. */

@@ -198,7 +198,8 @@ function endAttempt(
   const isBegun = isAnswered || hasBegun(task);
   if (isBegun) settleUsage(machine, task);
   const hasFailed = task.state !== 'cancelling' && failures.has(reason);
-  if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '', !isAnswered);
+  const loss = next === 'pending' && (changes.attempt ?? task.attempt) <= 1 ? 'first-loss' : 'further-loss';
+  if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '', isAnswered ? 'reported' : loss);
   else if (next === 'succeeded') countSuccess(machine, task);
   const outcome = next === 'succeeded' ? 'success' : hasFailed && isBegun ? 'failure' : 'other';
   const ran = { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome } as const;

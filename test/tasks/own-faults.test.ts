@@ -119,6 +119,41 @@ describe('tasks: an outage @slow', () => {
   });
 });
 
+describe('tasks: a fleet that loses its tasks', () => {
+  const fleetOf = (size: number) => withAgents(...Array.from({ length: size }, (_, n) => `w${n}`));
+
+  function assignAndLose(leader: BareLeader, when: 'on their way' | 'running') {
+    const leases = leader.assign().map(({ task }) => ({ task, fence: leader.state.tasks.get(task)?.fence ?? 0 }));
+    if (when === 'running') for (const lease of leases) leader.apply({ op: 'StartTask', ...lease });
+    leader.apply({ op: 'ExpireLeases', leases });
+    leader.ts += 60_000;
+    leader.apply({ op: 'Tick' });
+  }
+
+  for (const when of ['on their way', 'running'] as const)
+    it(`gets them all back at once, if they were ${when}`, () => {
+      const leader = fleetOf(150);
+      fill(leader, 150);
+
+      assignAndLose(leader, when);
+
+      expect(leader.assign()).to.have.length(150);
+    });
+
+  for (const [maxAttempts, losses] of [
+    [3, 2],
+    [1, 1],
+  ] as const)
+    it(`has an outage after loss ${losses} of tasks with ${maxAttempts} attempts`, () => {
+      const leader = fleetOf(150);
+      for (let i = 0; i < 400; i++) leader.submit({ maxAttempts });
+
+      for (let i = 0; i < losses; i++) assignAndLose(leader, 'running');
+
+      expect(leader.assign()).to.have.length(1);
+    });
+});
+
 describe('tasks: a rest', () => {
   it('of unknown length doubles up to ten minutes, and costs no attempt', () => {
     const leader = withAgents('w');

@@ -291,6 +291,7 @@ export class Book {
     agent.failedAt = event.index;
     const { failures, openMs, trialMs } = queue.settings.breaker;
     extend(agent.streak, task.id, failures, event.ts + openMs);
+    if (this.version >= 7 && losses.has(event.reason) && event.state === 'pending' && event.attempt <= 1) return;
     const { count } = queue.streak;
     extend(queue.streak, task.id, 100, event.ts + trialMs);
     if (this.version >= 6 && queue.streak.count > Math.max(count, 99)) queue.streak.sinceTs ??= event.ts;
