@@ -9,18 +9,20 @@ import type { StartedNode } from './started.ts';
 const busyShare = 0.2;
 /** The first links and the election may keep a node busy for two. */
 const busySeconds = 3;
-/** A client's stream has a socket and a timer, so a node has this many of both with 2,000 clients. */
-const fleetResources = 4000;
+/** From this number of agents on, a node's memory counts for more than the time of its collector. */
+const fleetAgents = 2000;
 
 /** Sets flags of the V8 in Node.js 20. Later releases have other flags. */
 export function tuneV8({ agents }: StartedNode): void {
   if (!process.versions.v8.startsWith('11.')) return;
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
+  // With fewer copies of functions and loops to compile, a new node reaches its speed sooner (decision 24).
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
   const pace = new CompilerPace(setFlagsFromString, systemClock, backgroundTimers);
   subscribe('net.server.socket', () => pace.onConnection(agents()));
   optimiseWhenBusy(pace);
-  collectEarlyForFleets();
+  collectEarlyForFleets(agents);
 }
 
 /**
@@ -43,10 +45,10 @@ function optimiseWhenBusy(pace: CompilerPace): void {
  * V8 lets the heap grow to four times its content before it collects. That suits a backlog. But the heartbeats of a
  * fleet leave old garbage all day, and would take a gigabyte. With 0, V8 chooses the growth itself.
  */
-function collectEarlyForFleets(): void {
+function collectEarlyForFleets(agents: () => number): void {
   let percent = 0;
   setInterval(() => {
-    const wanted = process.getActiveResourcesInfo().length >= fleetResources ? 25 : 0;
+    const wanted = agents() >= fleetAgents ? 25 : 0;
     if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
     percent = wanted;
   }, 3000).unref();

@@ -17,7 +17,7 @@ interface KeeperPorts {
   readonly propose: (command: CommandOf<'KeepOutput'>, done: (isApplied: boolean) => void) => void;
   /** True while the node sends its clients away before it stops. Then no output waits for more. */
   readonly isDraining?: () => boolean;
-  /** While it is true, first pieces wait too and most ticks are skipped, so that many pieces share an entry. */
+  /** While it is true, first pieces wait too, and short pieces go only with every few ticks, in one entry. */
   readonly isCrowded?: () => boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
@@ -115,11 +115,16 @@ export class OutputKeeper {
     const nowMs = this.#ports.clock.monotonicMs();
     if (this.#ports.isCrowded?.() === true && nowMs < this.#tickedMs + crowdedTickMs) return;
     this.#tickedMs = nowMs;
-    for (const fence of this.#unlogged.keys()) this.advance(fence);
+    for (const fence of this.#unlogged.keys()) this.#advance(fence, 0);
   }
 
   /** Proposes the next piece of this attempt's output, if it is due. */
   advance(fence: number): void {
+    const waitsForTick = this.#ports.isCrowded?.() === true && this.#ports.isDraining?.() !== true;
+    this.#advance(fence, waitsForTick ? maxOutputBytes : 0);
+  }
+
+  #advance(fence: number, minBytes: number): void {
     const written = this.#unlogged.get(fence);
     const state = this.#ports.state();
     // The leader has confirmed the fence, but this node may be behind.
@@ -129,7 +134,8 @@ export class OutputKeeper {
     const nowMs = this.#ports.clock.monotonicMs();
     const step = origin && this.#stepOf(written, origin, nowMs);
     if (origin === undefined || step === 'done') this.#unlogged.delete(fence);
-    else if (step === 'propose' && this.#rate.waitMs(nowMs) === 0) this.#propose(written, origin);
+    else if (step === 'propose' && written.output.end - written.loggedEnd >= minBytes && this.#rate.waitMs(nowMs) === 0)
+      this.#propose(written, origin);
   }
 
   #stepOf({ task, fence, output, loggedEnd, phase }: Written, origin: Origin, nowMs: number): 'propose' | 'wait' | 'done' {

@@ -8,12 +8,13 @@ import { settings, WorkLog } from '../../state/work-log.ts';
 const mebibyte = 1024 * 1024;
 
 /** A node whose proposals are applied at once. */
-function node(history = 'all') {
+function node(history = 'all', isCrowded = false) {
   const log = new WorkLog();
   log.must(settings('default', { history }));
   const proposed: CommandOf<'KeepOutput'>[] = [];
   const keeper = new OutputKeeper({
     state: () => log.state,
+    isCrowded: () => isCrowded,
     clock: { monotonicMs: () => log.ts },
     propose(command, done) {
       proposed.push(command);
@@ -35,6 +36,20 @@ function node(history = 'all') {
 }
 
 describe('node: output on its way into the log', () => {
+  it('waits for the next tick of a crowded node when its attempt ends, unless it is long', () => {
+    const { log, keeper, write, pass } = node('all', true);
+    write('t', 'last words');
+    const { fence } = log.holding('t');
+    pass(0);
+
+    log.lose(['a1']);
+    keeper.advance(fence);
+    expect([pass(499), pass(1)]).to.deep.equal([[], ['last words']]);
+
+    keeper.write(taskId('t'), fence, { text: 'x'.repeat(maxOutputBytes) });
+    expect(pass(0)).to.have.length(1);
+  });
+
   it('goes at once, then every 5 s, at 64 KiB, and when its worker is lost', () => {
     const { log, keeper, write, pass } = node();
 
