@@ -12,13 +12,22 @@ const busySeconds = 3;
 /** From this number of agents on, a node's memory counts for more than the time of its collector. */
 const fleetAgents = 2000;
 
-/** Sets flags of the V8 in Node.js 20. Later releases have other flags. */
-export function tuneV8({ agents }: StartedNode): void {
-  if (!process.versions.v8.startsWith('11.')) return;
+/** Later releases than Node.js 20 have other flags. */
+const knowsFlags = process.versions.v8.startsWith('11.');
+
+/** Sets the flags of V8 that stay the same for a node's whole life. */
+export function setFixedFlags(): void {
+  if (!knowsFlags) return;
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
   // With fewer copies of functions and loops to compile, a new node reaches its speed sooner (decision 24).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
+}
+
+/** Sets those flags, and changes others with the node's load. */
+export function tuneV8({ agents }: StartedNode): void {
+  if (!knowsFlags) return;
+  setFixedFlags();
   const pace = new CompilerPace(setFlagsFromString, systemClock, backgroundTimers);
   subscribe('net.server.socket', () => pace.onConnection(agents()));
   optimiseWhenBusy(pace);

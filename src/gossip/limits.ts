@@ -13,7 +13,7 @@ export const gossipLimits = {
   /** Nodes in one version vector; equals the maximum number of members. */
   vectorNodes: 1024,
   /** A flush starts at once when this many entries wait. */
-  flushEntries: 256,
+  flushEntries: 512,
   batchEntries: 512,
   /** The size of a batch's message. Larger messages would delay others on the same connection. */
   batchBytes: 48 * 1024,

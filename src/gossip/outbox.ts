@@ -91,15 +91,15 @@ const sizeOf = ({ key, vector, value }: Update): number => 48 + 3 * key.length +
 export const batchId = (origin: NodeId, high: number): string => `${origin}/${Math.floor(high / 2 ** 32)}/${numberOf(high)}`;
 
 /** The longest interval. Beyond it, values would be too old when they arrive. */
-const longestMs = 50;
+const longestMs = 80;
 /** A busy writer's interval: so many milliseconds for each 1,000 updates a second. */
-const busyMsPerThousand = 12.5;
+const busyMsPerThousand = 20;
 
 /**
  * Decides when this node's updates are sent. After a pause the first one is sent at once; others wait until the
  * interval since the last flush is over.
  *
- * If flushes are late, the node is overloaded. Then the interval grows to up to 50 ms, because larger batches cost all
+ * If flushes are late, the node is overloaded. Then the interval grows to up to 80 ms, because larger batches cost all
  * nodes less. It shrinks again once flushes are on time. The interval also grows with the rate of updates, because
  * each batch costs every node a frame and a signature, as much as some hundred updates.
  */

@@ -1,20 +1,15 @@
 import type { NodeId } from '../core/ids.ts';
-import { Buckets, type BucketHashes, bucketOf, hashText, type KeyHash } from './buckets.ts';
+import { Buckets, type BucketHashes, bucketOf } from './buckets.ts';
 import { bootOf, type Dot, isSameDot } from './dot.ts';
 import { type GossipEntry, isTombstone, merge, project, type Sibling } from './entry.ts';
 import { gossipLimits } from './limits.ts';
+import { Slot } from './slot.ts';
 import { countersOf, type StreamDigest, Streams } from './streams.ts';
 
 interface Tombstone {
   readonly sinceMs: number;
   /** The members whose digests cover it. */
   readonly seenBy: Set<NodeId>;
-}
-
-/** The place of a key in the store. An update finds it once, and changes it in place. */
-interface Slot extends KeyHash {
-  readonly key: string;
-  entry: GossipEntry;
 }
 
 const noteEveryMs = 1000;
@@ -73,11 +68,11 @@ export class Store {
   }
 
   get(key: string): GossipEntry | undefined {
-    return this.#entries.get(key)?.entry;
+    return this.#entries.get(key)?.read();
   }
 
   *entries(): Iterable<readonly [string, GossipEntry]> {
-    for (const { key, entry } of this.#entries.values()) yield [key, entry];
+    for (const slot of this.#entries.values()) yield [slot.key, slot.read()];
   }
 
   isFull(key: string): boolean {
@@ -96,7 +91,7 @@ export class Store {
    */
   take(key: string, theirs: GossipEntry, nowMs: number): Taken {
     const slot = this.#entries.get(key);
-    const own = slot?.entry;
+    const own = slot?.peek();
     if (own === undefined && this.isFull(key)) {
       this.#hasRefused = true;
       return 'full';
@@ -127,7 +122,7 @@ export class Store {
     for (const node of this.#notedMs.keys()) if (!isMember(node)) this.#notedMs.delete(node);
     const changed: string[] = [];
     for (const [key, slot] of this.#entries) {
-      const { entry } = slot;
+      const entry = slot.peek();
       const projected = project(entry, isMember, isKnown);
       if (projected === entry) continue;
       this.#replace(key, slot, projected, nowMs);
@@ -139,7 +134,8 @@ export class Store {
 
   /** All entries of the buckets, including tombstones. */
   inBuckets(bits: number): (readonly [string, GossipEntry])[] {
-    return [...this.entries()].filter(([key]) => ((bits >>> bucketOf(key)) & 1) === 1);
+    const slots = [...this.#entries.values()].filter(({ key }) => ((bits >>> bucketOf(key)) & 1) === 1);
+    return slots.map((slot) => [slot.key, slot.read()]);
   }
 
   /** Records which tombstones a member's digest covers, about as often as tombstones are dropped. */
@@ -171,7 +167,7 @@ export class Store {
   }
 
   #replace(key: string, known: Slot | undefined, after: GossipEntry | undefined, nowMs: number): void {
-    const before = known?.entry;
+    const before = known?.peek();
     const slot = known ?? (after && this.#addSlot(key, after));
     if (slot === undefined) return;
     this.#buckets.replace(slot, after);
@@ -182,13 +178,13 @@ export class Store {
     }
     this.#conflicts += Number((after?.siblings.length ?? 0) > 1) - Number((before?.siblings.length ?? 0) > 1);
     if (after === undefined) this.#entries.delete(key);
-    else slot.entry = after;
+    else slot.write(after);
     if (after !== undefined && isTombstone(after)) this.#tombstones.set(key, { sinceMs: nowMs, seenBy: new Set() });
     else this.#tombstones.delete(slot.key);
   }
 
   #addSlot(key: string, entry: GossipEntry): Slot {
-    const slot = { key, entry, ofKey: hashText(key), low: 0, high: 0 };
+    const slot = new Slot(key, entry);
     this.#entries.set(key, slot);
     return slot;
   }

@@ -14,8 +14,8 @@ const maxErrorKept = 200;
 
 /**
  * - `reported`: the agent has answered with an error, or the attempt has timed out.
- * - `first-loss`: the task was lost, and returns to its queue with at most one attempt used. That says nothing about the
- *   queue: one broken link loses the tasks of a whole fleet, and an outage would last until a long task succeeds.
+ * - `first-loss`: the task was lost, and returns to its queue with at most one attempt used. That says nothing about
+ *   the queue: one broken link loses the tasks of a whole fleet, and an outage would last until a long task succeeds.
  * - `further-loss`: any other loss.
  */
 export type FailureKind = 'reported' | 'first-loss' | 'further-loss';

@@ -383,7 +383,7 @@ describe('gossip: tombstones', () => {
   it('compares a large store in parts, so that no answer holds up a node', () => {
     const circle = new Circle([n1, n2]);
     for (let i = 0; i < 6000; i++) circle.write(n1, `k${i}`, 'v');
-    circle.nowMs += 50;
+    circle.nowMs += 80;
     circle.give(n2, n1, circle.batches(n1));
     for (let i = 0; i < 200; i++) circle.node(n1).drop(`k${i}`);
     const sizes: number[] = [];

@@ -1,5 +1,6 @@
 import { createIdentity, GossipHost, type GossipSettings, type Logger } from '../../../src/index.ts';
 import { pause } from '../../cli/http.ts';
+import { setFixedFlags } from '../../node/optimiser.ts';
 import { sharedMs } from './shared-clock.ts';
 
 // A child process of `bench gossip` with some of the hosts. It takes orders from the parent over the IPC channel.
@@ -151,6 +152,8 @@ function sums(): { readonly updates: number; readonly batches: number } {
   return { updates, batches };
 }
 
+// The hosts run their code as a node would.
+setFixedFlags();
 process.on('message', ({ id, order }: Numbered) => {
   carryOut(order).then(
     (answer) => process.send?.({ id, answer }),

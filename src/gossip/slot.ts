@@ -1,0 +1,79 @@
+import { copyBytes } from '../core/bytes.ts';
+import type { NodeId } from '../core/ids.ts';
+import { hashText, type KeyHash } from './buckets.ts';
+import { isSameDot } from './dot.ts';
+import type { GossipEntry, Sibling, WriterRole } from './entry.ts';
+
+/** An entry with one value, whose dot is the whole vector. Most are such, because a key usually has one writer. */
+interface Plain {
+  readonly is: 'plain';
+  node: NodeId;
+  counter: number;
+  stamp: number;
+  generation: number;
+  role: WriterRole;
+  value: Uint8Array | undefined;
+}
+
+type Content = Plain | { readonly is: 'whole'; readonly entry: GossipEntry };
+
+/**
+ * The place of a key in the store. An update overwrites a plain entry in place, so all that it has allocated dies
+ * young. Otherwise the collector would copy a dozen objects for each update, and then copy them again.
+ */
+export class Slot implements KeyHash {
+  readonly key: string;
+  readonly ofKey: number;
+  low = 0;
+  high = 0;
+  #content: Content;
+
+  constructor(key: string, entry: GossipEntry) {
+    this.key = key;
+    this.ofKey = hashText(key);
+    this.#content = { is: 'whole', entry };
+  }
+
+  /** The entry, for a caller that may keep it. */
+  read(): GossipEntry {
+    const content = this.#content;
+    return content.is === 'whole' ? content.entry : entryOf(content, content.value && copyBytes(content.value));
+  }
+
+  /** The entry without a copy of its value, which the next `write` may change. */
+  peek(): GossipEntry {
+    const content = this.#content;
+    return content.is === 'whole' ? content.entry : entryOf(content, content.value);
+  }
+
+  write(entry: GossipEntry): void {
+    const [content, sibling] = [this.#content, soleSiblingOf(entry)];
+    if (sibling === undefined) {
+      this.#content = { is: 'whole', entry };
+      return;
+    }
+    const { dot, stamp, generation, role, value } = sibling;
+    if (content.is === 'whole') {
+      this.#content = { is: 'plain', node: dot.node, counter: dot.counter, stamp, generation, role, value: value && copyBytes(value) };
+      return;
+    }
+    content.node = dot.node;
+    content.counter = dot.counter;
+    content.stamp = stamp;
+    content.generation = generation;
+    content.role = role;
+    if (value !== undefined && content.value?.length === value.length) content.value.set(value);
+    else content.value = value && copyBytes(value);
+  }
+}
+
+function soleSiblingOf({ vector, siblings }: GossipEntry): Sibling | undefined {
+  const [dot, sibling] = [vector[0], siblings[0]];
+  const isSole = vector.length === 1 && siblings.length === 1 && dot !== undefined && sibling !== undefined;
+  return isSole && isSameDot(dot, sibling.dot) ? sibling : undefined;
+}
+
+function entryOf({ node, counter, stamp, generation, role }: Plain, value: Uint8Array | undefined): GossipEntry {
+  const dot = { node, counter };
+  return { vector: [dot], siblings: [{ dot, stamp, generation, role, value }] };
+}
