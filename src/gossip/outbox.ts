@@ -90,8 +90,8 @@ const sizeOf = ({ key, vector, value }: Update): number => 48 + 3 * key.length +
 /** Identifies a batch: no two batches of an origin end with the same counter. */
 export const batchId = (origin: NodeId, high: number): string => `${origin}/${Math.floor(high / 2 ** 32)}/${numberOf(high)}`;
 
-/** The longest interval. Beyond it, values would be too old when they arrive. */
-const longestMs = 80;
+/** The longest intervals of a late and of a busy writer. Beyond them, values would be too old when they arrive. */
+const longestMs = { late: 50, busy: 80 };
 /** A busy writer's interval: so many milliseconds for each 1,000 updates a second. */
 const busyMsPerThousand = 20;
 
@@ -99,7 +99,7 @@ const busyMsPerThousand = 20;
  * Decides when this node's updates are sent. After a pause the first one is sent at once; others wait until the
  * interval since the last flush is over.
  *
- * If flushes are late, the node is overloaded. Then the interval grows to up to 80 ms, because larger batches cost all
+ * If flushes are late, the node is overloaded. Then the interval grows to up to 50 ms, because larger batches cost all
  * nodes less. It shrinks again once flushes are on time. The interval also grows with the rate of updates, because
  * each batch costs every node a frame and a signature, as much as some hundred updates.
  */
@@ -120,13 +120,13 @@ export class FlushPace {
   }
 
   onFlush(nowMs: number, updates: number): void {
-    this.#busyMs = Math.min(longestMs, (busyMsPerThousand * updates) / Math.max(this.#shortestMs, nowMs - this.#lastMs));
+    this.#busyMs = Math.min(longestMs.busy, (busyMsPerThousand * updates) / Math.max(this.#shortestMs, nowMs - this.#lastMs));
     this.#lastMs = nowMs;
   }
 
   /** Called when a flush was `lateMs` late. */
   onLate(lateMs: number): void {
-    const wantedMs = Math.min(longestMs, this.#shortestMs + 2 * lateMs);
+    const wantedMs = Math.min(longestMs.late, this.#shortestMs + 2 * lateMs);
     this.#intervalMs = wantedMs > this.#intervalMs ? wantedMs : Math.max(this.#shortestMs, 0.9 * this.#intervalMs + 0.1 * wantedMs);
   }
 }

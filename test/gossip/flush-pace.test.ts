@@ -11,7 +11,7 @@ describe('gossip: when own updates leave', () => {
     expect(pace.nextMs(200)).to.equal(200);
   });
 
-  it('is the later the later the node is, up to 80 ms, and again as before when the node keeps its times', () => {
+  it('is the later the later the node is, up to 50 ms, and again as before when the node keeps its times', () => {
     const pace = new FlushPace(10);
     const intervalAfter = (lateMs: number): number => {
       pace.onLate(lateMs);
@@ -21,8 +21,8 @@ describe('gossip: when own updates leave', () => {
 
     expect(intervalAfter(0)).to.equal(10);
     expect(intervalAfter(5)).to.equal(20);
-    expect(intervalAfter(1000)).to.equal(80);
-    expect(intervalAfter(0)).to.be.within(10, 79);
+    expect(intervalAfter(1000)).to.equal(50);
+    expect(intervalAfter(0)).to.be.within(10, 49);
     for (let i = 0; i < 100; i++) intervalAfter(0);
     expect(intervalAfter(0)).to.be.closeTo(10, 0.1);
   });
