@@ -84,6 +84,9 @@ import { doorRefusal } from './door-refusal.ts';
 import { bookOf, type CellBook } from './members/cell-book.ts';
 import { earlierMaxProgress, shortOutputBytes } from '../state/bounds.ts';
 
+/** How long a stopping node waits for its output to reach the log, and the pause between two looks. */
+const flushMs = { longest: 2000, pause: 20 };
+
 interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
   readonly peers: Pick<Peers, 'infoOf' | 'nameOf' | 'members' | 'answer' | 'isRemoved' | 'onRemoved'>;
@@ -432,6 +435,15 @@ export class LocalService implements NodeService {
 
   drain(): void {
     this.#replica.requests.drain();
+  }
+
+  /** Before a stop: gives the log the output that only this node has, because its workers won't send it again. */
+  async flushOutput(): Promise<void> {
+    if (this.#outputKeeper.isIdle) return;
+    this.drain();
+    const endMs = this.now() + flushMs.longest;
+    while (!this.#outputKeeper.flush() && this.now() < endMs)
+      await new Promise<void>((resolve) => this.#parts.timers.after(flushMs.pause, resolve));
   }
 
   hasWorkingAgents(): boolean {

@@ -255,6 +255,7 @@ export class Node {
   }
 
   async stop(): Promise<void> {
+    await this.#assembly.service.flushOutput();
     this.#endTicks();
     this.#disk.stop();
     this.#shares.stop();

@@ -4,7 +4,8 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient } from '../../src/client/index.ts';
-import { DevCluster, executable, inProcess, json, served, servedCommand, steady, until } from './dev-cluster.ts';
+import { startOf } from '../../src/executor/process/process-list.ts';
+import { DevCluster, executable, inProcess, json, posting, served, servedCommand, steady, until } from './dev-cluster.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -114,6 +115,18 @@ describe('end to end: output and files', function () {
     expect((await cli(2, 'file', 'quick', 'log.txt')).stdout).to.equal('why\n');
     const left = readdirSync(folder).filter((name) => name.startsWith('quorate-files'));
     expect(refused.error).to.include(`${join(folder, left.join())} stays: invalid_argument: no file can be named "my report"`);
+  });
+
+  it('keeps the output that only a node has which gets SIGTERM', async () => {
+    const fence = await hold('stopped', 'default');
+    for (const text of ['first\n', 'gathered\n']) await served(`${at(3)}/v1/tasks/stopped/heartbeat`, posting({ fence, output: { text } }));
+
+    const pid = cluster.pid(3);
+    process.kill(pid, 'SIGTERM');
+    await until('the node to exit', async () => startOf(pid) === undefined || undefined);
+    await cluster.dev('restart', 3);
+
+    expect((await cli(1, 'output', 'stopped')).stdout).to.equal('first\ngathered\n');
   });
 
   it('has all that at every node after a restart, and the last words of a worker that was killed', async () => {

@@ -118,6 +118,13 @@ export class OutputKeeper {
     for (const fence of this.#unlogged.keys()) this.#advance(fence, 0);
   }
 
+  /** For a node that drains: proposes all that the log keeps. Returns true once none of it is on its way. */
+  flush(): boolean {
+    for (const fence of this.#unlogged.keys()) this.#advance(fence, 0);
+    const isLimited = this.#rate.waitMs(this.#ports.clock.monotonicMs()) > 0;
+    return [...this.#unlogged.values()].every(({ phase }) => !isLimited && phase.is !== 'proposing');
+  }
+
   /** Proposes the next piece of this attempt's output, if it is due. */
   advance(fence: number): void {
     const waitsForTick = this.#ports.isCrowded?.() === true && this.#ports.isDraining?.() !== true;
