@@ -9,7 +9,7 @@ import { DevCluster, executable, inProcess, json, posting, served, servedCommand
 
 const mebibyte = 1024 * 1024;
 
-// The tests tell one story. The last one restarts all nodes, and reads what the others have written.
+// The tests tell one story. A late one restarts all nodes, and reads what those before it have written.
 describe('end to end: output and files', function () {
   this.timeout(120_000);
   let cluster: DevCluster;
@@ -23,9 +23,9 @@ describe('end to end: output and files', function () {
 
   /** A task that the test holds itself. Returns its fence. */
   async function hold(id: string, queue: string): Promise<number> {
-    await client.tasks.submit({ id, type: 'held', queue, leaseMs: 600_000 });
+    await client.tasks.submit({ id, type: id, queue, leaseMs: 600_000 });
     const { generation } = await client.agents.register({ id, capabilities: [], ttlMs: 300_000 });
-    const [claimed] = await client.agents.claim(id, generation, { waitMs: 30_000 });
+    const [claimed] = await client.agents.claim(id, generation, { types: [id], waitMs: 30_000 });
     return claimed?.fence ?? 0;
   }
 
@@ -117,18 +117,6 @@ describe('end to end: output and files', function () {
     expect(refused.error).to.include(`${join(folder, left.join())} stays: invalid_argument: no file can be named "my report"`);
   });
 
-  it('keeps the output that only a node has which gets SIGTERM', async () => {
-    const fence = await hold('stopped', 'default');
-    for (const text of ['first\n', 'gathered\n']) await served(`${at(3)}/v1/tasks/stopped/heartbeat`, posting({ fence, output: { text } }));
-
-    const pid = cluster.pid(3);
-    process.kill(pid, 'SIGTERM');
-    await until('the node to exit', async () => startOf(pid) === undefined || undefined);
-    await cluster.dev('restart', 3);
-
-    expect((await cli(1, 'output', 'stopped')).stdout).to.equal('first\ngathered\n');
-  });
-
   it('has all that at every node after a restart, and the last words of a worker that was killed', async () => {
     await client.tasks.submit({ id: 'crash', type: 'sh', payload: 'echo first; sleep 1; echo last words; sleep 100', maxAttempts: 1 });
     await until('the last words', async () => (await client.tasks.output('crash')).text.endsWith('words\n') || undefined);
@@ -149,5 +137,17 @@ describe('end to end: output and files', function () {
     }
     const args = [executable, 'task', 'file', 'fix', 'report.pdf', '--endpoints', cluster.endpoints.join()];
     expect(report.equals(execFileSync(process.execPath, args, { maxBuffer: Infinity }))).to.equal(true);
+  });
+
+  it('keeps the newest output of a running task if its node gets SIGTERM', async () => {
+    const fence = await hold('stopped', 'default');
+    for (const text of ['first\n', 'gathered\n']) await served(`${at(3)}/v1/tasks/stopped/heartbeat`, posting({ fence, output: { text } }));
+
+    const pid = cluster.pid(3);
+    process.kill(pid, 'SIGTERM');
+    await until('the node to exit', async () => startOf(pid) === undefined || undefined);
+    await cluster.dev('restart', 3);
+
+    expect((await cli(1, 'output', 'stopped')).stdout).to.equal('first\ngathered\n');
   });
 });
