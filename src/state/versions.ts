@@ -15,6 +15,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 5 | 1.0.0 | keys with a time to live, and the layout of the voters |
  * | 6 | 1.1.0 | rests of agents, timeouts of attempts, ended tasks by queue, and the history |
  * | 7 | 1.2.0 | retries of steps, and clean-up tasks |
+ * | 8 | 1.3.0 | the rights of landings and of revoked machines |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
@@ -44,7 +45,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `PutNotifier`, `DeleteNotifier` and `NoteNotification`.
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
  */
-export const newestVersion = 7;
+export const newestVersion = 8;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>
