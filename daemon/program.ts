@@ -45,7 +45,7 @@ const groups: Groups = {
     secret: async () => (await import('./commands/secret.ts')).addSecretCommands,
   },
   'See what happens:': {
-    doctor: async () => (await import('./commands/doctor/doctor.ts')).addDoctorCommand,
+    doctor: async () => (await import('./commands/doctor.ts')).addDoctorCommand,
     events: async () => (await import('./commands/events.ts')).addEventsCommand,
     notify: async () => (await import('./commands/notify.ts')).addNotifyCommands,
     audit: async () => (await import('./commands/audit.ts')).addAuditCommands,
@@ -62,7 +62,7 @@ const groups: Groups = {
     member: async () => (await import('./commands/member.ts')).addMemberCommands,
     layout: async () => (await import('./commands/layout.ts')).addLayoutCommands,
     autopilot: async () => (await import('./commands/autopilot.ts')).addAutopilotCommands,
-    upgrade: async () => (await import('./commands/upgrade/upgrade.ts')).addUpgradeCommands,
+    upgrade: async () => (await import('./commands/upgrade.ts')).addUpgradeCommands,
     snapshot: async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
     'dr recover': async () => (await import('./commands/dr/dr.ts')).addRecoveryCommands,
   },

@@ -24,6 +24,16 @@ const floors: readonly (readonly string[])[] = [
   ['tools'],
 ];
 
+/** The floors inside `daemon`, the lowest first. The engines are below `commands`, which has flags and printing. */
+const daemonFloors: readonly (readonly string[])[] = [
+  ['daemon/cli'],
+  ['daemon/node'],
+  ['daemon/dev'],
+  ['daemon/machine', 'daemon/bench', 'daemon/doctor', 'daemon/dr', 'daemon/ledger', 'daemon/plan', 'daemon/sim', 'daemon/upgrade'],
+  ['daemon/commands'],
+  ['daemon'],
+];
+
 /** Folders that import less than their floor allows: they are embedded elsewhere, or start without loading a node. */
 const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
@@ -78,7 +88,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   '@preact/': ['ui'],
   ws: ['src/api', 'src/client'],
   'prom-client': ['src/node', 'daemon/commands/probe'],
-  commander: ['daemon', 'tools'],
+  commander: ['daemon/cli', 'daemon/commands', 'daemon/command-tree.ts', 'daemon/program.ts', 'tools'],
   '@peculiar/': ['daemon/node'],
   pino: ['daemon'],
   'smol-toml': ['daemon'],
@@ -185,12 +195,24 @@ function neighbours([from, to]: readonly [string, string]): (readonly [string, s
 
 const files = ['src', 'daemon', 'sim', 'tools', 'ui'].flatMap((folder) => sources(folder));
 const textOf = (file: string): string => readFileSync(join(root, file), 'utf8');
-const links = (): (readonly [string, string])[] =>
-  files.flatMap((file) =>
-    importsOf(file, textOf(file)).flatMap(({ from }) =>
-      from.startsWith('.') ? [[file, relative(root, resolve(root, dirname(file), from))] as const] : [],
-    ),
-  );
+
+/** The files that a file imports, also on demand by `import()`. */
+const linksOf = (file: string, text: string): (readonly [string, string])[] =>
+  [...text.matchAll(/(?:from\s+|import\s+|import\()'(\.[^']+)'/g)].map(([, from = '']) => [
+    file,
+    relative(root, resolve(root, dirname(file), from)),
+  ]);
+const links = (): (readonly [string, string])[] => files.flatMap((file) => linksOf(file, textOf(file)));
+
+const daemonRoomOf = (file: string): string => dirname(file).split('/').slice(0, 2).join('/');
+const daemonFloorOf = (file: string): number => daemonFloors.findIndex((rooms) => rooms.includes(daemonRoomOf(file)));
+
+/** The imports inside `daemon` that lead neither to the same folder nor to a lower floor. */
+const daemonBreaches = (imports: readonly (readonly [string, string])[]): string[] =>
+  imports
+    .filter((ends) => ends.every((file) => file.startsWith('daemon/')))
+    .filter(([from, to]) => daemonRoomOf(from) !== daemonRoomOf(to) && daemonFloorOf(to) >= daemonFloorOf(from))
+    .map(([from, to]) => `${from} imports ${to}`);
 
 describe('tidiness', () => {
   it('has no import that the table forbids', () => {
@@ -206,7 +228,19 @@ describe('tidiness', () => {
     expect(breaches(importsOf('src/raft/raft.ts', "import { assert } from '../core/assert.ts';"))).to.have.length(0);
   });
 
+  it('keeps the engines of the executable below its commands', () => {
+    expect(daemonBreaches(links())).to.deep.equal([]);
+  });
+
+  it('would notice an engine that imports a command, or a command that loads the program', () => {
+    expect(daemonBreaches(linksOf('daemon/dr/drill.ts', "import { addDrill } from '../commands/dr/drill.ts';"))).to.have.length(1);
+    expect(daemonBreaches(linksOf('daemon/commands/sim/sim.ts', "await import('../../program.ts');"))).to.have.length(1);
+    expect(daemonBreaches(linksOf('daemon/commands/doctor.ts', "await import('../doctor/machine-checks.ts');"))).to.have.length(0);
+    expect(breaches(importsOf('daemon/bench/kv.ts', "import { Command } from 'commander';"))).to.have.length(1);
+  });
+
   it('knows every folder', () => {
+    expect(files.filter((file) => file.startsWith('daemon/') && daemonFloorOf(file) < 0)).to.deep.equal([]);
     expect([...new Set(files.map(roomOf))].filter((room) => floorOf(room) < 0)).to.deep.equal([]);
   });
 

@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import type { JobQueue } from '../daemon/commands/bench/job-queues.ts';
+import type { JobQueue } from '../daemon/bench/job-queues.ts';
 import { callFrame, frameSender, kinds, readFrames } from './floor-frames.ts';
 
 /** The bare processes of `floor.ts` as a job queue. */

@@ -4,8 +4,8 @@
 # Lines are short, because Node.js prints that of an uncaught error first, and a pipe would get nothing else.
 set -e
 rm -rf dist/bundle dist/metafiles
-esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/bench/idle-agents.ts \
-  daemon/commands/bench/queue-worker.ts daemon/node/faults/reviver.ts src/executor/process/reaper.ts \
+esbuild daemon/main.ts daemon/launch.ts daemon/bench/gossip-hosts.ts daemon/bench/idle-agents.ts \
+  daemon/bench/queue-worker.ts daemon/node/faults/reviver.ts src/executor/process/reaper.ts \
   --bundle --splitting --format=esm --platform=node --target=node20.19 \
   --external:level --external:msgpackr \
   --minify-syntax --minify-whitespace --line-limit=200 \

@@ -3,10 +3,10 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { Context } from '../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../daemon/cli/errors.ts';
-import { loadNames, loads } from '../daemon/commands/bench/loads.ts';
-import { exitOf } from '../daemon/commands/bench/loops.ts';
+import { loadNames, loads } from '../daemon/bench/loads.ts';
+import { exitOf } from '../daemon/bench/loops.ts';
 import { median } from '../daemon/cli/median.ts';
-import { warmUpCalls } from '../daemon/commands/bench/measuring.ts';
+import { warmUpCalls } from '../daemon/bench/measuring.ts';
 import { withCommit } from './built-commit.ts';
 
 export interface CompareFlags {

@@ -29,7 +29,7 @@ async function become(role: Role): Promise<Run> {
     const { kv } = (await import('../src/client/client.ts')).createClient({ endpoints });
     return inLanes(role.inFlight, 1, (left) => kv.put(`bench-${left % keys}`, String(left).padEnd(text.length, 'x')));
   }
-  const queue = (await import('../daemon/commands/bench/job-queues.ts')).openQueue({ kind: 'quorate', endpoints }, 'counts');
+  const queue = (await import('../daemon/bench/job-queues.ts')).openQueue({ kind: 'quorate', endpoints }, 'counts');
   if (role.is === 'submitter') {
     const payloads = (left: number) => Array.from({ length: Math.min(left, role.perCall) }, (_, i) => ({ number: left - i, text }));
     return inLanes(role.inFlight, role.perCall, (left) => queue.add(payloads(left)));

@@ -1,6 +1,6 @@
 import type { Context } from '../daemon/cli/context.ts';
 import { pause } from '../daemon/cli/http.ts';
-import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { withOwnCluster } from '../daemon/bench/measuring.ts';
 import { dashboardPages } from '../src/contract/dashboard-page.ts';
 import { startBrowser } from './browser.ts';
 import { useOf } from './footprint.ts';

@@ -1,4 +1,4 @@
-import { lanes } from '../daemon/commands/bench/measuring.ts';
+import { lanes } from '../daemon/bench/measuring.ts';
 import { type EngineAddress, jobCaller, stepNames, startJobWorker } from './engine-jobs.ts';
 
 // A child process of `bench engines`: either the worker, or the callers.

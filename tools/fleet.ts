@@ -6,7 +6,7 @@ import type { Context } from '../daemon/cli/context.ts';
 import { interrupted } from '../daemon/cli/errors.ts';
 import { pause } from '../daemon/cli/http.ts';
 import { median } from '../daemon/cli/median.ts';
-import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { withOwnCluster } from '../daemon/bench/measuring.ts';
 import { type FleetLibrary, type FleetShape, FleetWorkers } from './fleet-workers.ts';
 import { useOf } from './footprint.ts';
 

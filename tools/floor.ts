@@ -5,10 +5,10 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { HttpCalls } from '../daemon/commands/bench/http-calls.ts';
-import { type Figures, measure, warmUp } from '../daemon/commands/bench/kv.ts';
-import { type LoadName, loads, type Target } from '../daemon/commands/bench/loads.ts';
-import { exitOf } from '../daemon/commands/bench/loops.ts';
+import { HttpCalls } from '../daemon/bench/http-calls.ts';
+import { type Figures, measure, warmUp } from '../daemon/bench/kv.ts';
+import { type LoadName, loads, type Target } from '../daemon/bench/loads.ts';
+import { exitOf } from '../daemon/bench/loops.ts';
 import { callFrame, frameSender, kinds, readFrames } from './floor-frames.ts';
 
 export interface FloorFlags {

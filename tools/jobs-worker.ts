@@ -1,4 +1,4 @@
-import { followOrders } from '../daemon/commands/bench/job-orders.ts';
+import { followOrders } from '../daemon/bench/job-orders.ts';
 import { openBareQueue } from './bare-queue.ts';
 
 followOrders(openBareQueue);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Context } from '../daemon/cli/context.ts';
 import { pause } from '../daemon/cli/http.ts';
-import { exitOf } from '../daemon/commands/bench/loops.ts';
+import { exitOf } from '../daemon/bench/loops.ts';
 import { median } from '../daemon/cli/median.ts';
 import { clusterOf } from '../daemon/commands/mcp/mcp.ts';
 import { freeRange } from '../daemon/node/addresses.ts';

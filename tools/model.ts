@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import type { Command } from 'commander';
 import { wholeNumber } from '../daemon/cli/arguments.ts';
 import type { Context } from '../daemon/cli/context.ts';
-import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { withOwnCluster } from '../daemon/bench/measuring.ts';
 import { ScriptedModel } from './scripted-model.ts';
 
 interface ModelBenchFlags {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createClient } from '../src/index.ts';
 import type { Context } from '../daemon/cli/context.ts';
 import { pause } from '../daemon/cli/http.ts';
-import { exitOf, inParallel } from '../daemon/commands/bench/loops.ts';
+import { exitOf, inParallel } from '../daemon/bench/loops.ts';
 import { freeRange } from '../daemon/node/addresses.ts';
 import { initCluster } from '../daemon/node/genesis.ts';
 

@@ -10,7 +10,7 @@ import { wholeNumbers } from '../daemon/cli/arguments.ts';
 import type { Context } from '../daemon/cli/context.ts';
 import { withListFile } from '../daemon/commands/batch/input/list-file.ts';
 import { payloadsIn } from '../daemon/commands/batch/input/payloads.ts';
-import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { withOwnCluster } from '../daemon/bench/measuring.ts';
 import { createClient, createWorker } from '../src/client/index.ts';
 import { assert } from '../src/core/assert.ts';
 import { isObject } from '../src/core/object-of.ts';

@@ -1,6 +1,4 @@
 import type { Command } from 'commander';
-import { layoutAnswer } from '../../src/contract/answers/layout.ts';
-import { pickFields } from '../../src/contract/lenient.ts';
 import type { ByRegion, Layout } from '../../src/placement/layout.ts';
 import { list, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -9,10 +7,7 @@ import { example } from '../cli/example.ts';
 import { ApiError } from '../cli/http.ts';
 import { byRegion, surviveOption, textOfLayout } from '../cli/regions.ts';
 import { openSession, type Session } from '../cli/session.ts';
-
-export const layoutAnswerSchema = pickFields(layoutAnswer, 'layout', 'version', 'regions', 'problems').extend({
-  layout: layoutAnswer.shape.layout,
-});
+import { layoutAnswerSchema } from '../cli/answers/layout.ts';
 
 interface SetFlags {
   readonly survive?: Layout['survive'];

@@ -3,25 +3,16 @@ import { rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { askForSecret, putSecret, readSecret, type SecretRequest } from '../../src/client/calls/sealing.ts';
-import { secretsAnswer } from '../../src/contract/answers/secrets.ts';
-import { pickFields } from '../../src/contract/lenient.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { forPeople, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import type { Http } from '../cli/http.ts';
 import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { castCommand } from './vote/vote-text.ts';
-
-export const secretsSchema = pickFields(secretsAnswer, 'items');
-export const unguarded = 'the voters change without a vote, so who adds voters with join tokens gets the shares of all secrets';
-
-/** False if the cluster can't say. */
-export const isUnguarded = async (http: Http): Promise<boolean> =>
-  z.object({ guarded: z.literal(false) }).safeParse(await http.request('GET', '/v1/epoch').catch(() => undefined)).success;
+import { secretsSchema } from '../cli/answers/secrets.ts';
 
 const requestSchema = z.object({
   name: z.string(),

@@ -12,7 +12,7 @@ import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOp
 import { openSession, printerOf } from '../cli/session.ts';
 import type { RestorePlan } from '../node/new-cluster.ts';
 import type { HistoryContents } from '../node/snapshot-file.ts';
-import { report } from './dr/reports.ts';
+import { report } from '../dr/reports.ts';
 
 // Imported on demand, because they load a whole node, which other commands don't need.
 const files = () => import('../node/snapshot-file.ts');

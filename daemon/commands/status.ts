@@ -11,11 +11,11 @@ import { example } from '../cli/example.ts';
 import { ApiError, type Http, pause } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
-import { cellHealth, statusOfCells } from './doctor/cell-checks.ts';
-import { chaosOf, type Check, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
-import { type MemberView, viewsOf } from './doctor/member-view.ts';
-import { withoutTls } from './doctor/security-checks.ts';
-import { awaitingThird, surveyMachines } from './doctor/tolerance.ts';
+import { cellHealth, statusOfCells } from '../doctor/cell-checks.ts';
+import { chaosOf, type Check, damageOf, failOn, healthChecks, stateDivergence } from '../doctor/cluster-checks.ts';
+import { type MemberView, viewsOf } from '../doctor/member-view.ts';
+import { withoutTls } from '../doctor/security-checks.ts';
+import { awaitingThird, surveyMachines } from '../doctor/tolerance.ts';
 
 const probes = ['live', 'ready'] as const;
 type Probe = (typeof probes)[number];

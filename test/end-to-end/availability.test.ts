@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect } from 'chai';
-import type { HaFigures } from '../../daemon/commands/bench/ha.ts';
+import type { HaFigures } from '../../daemon/bench/ha.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { DevCluster, executable, json, quorate, until } from './dev-cluster.ts';
 

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { withTarget } from '../../daemon/commands/bench/kv.ts';
-import { loadNames, loads } from '../../daemon/commands/bench/loads.ts';
+import { withTarget } from '../../daemon/bench/kv.ts';
+import { loadNames, loads } from '../../daemon/bench/loads.ts';
 import { executable, quorate } from './dev-cluster.ts';
 
 const hasEtcd = spawnSync('etcd', ['--version']).status === 0;

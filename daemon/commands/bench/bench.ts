@@ -6,23 +6,23 @@ import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { bytesIn, percentIn, secondsIn } from '../../../src/core/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
-import { warnOfMemoryFolder } from './bench-folder.ts';
+import { warnOfMemoryFolder } from '../../bench/bench-folder.ts';
 import { addCellsBench } from './cells-command.ts';
-import type { GossipBenchFlags } from './gossip.ts';
-import type { RoundFigures } from './chaos.ts';
-import type { FailoverBench } from './failover.ts';
-import type { Figure } from './figure.ts';
+import type { GossipBenchFlags } from '../../bench/gossip.ts';
+import type { RoundFigures } from '../../bench/chaos.ts';
+import type { FailoverBench } from '../../bench/failover.ts';
+import type { Figure } from '../../bench/figure.ts';
 import { addHaBench } from './ha-command.ts';
-import type { KvBench, KvFigures } from './kv.ts';
-import { loadNames } from './loads.ts';
-import type { ClusterFigures, LatencyFigures } from './measuring.ts';
+import type { KvBench, KvFigures } from '../../bench/kv.ts';
+import { loadNames } from '../../bench/loads.ts';
+import type { ClusterFigures, LatencyFigures } from '../../bench/measuring.ts';
 import { addMembersBench } from './members-command.ts';
 import { addPartitionBench } from './partition-command.ts';
-import type { RegistryBench, RegistryFigures } from './registry.ts';
-import type { SessionBench, SessionFigures } from './session.ts';
-import type { SnapshotBenchFlags } from './snapshot.ts';
-import type { BalanceBench, TasksBench, TasksFigures } from './tasks.ts';
-import type { VoteBench, VoteFigures } from './vote.ts';
+import type { RegistryBench, RegistryFigures } from '../../bench/registry.ts';
+import type { SessionBench, SessionFigures } from '../../bench/session.ts';
+import type { SnapshotBenchFlags } from '../../bench/snapshot.ts';
+import type { BalanceBench, TasksBench, TasksFigures } from '../../bench/tasks.ts';
+import type { VoteBench, VoteFigures } from '../../bench/vote.ts';
 
 type Flags<Bench> = Omit<Bench, 'env' | 'executable' | 'interrupt'>;
 type TasksFlags = Flags<TasksBench> & Parts & { readonly beside?: 'bullmq' };
@@ -67,7 +67,7 @@ export function addBenchCommands(program: Command, context: Context): void {
     )
     .addHelpText('after', example('quorate bench kv --load writes,reads --beside etcd'))
     .action(async (flags: Flags<KvBench>, command: Command) => {
-      const { benchKv } = await import('./kv.ts');
+      const { benchKv } = await import('../../bench/kv.ts');
       const report = table<KvFigures>(command, context, {
         system: ({ system }) => system,
         load: ({ load }) => load,
@@ -112,7 +112,7 @@ function addVoteBench(bench: Command, context: Context): void {
     .option('--liar <script>', 'script that replaces the last node and may be Byzantine')
     .addHelpText('after', example('quorate bench vote --nodes 4,7'))
     .action(async (flags: Flags<VoteBench>, command: Command) => {
-      const { benchVote } = await import('./vote.ts');
+      const { benchVote } = await import('../../bench/vote.ts');
       const report = table<VoteFigures>(command, context, {
         nodes: ({ nodes }) => nodes,
         callers: ({ callers }) => callers,
@@ -183,7 +183,7 @@ function addTasksBench(bench: Command, context: Context): void {
       new Option('--beside <system>', 'also measure the workers of another system; needs redis-server and npm').choices(['bullmq']),
     );
   formerly(tasks, { workers: 'outstanding' }).action(async (flags: TasksFlags, command: Command) => {
-    const { benchTasks } = await import('./tasks.ts');
+    const { benchTasks } = await import('../../bench/tasks.ts');
     const steps = () =>
       table<TasksFigures>(command, context, {
         outstanding,
@@ -195,7 +195,7 @@ function addTasksBench(bench: Command, context: Context): void {
         complete: ({ complete }) => both(complete),
       });
     if (flags.parts.includes('steps')) await benchTasks({ ...flags, ...context }, steps());
-    const { benchWorkers } = await import('./workers.ts');
+    const { benchWorkers } = await import('../../bench/workers.ts');
     if (flags.parts.includes('workers')) await benchWorkers({ ...flags, ...context }, flags.beside, lines(command, context));
   });
 }
@@ -209,12 +209,12 @@ function addRegistryBench(bench: Command, context: Context): void {
     .addOption(partsOption('lookups', 'broadcast', 'cost'))
     .addHelpText('after', example('quorate bench registry --agents 10000'))
     .action(async (flags: RegistryFlags & Parts, command: Command) => {
-      const { benchLookups } = await import('./in-process.ts');
+      const { benchLookups } = await import('../../bench/in-process.ts');
       if (flags.parts.includes('lookups')) await benchLookups(context.interrupt, lines(command, context));
-      const { benchBroadcast } = await import('./broadcast.ts');
+      const { benchBroadcast } = await import('../../bench/broadcast.ts');
       if (flags.parts.includes('broadcast')) await benchBroadcast({ ...flags, ...context }, lines(command, context));
       if (!flags.parts.includes('cost')) return;
-      const { benchRegistry } = await import('./registry.ts');
+      const { benchRegistry } = await import('../../bench/registry.ts');
       const report = table<RegistryFigures>(command, context, {
         phase: ({ phase }) => phase,
         agents: ({ agents }) => agents,
@@ -239,11 +239,11 @@ function addBalanceBench(bench: Command, context: Context): void {
     .addOption(partsOption('choices', 'routes', 'learned', 'spread'))
     .addHelpText('after', example('quorate bench balance --agents 16'))
     .action(async ({ work: workMs, outstanding: numbers = [undefined], ...flags }: BalanceFlags & Parts, command: Command) => {
-      const { balanceParts } = await import('./in-process.ts');
+      const { balanceParts } = await import('../../bench/in-process.ts');
       for (const [part, measure] of Object.entries(balanceParts))
         if (flags.parts.includes(part)) await measure(context.interrupt, lines(command, context));
       if (!flags.parts.includes('spread')) return;
-      const { benchBalance } = await import('./tasks.ts');
+      const { benchBalance } = await import('../../bench/tasks.ts');
       for (const tasksInFlight of numbers) {
         const figures = await benchBalance({ ...flags, ...context, workMs, outstanding: tasksInFlight });
         const { agents, opsPerSecond, p50Ms, p99Ms, leastPercent, mostPercent } = figures;
@@ -271,7 +271,7 @@ function addSessionBench(bench: Command, context: Context): void {
     .addHelpText('after', example('quorate bench session --seconds 30 --kills 5'))
     .action(async ({ ttl: ttlMs, ...flags }: Omit<Flags<SessionBench>, 'ttlMs'> & { readonly ttl: number }, command: Command) => {
       if (flags.kills > 0 && flags.nodes < 3) throw usageError('fewer than 3 nodes stop without their leader', 'set --kills 0');
-      const { benchSession, sessionText } = await import('./session.ts');
+      const { benchSession, sessionText } = await import('../../bench/session.ts');
       const report = table<SessionFigures>(command, context, {
         phase: ({ phase }) => phase,
         outstanding,
@@ -300,7 +300,7 @@ function addFailoverBench(bench: Command, context: Context): void {
     .option('--trials <n>', 'elections, and lost agents', wholeNumber(1, 10_000), 200)
     .addHelpText('after', example('quorate bench failover --trials 200'))
     .action(async (flags: Flags<FailoverBench>, command: Command) => {
-      const { benchFailover } = await import('./failover.ts');
+      const { benchFailover } = await import('../../bench/failover.ts');
       await benchFailover({ ...flags, ...context }, lines(command, context));
     });
 }
@@ -316,7 +316,7 @@ function addChaosBench(bench: Command, context: Context): void {
     .option('--tasks <n>', 'maximum tasks per second', wholeNumber(1, 1000), 20)
     .addHelpText('after', example('quorate bench chaos --duration 10m'))
     .action(async ({ duration: durationMs, rate, tasks, ...flags }: ChaosFlags, command: Command) => {
-      const { benchChaos, chaosText, maxDurationMs } = await import('./chaos.ts');
+      const { benchChaos, chaosText, maxDurationMs } = await import('../../bench/chaos.ts');
       if (durationMs > maxDurationMs)
         throw usageError(`the longest duration is ${maxDurationMs / 60_000} minutes`, 'tasks that ended are kept for an hour');
       const report = table<RoundFigures>(command, context, {
@@ -347,7 +347,7 @@ function addSnapshotBench(bench: Command, context: Context): void {
     .option('--mbit <n>', "speed of a node's link to the others, in Mbit/s", wholeNumber(1, 10_000), 10_000)
     .addHelpText('after', example('quorate bench snapshot --megabytes 100'))
     .action(async (flags: SnapshotBenchFlags, command: Command) => {
-      const { benchSnapshot } = await import('./snapshot.ts');
+      const { benchSnapshot } = await import('../../bench/snapshot.ts');
       const json = wantsJson(command, context);
       await benchSnapshot(flags, context, (figures, text) =>
         context.out(`${json ? JSON.stringify({ bench: 'snapshot', ...figures }) : text}\n`),
@@ -375,7 +375,7 @@ function addGossipBench(bench: Command, context: Context): void {
     .addOption(new Option('--carrier <kind>', 'transport of the gossip').choices(['auto', 'mesh', 'gossipsub']).default('auto'))
     .addHelpText('after', example('quorate bench gossip --nodes 60'))
     .action(async (flags: GossipBenchFlags, command: Command) => {
-      const { benchGossip } = await import('./gossip.ts');
+      const { benchGossip } = await import('../../bench/gossip.ts');
       await benchGossip(flags, context, (figures, text) => print(command, context, figures, text));
     });
 }

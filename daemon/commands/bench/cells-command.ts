@@ -5,8 +5,8 @@ import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { bytesIn, secondsIn } from '../../../src/core/quantities.ts';
-import type { CellsBench } from './cells.ts';
-import type { Figure } from './figure.ts';
+import type { CellsBench } from '../../bench/cells.ts';
+import type { Figure } from '../../bench/figure.ts';
 
 type Flags = Omit<CellsBench, 'executable' | 'interrupt'> & { readonly load?: string };
 
@@ -30,7 +30,7 @@ export function addCellsBench(
     .addHelpText('after', example('quorate bench cells --rounds 5'))
     .action(async ({ load, ...flags }: Flags, command: Command) => {
       if (flags.cells === 1) throw usageError('one cell is what the others are compared with', 'choose --cells 2 or more');
-      const { benchCells, runLoad } = await import('./cells.ts');
+      const { benchCells, runLoad } = await import('../../bench/cells.ts');
       await (load === undefined ? benchCells({ ...flags, ...context }, lines(command, context)) : runLoad(load, { ...flags, ...context }));
     });
 }

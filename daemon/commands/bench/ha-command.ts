@@ -11,9 +11,9 @@ import { example } from '../../cli/example.ts';
 import { secondsIn } from '../../../src/core/quantities.ts';
 import { byRegion, regionPlanOf } from '../../cli/regions.ts';
 import { printerOf } from '../../cli/session.ts';
-import type { RequestFigures } from './chaos-load.ts';
-import { type ScenarioName, scenarioNames } from './ha-names.ts';
-import type { EventFigures, HaFigures } from './ha.ts';
+import type { RequestFigures } from '../../bench/chaos-load.ts';
+import { type ScenarioName, scenarioNames } from '../../bench/ha-names.ts';
+import type { EventFigures, HaFigures } from '../../bench/ha.ts';
 
 interface HaFlags {
   readonly nodes: number;
@@ -70,7 +70,7 @@ async function run(
   if (from !== undefined && !existsSync(from)) throw usageError(`--from: there is no file ${from}`, 'name bin/quorate.js of a release');
   const regions = regionPlanOf({ regions: flags.regions, survive: 'region' });
   assert(regions !== undefined, 'regions have a plan');
-  const { benchHa } = await import('./ha.ts');
+  const { benchHa } = await import('../../bench/ha.ts');
   const isTable = printer.format === 'table';
   if (isTable) printer.line(lineOf(Object.keys(columns)));
   const all: HaFigures[] = [];

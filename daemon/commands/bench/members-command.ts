@@ -33,7 +33,7 @@ async function benchMembers(
   json: boolean,
   context: Context,
 ): Promise<void> {
-  const members = await import('./members.ts');
+  const members = await import('../../bench/members.ts');
   const print = (line: string): void => context.out(`${line}\n`);
   if (!json) print('nodes    seconds    writes  longest wait ms  repeated');
   const options = {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../cli/arguments.ts';
 import { example } from '../../cli/example.ts';
-import type { BusyFigures, PartitionBench, TrialFigures } from './partition.ts';
+import type { BusyFigures, PartitionBench, TrialFigures } from '../../bench/partition.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
@@ -22,7 +22,7 @@ export function addPartitionBench(bench: Command, context: Context): void {
 }
 
 async function run(flags: Flags, json: boolean, context: Context): Promise<void> {
-  const { benchPartition } = await import('./partition.ts');
+  const { benchPartition } = await import('../../bench/partition.ts');
   const print = (value: unknown, text: string): void => context.out(`${json ? JSON.stringify(value) : text}\n`);
   if (!json) context.out('trial  what           all know ms  whole ms  reports\n');
   const trials: TrialFigures[] = [];

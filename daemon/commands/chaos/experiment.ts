@@ -9,7 +9,7 @@ import { budgetMs, budgetShare, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
-import type { MemberView } from '../doctor/member-view.ts';
+import type { MemberView } from '../../doctor/member-view.ts';
 import { askMembers, chosen } from './members.ts';
 import { WriteWatch } from './write-watch.ts';
 

@@ -4,8 +4,8 @@ import { regionOf } from '../../../src/placement/layout.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
-import { faultsOf } from '../doctor/cluster-checks.ts';
-import { type MemberView, viewsOf } from '../doctor/member-view.ts';
+import { faultsOf } from '../../doctor/cluster-checks.ts';
+import { type MemberView, viewsOf } from '../../doctor/member-view.ts';
 
 export const askMembers = async (session: Session): Promise<readonly MemberView[]> =>
   viewsOf(statusSchema.parse(await session.http.request('GET', '/v1/status')), session);

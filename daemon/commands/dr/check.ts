@@ -6,14 +6,10 @@ import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
 import { tableText } from '../../cli/output.ts';
 import { openSession } from '../../cli/session.ts';
-import { layoutAnswerSchema } from '../layout.ts';
-import { type Member, membersOf, type Survey, weaknessOf } from './members.ts';
-import { type Recovery, recoverySchema, spanText } from './reports.ts';
-
-interface Limits {
-  readonly maxLag: number;
-  readonly maxCopyAge: number;
-}
+import { layoutAnswerSchema } from '../../cli/answers/layout.ts';
+import { membersOf } from '../../dr/members.ts';
+import { type Recovery, recoverySchema, spanText } from '../../dr/reports.ts';
+import { type Limits, missingOf, regionsWithLag } from '../../dr/readiness.ts';
 
 /** `dr check`. */
 export function addCheck(dr: Command, context: Context): void {
@@ -27,11 +23,7 @@ export function addCheck(dr: Command, context: Context): void {
       const recovery = recoverySchema.parse(await http.request('GET', '/v1/dr'));
       const survey = layoutAnswerSchema.parse(await http.request('GET', '/v1/layout'));
       const members = await membersOf(http);
-      const regions = survey.regions.map((region) => {
-        const own = members.filter((member) => member.region === region.name);
-        const most = (field: 'lagMs' | 'lagEntries'): number => Math.max(0, ...own.map((member) => member[field]));
-        return { ...region, lagMs: most('lagMs'), lagEntries: most('lagEntries') };
-      });
+      const regions = regionsWithLag(survey, members);
       const missing = missingOf(recovery, survey, members, { maxLag, maxCopyAge });
       const rows = regions.map(({ name, voters, spares, learners, lagEntries, lagMs, without }) => [
         name || '-',
@@ -50,25 +42,6 @@ export function addCheck(dr: Command, context: Context): void {
       if (missing.length > 0)
         throw new CliError(exitCodes.unhealthy, `not ready for a disaster: ${missing.length} missing`, 'see docs/recovery.md');
     });
-}
-
-/** The reasons why the cluster is not ready for a disaster. */
-export function missingOf(
-  { copy, failure, ts }: Recovery,
-  { layout, problems }: Survey,
-  members: readonly Member[],
-  limits: Limits,
-): string[] {
-  const missing = [...problems, ...members.flatMap((member) => weaknessOf(member, limits.maxLag) ?? [])];
-  const sound = members.filter((member) => weaknessOf(member, limits.maxLag) === undefined);
-  if (!sound.some(({ role }) => role === 'spare')) missing.push('no spare is ready; add one with `quorate start --join URL --spare`');
-  if (layout !== null && new Set(sound.map(({ region }) => region)).size < 2)
-    missing.push('no member in a second region has the log; add a learner there');
-  if (copy === null) missing.push('no copy was saved; run `quorate snapshot save`');
-  else if (ts - copy.ts > limits.maxCopyAge)
-    missing.push(`the last copy is ${spanText(ts - copy.ts)} old; the limit is ${spanText(limits.maxCopyAge)}`);
-  if (failure !== null) missing.push('the last drill failed; run `quorate dr drill`');
-  return missing;
 }
 
 const linesOf = ({ copy, drill, recovery, ts }: Recovery): string[] =>

@@ -10,9 +10,9 @@ import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
-import { lostStores, viewsOf } from '../doctor/member-view.ts';
+import { lostStores, viewsOf } from '../../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
-import { historySchema, partitionSchema } from '../partition/answers.ts';
+import { historySchema, partitionSchema } from '../../cli/answers/partition.ts';
 import { mendedText } from '../partition/partition.ts';
 import {
   explainAgent,

@@ -7,8 +7,8 @@ import type { TaskAnswer } from '../../cli/answers/tasks.ts';
 import { gateLines } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import { quoted } from '../../cli/suggestions.ts';
-import type { LostStores } from '../doctor/member-view.ts';
-import type { PartitionAnswer, SplitAnswer } from '../partition/answers.ts';
+import type { LostStores } from '../../doctor/member-view.ts';
+import type { PartitionAnswer, SplitAnswer } from '../../cli/answers/partition.ts';
 
 /** An explanation: one sentence, and the reasons for it. */
 export interface Explanation {

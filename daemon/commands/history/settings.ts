@@ -7,7 +7,7 @@ import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { damageAt, historyAt, historySettingsSchema, lossAt } from '../doctor/history-checks.ts';
+import { damageAt, historyAt, historySettingsSchema, lossAt } from '../../doctor/history-checks.ts';
 import { pastTime } from './filter.ts';
 
 /** `history set` and `status`. */

@@ -6,7 +6,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
-import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from './answers.ts';
+import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from '../../cli/answers/partition.ts';
 
 /** `partition …`: shows the reachability matrix and past splits, and draws a split. */
 export function addPartitionCommands(program: Command, context: Context): void {

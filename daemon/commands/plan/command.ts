@@ -6,8 +6,8 @@ import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
 import { type Address, address, withMetricsPort } from '../../cli/metrics-port.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { forecast, type Plan } from './forecast.ts';
-import { fromCluster, fromFiles, fromPrometheus } from './sources.ts';
+import { forecast, type Plan } from '../../plan/forecast.ts';
+import { fromCluster, fromFiles, fromPrometheus } from '../../plan/sources.ts';
 import { metricsText, planText } from './text.ts';
 
 interface PlanFlags {

@@ -1,5 +1,5 @@
 import { type Printer, tableText } from '../../cli/output.ts';
-import { type Plan, type Resource, rounded } from './forecast.ts';
+import { type Plan, type Resource, rounded } from '../../plan/forecast.ts';
 
 const percent = (share: number): string => `${Math.round(100 * share)} %`;
 

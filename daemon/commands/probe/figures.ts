@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { budgetShare, percentText } from '../../cli/error-budget.ts';
-import { Latencies } from '../bench/measuring.ts';
+import { Latencies } from '../../bench/measuring.ts';
 import { results, type Round } from './round.ts';
 
 export interface Summary {

@@ -1,149 +1,28 @@
-import { randomInt } from 'node:crypto';
-import { join } from 'node:path';
-import { whyUnchangeable, withoutDeadlines } from '../../../sim/explore/change-plan.ts';
-import { Explorer, type Trial } from '../../../sim/explore/explorer.ts';
-import { neverReached } from '../../../sim/explore/never-reached.ts';
-import { formatPlan } from '../../../sim/plan/plan-text.ts';
-import type { Plan } from '../../../sim/plan/plan.ts';
-import { isFailure } from '../../../sim/run.ts';
 import type { Context } from '../../cli/context.ts';
-import { usageError } from '../../cli/errors.ts';
-import { corpusFile, keep, readCorpus } from './corpus.ts';
-import { type Outcome, PlanRunners } from './plan-runners.ts';
-import { chosen } from './runs.ts';
-import { failWith, worstOf } from './seed-runs.ts';
-
-export interface ExploreFlags {
-  readonly corpus?: string;
-  readonly budget: number;
-  readonly runs?: number;
-  readonly seed?: number;
-  readonly jobs: number;
-  readonly firstFailure?: boolean;
-  readonly plain?: boolean;
-  readonly canary?: boolean;
-  readonly nodes?: number;
-  readonly steps?: number;
-}
-
-/** The first run that broke an invariant. */
-interface Failure extends Omit<Outcome, 'coverage'> {
-  readonly seed: number;
-  /** The text of a scenario that replays it. */
-  readonly scenario: string;
-  readonly file: string | undefined;
-}
+import { failWith, worstOf } from '../../sim/seed-runs.ts';
+import { type Exploration, explore, type ExploreFlags, type Failure } from '../../sim/explore.ts';
 
 const kinds = { raft: 'transitions of Raft', command: 'results of commands', task: 'states of tasks', log: 'log messages' };
 
 const again = ({ seed, file = './FILE' }: Failure): string => `quorate sim shrink ${seed} ${file}`;
 
-/** Runs `sim explore`. @throws CliError if a run failed, with the exit code of the worst. */
-export async function explore(context: Context, name: string, flags: ExploreFlags, json: boolean): Promise<void> {
-  const { corpus } = flags;
-  const draw = await drawOf(name, flags);
-  const stored = corpus === undefined ? [] : await readCorpus(corpus);
-  // With the same seed, a later call would repeat the draws of the first.
-  const firstSeed = flags.seed ?? (stored.length === 0 ? 1 : randomInt(2 ** 31));
-  const explorer = new Explorer(firstSeed, draw);
-  const failures = new Map<string, Failure>();
-  let [runs, failed] = [0, 0];
-  const next = (number: number): Trial => stored[number] ?? (flags.plain === true ? explorer.drawn() : explorer.next());
-  for await (const { trial, text, outcome } of outcomesOf(context, flags, next)) {
-    const { verdict, violation, invariant, coverage } = outcome;
-    const { seed } = trial;
-    const news = explorer.learn(trial, coverage, isFailure(verdict));
-    runs++;
-    if (!isFailure(verdict)) {
-      if (news.length === 0 || runs <= stored.length) continue;
-      if (corpus !== undefined)
-        await keep(
-          corpus,
-          seed,
-          text,
-          news.map((each) => `first to reach: ${each}`),
-        );
-      if (!json)
-        context.err(
-          `run ${runs}: ${explorer.reached.size} reached; new: ${news[0]}${news.length > 1 ? ` and ${news.length - 1} more` : ''}\n`,
-        );
-      continue;
-    }
-    failed++;
-    if (failures.has(invariant ?? verdict)) continue;
-    const remarks = [`${verdict}: ${violation ?? ''}`];
-    const file = corpus === undefined ? undefined : await keep(join(corpus, 'failures'), seed, text, remarks);
-    const failure = { seed, verdict, violation, invariant, scenario: corpusFile(seed, text, remarks), file };
-    failures.set(invariant ?? verdict, failure);
-    if (!json)
-      context.out(
-        `${failure.scenario}# ${file === undefined ? 'Save these lines as FILE. ' : ''}Again: quorate sim replay ${seed} ${file ?? './FILE'}\n\n`,
-      );
-    if (flags.firstFailure === true) break;
-  }
-  const reached = [...explorer.reached.keys()].toSorted();
-  const report = {
-    seed: firstSeed,
-    runs,
-    failed,
-    kept: explorer.kept,
-    reached,
-    never: neverReached(reached),
-    failures: [...failures.values()],
-  };
+/** Runs `sim explore` and prints what it finds. @throws CliError if a run failed, with the exit code of the worst. */
+export async function showExploration(context: Context, name: string, flags: ExploreFlags, json: boolean): Promise<void> {
+  const report = await explore(context, name, flags, {
+    onReached(run, reached, firsts) {
+      const others = firsts.length > 1 ? ` and ${firsts.length - 1} more` : '';
+      if (!json) context.err(`run ${run}: ${reached} reached; new: ${firsts[0]}${others}\n`);
+    },
+    onFailure({ scenario, seed, file }) {
+      const advice = file === undefined ? 'Save these lines as FILE. ' : '';
+      if (!json) context.out(`${scenario}# ${advice}Again: quorate sim replay ${seed} ${file ?? './FILE'}\n\n`);
+    },
+  });
   context.out(json ? `${JSON.stringify(report)}\n` : summary(report));
-  failWith(context, worstOf(report.failures), `${failed} of ${runs} runs failed`, again);
+  failWith(context, worstOf(report.failures), `${report.failed} of ${report.runs} runs failed`, again);
 }
 
-async function drawOf(name: string, flags: ExploreFlags): Promise<(seed: number) => Plan> {
-  const [scenario, other] = (await chosen(name, flags)).values();
-  if (scenario === undefined || other !== undefined) throw usageError('exploring begins with one scenario', 'name one, or none for random');
-  const draw = (seed: number) => scenario.plan(seed, flags.nodes, flags.steps);
-  // A few drawn plans have a step with a deadline. A written scenario would lose its point without that step.
-  if (name === 'random') return (seed) => withoutDeadlines(draw(seed));
-  const why = whyUnchangeable(draw(1));
-  if (why !== undefined) throw usageError(`${name} can't be changed: ${why}`, `\`quorate sim run ${name} --seeds 100\` runs it as it is`);
-  return draw;
-}
-
-/**
- * Runs trials until the time or the runs are used up. Outcomes come in the order of the trials, and a trial is chosen a
- * fixed number of outcomes ahead. So the same seed and jobs explore the same plans.
- */
-async function* outcomesOf(context: Context, flags: ExploreFlags, next: (number: number) => Trial) {
-  const runners = new PlanRunners(context.executable, flags.jobs);
-  const stop = (): void => runners.stop();
-  const timer = setTimeout(stop, flags.budget * 1000);
-  context.interrupt.addEventListener('abort', stop);
-  const open: { readonly trial: Trial; readonly text: string; readonly ended: Promise<Outcome | undefined> }[] = [];
-  try {
-    for (let begun = 0; !context.interrupt.aborted; ) {
-      // Enough that a long run seldom leaves the other processes idle.
-      while (open.length < 4 * flags.jobs - 3 && begun < (flags.runs ?? Infinity)) {
-        const trial = next(begun++);
-        const text = formatPlan(trial.plan);
-        open.push({ trial, text, ended: runners.run({ seed: trial.seed, text, canary: flags.canary }) });
-      }
-      const first = open.shift();
-      const outcome = await first?.ended;
-      if (first === undefined || outcome === undefined) return;
-      yield { ...first, outcome };
-    }
-  } finally {
-    clearTimeout(timer);
-    context.interrupt.removeEventListener('abort', stop);
-    stop();
-  }
-}
-
-function summary({
-  seed,
-  runs,
-  failed,
-  kept,
-  reached,
-  never,
-}: Record<'seed' | 'runs' | 'failed' | 'kept', number> & Record<'reached' | 'never', readonly string[]>): string {
+function summary({ seed, runs, failed, kept, reached, never }: Exploration): string {
   if (runs === 0) return 'no run has ended; give it more time with --budget\n';
   const counts = Object.entries(kinds).map(([kind, words]) => `${reached.filter((each) => each.startsWith(`${kind} `)).length} ${words}`);
   return [

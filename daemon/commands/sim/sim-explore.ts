@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { processes, seconds, seedNumber, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { wantsJson } from '../../cli/session.ts';
-import type { ExploreFlags } from './explore.ts';
+import type { ExploreFlags } from '../../sim/explore.ts';
 
 /** Completes `sim explore`. */
 export function addExploring(command: Command, context: Context): void {
@@ -19,7 +19,7 @@ export function addExploring(command: Command, context: Context): void {
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
     .addOption(new Option('--plans-from-parent').hideHelp())
     .action(async (name: string, flags: ExploreFlags & { readonly plansFromParent?: boolean }) => {
-      if (flags.plansFromParent === true) await (await import('./plan-runners.ts')).runPlansOfParent(context);
-      else await (await import('./explore.ts')).explore(context, name, flags, wantsJson(command, context));
+      if (flags.plansFromParent === true) await (await import('../../sim/plan-runners.ts')).runPlansOfParent(context);
+      else await (await import('./explore.ts')).showExploration(context, name, flags, wantsJson(command, context));
     });
 }

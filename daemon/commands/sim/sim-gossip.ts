@@ -9,7 +9,8 @@ import { example } from '../../cli/example.ts';
 import { percentIn } from '../../../src/core/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
 import { evaluationLines } from './check-lines.ts';
-import { failWith, type SeedFlags, withSeeds, worstOf } from './seed-runs.ts';
+import { failWith, type SeedFlags, worstOf } from '../../sim/seed-runs.ts';
+import { withSeeds } from './seed-flags.ts';
 
 interface GossipFlags extends SeedFlags {
   readonly nodes?: number;

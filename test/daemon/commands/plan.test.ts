@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import type { Plan } from '../../../daemon/commands/plan/forecast.ts';
+import type { Plan } from '../../../daemon/plan/forecast.ts';
 import { run } from '../run.ts';
 import { fakeNode } from './fake-node.ts';
 

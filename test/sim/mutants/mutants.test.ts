@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { fileURLToPath } from 'node:url';
-import { readLedger } from '../../../daemon/commands/sim/ledger/ledger.ts';
-import { plantIn, readMutants } from '../../../daemon/commands/sim/mutants.ts';
+import { readLedger } from '../../../daemon/ledger/ledger.ts';
+import { plantIn, readMutants } from '../../../daemon/ledger/mutants.ts';
 import { scenarioSharesOf } from '../../../sim/mutants/scenario-shares.ts';
 import { MutantError, parseMutant, plant } from '../../../sim/mutants/mutant.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { historySchema } from '../../../daemon/commands/partition/answers.ts';
+import { historySchema } from '../../../daemon/cli/answers/partition.ts';
 import { drawSplit } from '../../../sim/picture/split.ts';
 
 const report = {

@@ -59,7 +59,10 @@ export function addWhatIfCommands(sim: Command, context: Context): void {
     .option('--out <file>', 'new file for the scenario (default: stdout)')
     .addHelpText('after', example('quorate sim import incident.json --out incident.txt'))
     .action(async (path: string, { last, out }: { readonly last?: number; readonly out?: string }, command: Command) => {
-      const [{ readRecord }, { imported }] = await Promise.all([import('../../../cli/record-file.ts'), import('./import.ts')]);
+      const [{ readRecord }, { imported }] = await Promise.all([
+        import('../../../cli/record-file.ts'),
+        import('../../../sim/incident-record.ts'),
+      ]);
       const printer = printerOf(command, context);
       const scenario = imported(await readRecord(path, context), path, last);
       if (out !== undefined) await writeNewFile(out, scenario);

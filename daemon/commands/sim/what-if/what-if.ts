@@ -19,9 +19,9 @@ import type { Context } from '../../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../../cli/errors.ts';
 import type { Printer } from '../../../cli/output.ts';
 import { readRecord } from '../../../cli/record-file.ts';
-import { chosen } from '../runs.ts';
+import { chosen } from '../../../sim/runs.ts';
 import { allowOnly, surroundingFlags, type WhatIfFlags } from './flags.ts';
-import { imported } from './import.ts';
+import { imported } from '../../../sim/incident-record.ts';
 import { type Row, sideBySide, spreadRows, timeText } from './text.ts';
 
 /** Answers the question that fits the source: none, a scenario, a record of splits, or an exported log. */

@@ -10,7 +10,7 @@ import {
   explainTask,
   explanationText,
 } from '../../../../daemon/commands/explain/explanations.ts';
-import type { PartitionAnswer, SplitAnswer } from '../../../../daemon/commands/partition/answers.ts';
+import type { PartitionAnswer, SplitAnswer } from '../../../../daemon/cli/answers/partition.ts';
 import { run } from '../../run.ts';
 
 const agent = (fields: Partial<AgentAnswer>): AgentAnswer => ({

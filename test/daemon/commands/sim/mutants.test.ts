@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { type MutantResult, plantIn, readMutants } from '../../../../daemon/commands/sim/mutants.ts';
+import { type MutantResult, plantIn, readMutants } from '../../../../daemon/ledger/mutants.ts';
 import { runWith } from '../../run.ts';
 
 describe('daemon: sim mutants @slow', () => {
