@@ -141,6 +141,9 @@ _MIN_PAUSE = 3.0
 _BATCH_LOOK = 0.25
 # The pause between two looks at the list of voters, and the same while the cluster waits for its third machine.
 _VOTERS_LOOK, _GROWING_LOOK = 3.0, 0.5
+# Every so many looks, a client also asks a voter that it doesn't use.
+_LOOKS_PER_CROSS_CHECK = 4
+_LISTED_FIELDS = ("voters", "heirs", "members", "nodeAt")
 # A node's time to send that list, and the same for a node that was silent for the previous program.
 _LIST_ANSWER, _SILENT_ANSWER = 1.0, 0.2
 _MAX_LIST_BYTES = 4 * 1024 * 1024
@@ -430,6 +433,10 @@ def _connection_to(url: SplitResult, tls: ssl.SSLContext | None, timeout: float)
     return http.client.HTTPConnection(url.netloc, timeout=timeout)
 
 
+def _base_of(url: SplitResult) -> str:
+    return url.geturl().rstrip("/")
+
+
 def _is_loopback(url: SplitResult) -> bool:
     return re.fullmatch(r"127\.[\d.]+|::1|localhost", url.hostname or "") is not None
 
@@ -437,14 +444,23 @@ def _is_loopback(url: SplitResult) -> bool:
 class _Voters:
     """Learns the voters from the cluster's signed list. It sends no token, and has no thread, so a program may fork."""
 
-    def __init__(self, given: list[SplitResult], cluster: dict[str, Any], tls: ssl.SSLContext | None) -> None:
-        self._given, self._cluster, self._tls = given, cluster, tls
+    def __init__(self, named: list[SplitResult], cluster: dict[str, Any], tls: ssl.SSLContext | None) -> None:
+        self._named, self._cluster, self._tls = named, cluster, tls
         self._known: dict[str, Any] = {"clusterId": None, "index": 0, "voters": [], "answered": ""}
+        self._known.update(heirs=[], members=[], nodeAt={})
         self._due = -math.inf
+        self._looks = 0
+
+    @property
+    def given(self) -> list[SplitResult]:
+        """The endpoints that get the token without a proof: all but those whose node has left the cluster."""
+        known = self._known
+        return [url for url in self._named if known["nodeAt"].get(_base_of(url)) in (None, *known["members"])]
 
     def first_node(self) -> SplitResult | None:
         """Returns a node of a context that answers, sooner than requests would find one."""
-        order = [*self._given, *reversed(self._reserve())]
+        reserve = self._reserve()
+        order = [*self.given, *reversed(reserve)]
         if "memory" not in self._cluster or len(order) == 1:
             return None
         last = next((at for at, url in enumerate(order) if url.geturl() == self._known["answered"]), 0)
@@ -452,68 +468,96 @@ class _Voters:
         return next((url for url, limit in zip(order, limits) if self._look(url, limit)), None)
 
     def refresh(self, url: SplitResult) -> None:
-        """Reads the list of a node that has just answered, if that is due."""
-        if _now() >= self._due:
-            self._due = _now() + _VOTERS_LOOK
-            self._look(url, _LIST_ANSWER)
+        """Reads the list of a node that has just answered, if that is due. It may not know of its own removal."""
+        if _now() < self._due:
+            return
+        self._due = _now() + _VOTERS_LOOK
+        self._looks += 1
+        turn, rest = divmod(self._looks, _LOOKS_PER_CROSS_CHECK)
+        if rest == 0 and (others := [other for other in self.given + self._reserve() if other != url]):
+            self._look(others[turn % len(others)], _SILENT_ANSWER, is_used=False)
+        self._look(url, _LIST_ANSWER)
+
+    def lists(self, url: SplitResult) -> bool:
+        return url in self.given or any(voter["url"] == _base_of(url) for voter in self._known["voters"])
 
     def stand_in(self) -> SplitResult | None:
         """Returns a voter that has just proved its key and its vote."""
         return next((url for url in self._reserve() if self._look(url, _LIST_ANSWER)), None)
 
+    def is_proved(self, url: SplitResult, connection: http.client.HTTPConnection, is_used: bool = True) -> bool:
+        """True if this connection may carry the token. Raises the errors of the connection.
+
+        A given endpoint counts with any answer, because it may be a proxy. Once a node has signed there, only a signed
+        list counts, because the node may have left and another program may have its port.
+        """
+        nonce = uuid.uuid4().hex
+        connection.request("GET", f"{url.path.rstrip('/')}/v1/members/roster?nonce={nonce}")
+        text = connection.getresponse().read(_MAX_LIST_BYTES)
+        with contextlib.suppress(*_UNUSABLE, RecursionError):
+            answer = json.loads(text)
+            if _is_signed_list(answer, nonce) and (url in self.given or self._is_by_voter(answer)):
+                self._learn(answer, url, url.geturl() if is_used else self._known["answered"])
+                return url in self.given or url not in self._named
+        return url in self._named and _base_of(url) not in self._known["nodeAt"]
+
     def _reserve(self) -> list[SplitResult]:
         """The voter that answered last comes last, so that searches take the voters in turn."""
         self._recall()
-        is_secure, is_local = any(url.scheme == "https" for url in self._given), any(map(_is_loopback, self._given))
+        is_secure, is_local = any(url.scheme == "https" for url in self._named), any(map(_is_loopback, self._named))
         urls = []
-        for voter in self._known["voters"]:
+        for voter in self._known["voters"] + self._known["heirs"]:
             with contextlib.suppress(*_UNUSABLE):
                 url = _url_of(voter["url"])
                 if (url.scheme == "https" or not is_secure) and (is_local or not _is_loopback(url)):
                     urls.append(url)
+        # A proxy may lead to another node by now, so the endpoints that were dropped are candidates too.
+        urls = list(dict.fromkeys(urls + self._named))
         after = next((at + 1 for at, url in enumerate(urls) if url.geturl() == self._known["answered"]), 0)
-        return [url for url in urls[after:] + urls[:after] if url not in self._given]
+        return [url for url in urls[after:] + urls[:after] if url not in self.given]
 
-    def _look(self, url: SplitResult, timeout: float) -> bool:
-        """True if the node may get requests. A given one counts with any answer, because it may be a proxy."""
-        nonce = uuid.uuid4().hex
+    def _look(self, url: SplitResult, timeout: float, is_used: bool = True) -> bool:
         try:
             with contextlib.closing(_connection_to(url, self._tls, timeout)) as connection:
-                connection.request("GET", f"{url.path.rstrip('/')}/v1/members/roster?nonce={nonce}")
-                text = connection.getresponse().read(_MAX_LIST_BYTES)
+                return self.is_proved(url, connection, is_used)
         except (OSError, http.client.HTTPException):
             return False
-        with contextlib.suppress(*_UNUSABLE, RecursionError):
-            answer = json.loads(text)
-            if _is_signed_list(answer, nonce) and (url in self._given or self._is_by_voter(answer)):
-                self._learn(answer, url)
-                return True
-        return url in self._given
 
     def _is_by_voter(self, answer: dict[str, Any]) -> bool:
-        lists = (self._known["voters"], [member for member in answer["roster"]["members"] if member["voter"]])
+        known = self._known
+        lists = (known["voters"] + known["heirs"], [each for each in answer["roster"]["members"] if each["voter"]])
         is_listed = all(any(voter["nodeId"] == answer["by"] for voter in voters) for voters in lists)
-        return is_listed and answer["clusterId"] == self._known["clusterId"]
+        return is_listed and answer["clusterId"] == known["clusterId"]
 
-    def _learn(self, answer: dict[str, Any], url: SplitResult) -> None:
-        before, index, members = self._known, answer["roster"]["index"], answer["roster"]["members"]
-        voters = [{"nodeId": each["nodeId"], "url": each["http"].rstrip("/")} for each in members if each["voter"]]
-        is_growing = len(voters) < 3 and any(each.get("labels", {}).get("voting") == "auto" for each in members)
-        self._due = _now() + (_GROWING_LOOK if is_growing else _VOTERS_LOOK)
-        if before["clusterId"] == answer["clusterId"] and before["index"] > index:
-            index, voters = before["index"], before["voters"]
-        self._known = {"clusterId": answer["clusterId"], "index": index, "voters": voters, "answered": url.geturl()}
+    def _learn(self, answer: dict[str, Any], url: SplitResult, answered: str) -> None:
+        before, members = self._known, answer["roster"]["members"]
+        located = {each["nodeId"]: {"nodeId": each["nodeId"], "url": each["http"].rstrip("/")} for each in members}
+        voters = [located[each["nodeId"]] for each in members if each["voter"]]
+        auto = [located[each["nodeId"]] for each in members if each.get("labels", {}).get("voting") == "auto"]
+        self._due = _now() + (_GROWING_LOOK if len(voters) < 3 and auto else _VOTERS_LOOK)
+        # With four voters, a promotion may need a certificate, which a join token doesn't give.
+        heirs = [each for each in auto if len(voters) < 4 and each not in voters]
+        known = {"index": answer["roster"]["index"], "voters": voters, "heirs": heirs, "members": list(located)}
+        node_at: dict[str, str] = {}
+        if before["clusterId"] == answer["clusterId"]:
+            known = before if before["index"] > known["index"] else known
+            node_at = {**{each["url"]: each["nodeId"] for each in before["voters"]}, **before["nodeAt"]}
+        node_at.update({**{each["url"]: each["nodeId"] for each in known["voters"]}, _base_of(url): answer["by"]})
+        node_at = {base: node_at[base] for base in map(_base_of, self._named) if base in node_at}
+        self._known = {**known, "clusterId": answer["clusterId"], "answered": answered, "nodeAt": node_at}
         # The index alone rises with every write to the cluster.
-        if "memory" in self._cluster and {**before, "index": index} != self._known:
+        if "memory" in self._cluster and {**before, "index": known["index"]} != self._known:
             self._store(self._cluster["memory"])
 
     def _recall(self) -> None:
         """Takes the voters that other programs have stored for the context, unless it names another cluster by now."""
         with contextlib.suppress(*_UNUSABLE):
-            stored, genesis = _json_in(self._cluster["memory"]), self._cluster.get("genesis")
+            stored = {"heirs": [], "members": [], "nodeAt": {}, **_json_in(self._cluster["memory"])}
+            genesis = self._cluster.get("genesis")
             cluster_id = _json_in(genesis)["clusterId"] if genesis else self._known["clusterId"] or stored["clusterId"]
             is_same = stored["given"] == self._cluster["endpoints"] and stored["clusterId"] == cluster_id
-            if is_same and isinstance(stored["voters"], list) and stored["index"] >= self._known["index"]:
+            is_sound = all(type(stored[field]) is type(self._known[field]) for field in _LISTED_FIELDS)
+            if is_same and is_sound and stored["index"] >= self._known["index"]:
                 self._known = {field: stored[field] for field in self._known}
 
     def _store(self, path: str) -> None:
@@ -565,6 +609,10 @@ class _Nodes:
         self._idle: list[http.client.HTTPConnection] = []
         self._pid = os.getpid()
 
+    @property
+    def _given(self) -> list[SplitResult]:
+        return self._voters.given if self._voters else self._urls
+
     def _notice_fork(self) -> None:
         """Processes that share a connection would read each other's answers."""
         if self._pid != os.getpid():
@@ -579,9 +627,11 @@ class _Nodes:
                 self._at = self._at or (self._voters.first_node() if self._voters else None) or self._urls[0]
         url, headers = self._at, {**self._headers, **({"Idempotency-Key": key} if key else {})}
         answer = self._ask_at(url, method, partial(self._send, url, method, path, data, headers), timeout)
-        self._failed = set() if url in self._urls else set(self._urls)
+        self._failed = set() if url in self._given else set(self._given)
         if self._voters:
             self._voters.refresh(url)
+            if not self._voters.lists(url):
+                self._leave(url)
         return answer
 
     def _ask_at(self, url: SplitResult, method: str, send: Callable[..., Record], timeout: float) -> Record:
@@ -608,13 +658,14 @@ class _Nodes:
             if self._at != url:
                 return
             self._failed.add(url)
-            stand_in = self._voters.stand_in() if self._voters and self._failed.issuperset(self._urls) else None
+            stand_in = self._voters.stand_in() if self._voters and self._failed.issuperset(self._given) else None
+            given = self._given
             # The given nodes get another turn after the voters, and at once if no voter answers.
-            if stand_in in self._failed:
+            if stand_in in self._failed and given:
                 stand_in, self._failed = None, set()
-            after = self._urls.index(url) + 1 if url in self._urls else 0
+            after = given.index(url) + 1 if url in given else 0
             with self._lock:
-                self._at = stand_in or self._urls[after % len(self._urls)]
+                self._at = stand_in or (given[after % len(given)] if given else url)
                 idle, self._idle = self._idle, []
         for connection in idle:
             connection.close()
@@ -643,6 +694,12 @@ class _Nodes:
             if connection is None:
                 connection = _connection_to(url, self._tls, min(timeout, _ANSWER))
                 connection.connect()
+                # A connection that `http.client` opened again by itself would have proved nothing.
+                connection.auto_open = 0
+                if self._voters and url not in self._given and not self._voters.is_proved(url, connection):
+                    raise http.client.HTTPException("it has not proved that it is a voter of the cluster")
+                if connection.sock is None:
+                    raise http.client.HTTPException("it has closed the connection after its proof")
             code = "unavailable" if method == "GET" else "outcome_unknown"
             connection.sock.settimeout(timeout)
             connection.request(method, url.path.rstrip("/") + path, data, headers)

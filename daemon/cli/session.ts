@@ -3,6 +3,7 @@ import { certificateFiles, type ClusterInUse } from '../../src/client/contexts/c
 import type { KnownCluster } from '../../src/client/contexts/contexts-file.ts';
 import { voterMemoryOf } from '../../src/client/contexts/voters-file.ts';
 import { directoryFor, type VoterDirectory } from '../../src/client/link/voter-directory.ts';
+import { hasLeft } from '../../src/client/link/voter-list.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { unitRemarks } from './arguments.ts';
@@ -99,19 +100,22 @@ function sessionOf(flags: GlobalFlags, context: Context, operator?: { ownToken?:
   const certificates = tlsIn(flags, env, cluster);
   // A node's certificate has the name by which others know it, and seldom the address on which it listens.
   const tls = only !== undefined && isOfThisMachine(only) ? { ...certificates, checkServerIdentity: () => undefined } : certificates;
+  const memory = voterMemoryOf(cluster, env);
+  /** Requests that don't go through the directory of voters give the token to no node that has left either. */
+  const tokenFor = (urls: readonly string[]): string | undefined =>
+    isOperator || !mayLearnVoters(flags, env) || !urls.some((url) => hasLeft(url, memory?.read())) ? token : undefined;
   const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
-    new Http({ endpoints: urls, token, tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
+    new Http({ endpoints: urls, token: tokenFor(urls), tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
   const atLearner = (url: string, limitMs = timeoutMs): Http =>
     endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt });
   const learnVoters = operator === undefined && mayLearnVoters(flags, env);
-  const memory = voterMemoryOf(cluster, env);
   const voters = directoryFor({ endpoints, token, tls, learnVoters, memory, signal: interrupt });
   return {
     voters,
     http: new Http({
       voters,
       endpoints,
-      token,
+      token: voters === undefined ? tokenFor(endpoints) : token,
       tls,
       maxAgeMs,
       timeoutMs,

@@ -49,10 +49,12 @@ export function addSecretCommands(program: Command, context: Context): void {
           'a value in an argument is visible to other users and stays in the history',
           'name its file with @, or use - and stdin',
         );
-      const { http, at, settings, printer, genesis: known } = openSession(command, context);
+      const { http, at, settings, printer, voters, genesis: known } = openSession(command, context);
       const genesis = flags.genesis ?? known;
       const value = await exactTextOf(source, context);
-      const trust = genesis === undefined ? {} : { genesis: await readText(genesis), nodes: settings.endpoints.map((url) => at(url)) };
+      if (voters?.hasMemory === true) await voters.start();
+      const nodes = (voters?.nodes.endpoints ?? settings.endpoints).map((url) => at(url));
+      const trust = genesis === undefined ? {} : { genesis: await readText(genesis), nodes };
       const stored = await forPeople(putSecret(http, name, value, { ...trust, allowUnguarded: flags.allowUnguarded }));
       if (genesis === undefined)
         printer.note('The node said who the members are. To check that, name a trusted genesis.json with --genesis');

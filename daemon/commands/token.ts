@@ -16,6 +16,7 @@ interface CreateFlags {
   readonly swarm?: string;
   readonly keys?: string;
   readonly ttl?: number;
+  readonly dataDir?: string;
 }
 
 const tokensSchema = pickFields(clientTokensAnswer, 'items');
@@ -39,8 +40,8 @@ export function addTokenCommands(program: Command, context: Context): void {
     .option('--ttl <duration>', 'lifetime of the token (default: until it is revoked)', durationFrom('1s', '365d'))
     .option('--data-dir <dir>', "if the cluster has no administrator's token: data directory of a voter, to ask as its operator")
     .addHelpText('after', example("quorate token create --can work --agent 'reviewer-*' --ttl 30d"))
-    .action(async ({ can, agent, ttl, id, swarm, keys }: CreateFlags, command: Command) => {
-      const { http, printer, settings } = openOperatorSession(command, context);
+    .action(async ({ can, agent, ttl, id, swarm, keys, dataDir }: CreateFlags, command: Command) => {
+      const { http, printer, settings } = (dataDir === undefined ? openSession : openOperatorSession)(command, context);
       const body = { scopes: can, id, agents: agent, swarm, keys, ttlMs: ttl };
       const answer = await http.request('POST', '/v1/tokens', { body }).catch((error: unknown) => {
         if (!(error instanceof ApiError && error.code === 'forbidden' && isOperatorToken(settings.token))) throw error;

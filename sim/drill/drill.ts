@@ -15,6 +15,7 @@ import { drillOutput } from './output.ts';
 import { drillRaces } from './races.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
 import { drillReviews } from './reviews.ts';
+import { drillRevocations } from './revocations.ts';
 import { drillRows } from './rows.ts';
 import { drillRuns } from './runs.ts';
 import { drillSources } from './sources.ts';
@@ -37,6 +38,7 @@ export function drill(random: Random, steps: number): void {
   drillReviews(new Bench(random));
   drillWork(new Bench(random), 50, sleepyMix);
   drillSources(new Bench(random), 80);
+  drillRevocations(new Bench(random));
 }
 
 /** The kinds of steps, each with its share. */

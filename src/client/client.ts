@@ -90,7 +90,7 @@ export class QuorateClient {
     this.surroundings = surroundings;
     this.#cells = new ClientCells({ ...link, voters });
     const via = new Requester(this.#cells, surroundings, timeoutMs, this.closed);
-    const oneEach = link.endpoints.map((endpoint) => new Http({ ...link, endpoints: [endpoint] }));
+    const oneEach = (): Http[] => (voters?.nodes.endpoints ?? endpoints).map((endpoint) => new Http({ ...link, endpoints: [endpoint] }));
     this.#via = via;
     this.beats = new Beats(surroundings, (kind, args, options) => via.request(kind, args, options));
 

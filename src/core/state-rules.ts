@@ -191,4 +191,6 @@ export const versionWith = {
   columnFormats: 7,
   /** The loss of a task's first attempt doesn't count towards an outage of its queue. */
   firstLossesMakeNoOutage: 7,
+  /** Tokens and join tokens name the machine that has made them. A machine's own join token ends with it. */
+  rightsEndWithMachine: 8,
 } as const;

@@ -90,6 +90,7 @@ import { requeueTasks } from './commands/requeue-tasks.ts';
 import { reservePaths } from './commands/reserve-paths.ts';
 import { retryTask } from './commands/retry-task.ts';
 import { revokeAllTokens } from './commands/revoke-all-tokens.ts';
+import { revokeMachine } from './commands/revoke-machine.ts';
 import { revokeToken } from './commands/revoke-token.ts';
 import { revokeJoinTokens } from './commands/revoke-join-tokens.ts';
 import { sealSecret } from './commands/seal-secret.ts';
@@ -163,6 +164,7 @@ const types = [
   createToken,
   revokeToken,
   revokeAllTokens,
+  revokeMachine,
   admitMachine,
   putSealKey,
   sealSecret,

@@ -20,14 +20,24 @@ export interface MemberRecord extends MemberInfo {
   readonly promote: boolean;
 }
 
+/** An unused join token or invitation. */
+export interface JoinRight {
+  /** The log's time at which it expires. */
+  readonly endTs: number;
+  /** The machine whose administrator has created it. */
+  readonly madeOn?: string | undefined;
+  /** The machine that got it with its admission. It admits only a node of that name. */
+  readonly holder?: string | undefined;
+}
+
 /**
  * Addresses of the nodes that the genesis doesn't name. Membership itself is defined by the Raft configuration, not by
  * this table.
  */
 export class MemberTable {
   readonly #records = new Map<NodeId, MemberRecord>();
-  /** When each join token expires, by its hash. */
-  readonly #tokens = new Map<string, number>();
+  /** By hash. */
+  readonly #tokens = new Map<string, JoinRight>();
   #version = 0;
 
   /** Rises with every change. */
@@ -52,8 +62,8 @@ export class MemberTable {
     return this.#tokens.size;
   }
 
-  /** Join tokens and when they expire, in order of creation. */
-  tokens(): Iterable<readonly [hash: string, endTs: number]> {
+  /** Join tokens, in order of creation. */
+  tokens(): Iterable<readonly [hash: string, right: JoinRight]> {
     return this.#tokens;
   }
 
@@ -61,12 +71,20 @@ export class MemberTable {
     return this.#tokens.has(hash);
   }
 
-  putToken(hash: string, endTs: number): void {
-    this.#tokens.set(hash, endTs);
+  holderOf(hash: string): string | undefined {
+    return this.#tokens.get(hash)?.holder;
+  }
+
+  putToken(hash: string, { endTs, madeOn, holder }: JoinRight): void {
+    this.#tokens.set(hash, { endTs, madeOn, holder });
+  }
+
+  endTokens(ends: (right: JoinRight) => boolean): void {
+    for (const [hash, right] of this.#tokens) if (ends(right)) this.#tokens.delete(hash);
   }
 
   expireTokens(ts: number): void {
-    for (const [hash, endTs] of this.#tokens) if (endTs <= ts) this.#tokens.delete(hash);
+    this.endTokens(({ endTs }) => endTs <= ts);
   }
 
   /** Returns false if the token is unknown, used or expired. */

@@ -32,6 +32,17 @@ export interface Token {
   readonly index: LogIndex;
   /** The machine that got it from `quorate up` or `quorate join`. */
   readonly machine?: string;
+  /** The machine whose token has created it, directly or through other tokens. */
+  readonly madeOn?: string;
+}
+
+type Descent = { readonly id: string } & { readonly [Field in 'creator' | 'machine' | 'madeOn']?: string | undefined };
+
+/** The tokens that a machine holds or has made, and those that they have made. `tokens` are in order of creation. */
+export function tokensEndingWith(name: string, tokens: Iterable<Descent>): readonly string[] {
+  const ids = new Set<string>();
+  for (const { id, creator = '', machine, madeOn } of tokens) if (machine === name || madeOn === name || ids.has(creator)) ids.add(id);
+  return [...ids];
 }
 
 /** Stands for a node's operator where a token's id is expected. No token has this id. */
@@ -73,6 +84,16 @@ export class Tokens {
 
   ofMachine(name: string): readonly Token[] {
     return [...this.#byId.values()].filter(({ machine }) => machine === name);
+  }
+
+  /** The machine that holds this token or has made it. A token from before `madeOn` has only its creator. */
+  machineBehind(id: string | undefined): string | undefined {
+    let token = this.#byId.get(id ?? '');
+    while (token !== undefined && (token.machine ?? token.madeOn) === undefined) {
+      const creator = this.#byId.get(token.creator ?? '');
+      token = creator !== undefined && creator.index < token.index ? creator : undefined;
+    }
+    return token?.machine ?? token?.madeOn;
   }
 
   /**

@@ -44,6 +44,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `prompt` and `answerSchema` of tasks.
  *   `PutNotifier`, `DeleteNotifier` and `NoteNotification`.
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
+ * - 8: `RevokeMachine`.
  */
 export const newestVersion = 8;
 

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { nodeId } from '../../src/core/ids.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { taskOfDate } from '../../src/state/schedules.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
@@ -332,6 +333,47 @@ describe('state: invitations', () => {
     expect(log.refusal({ ...admission, token: 'desk.2', invitation: second })).to.equal('id_conflict');
     expect([...log.state.members.tokens()].map(([hash]) => hash)).to.deep.equal([second]);
     expect(log.state.tokens.ofMachine('desk').map(({ id }) => id)).to.deep.equal(['desk']);
+  });
+
+  const joining = (name: string) =>
+    ({ op: 'JoinMember', tokenHash: joinHash, member: { nodeId: nodeId('n9'), name, http: '', peer: '', promote: false } }) as const;
+
+  function admitted(): Log {
+    const log = new Log();
+    log.must({ op: 'PutJoinToken', hash: invitation, ttlMs: 3_600_000 });
+    log.must({ ...admission, scopes: ['admin'] });
+    return log;
+  }
+
+  it('give a join token that admits only the node of that machine', () => {
+    const log = admitted();
+
+    expect(log.refusal(joining('attic'))).to.equal('token_refused');
+    log.must(joining('desk'));
+  });
+
+  for (const end of [{ op: 'RevokeMachine', machine: 'desk' }, { op: 'RevokeToken', token: 'desk' }, { op: 'RevokeAllTokens' }] as const)
+    it(`give a join token that ends with the machine: ${end.op}`, () => {
+      const log = admitted();
+
+      log.must(end);
+
+      expect(log.refusal(joining('desk'))).to.equal('token_refused');
+    });
+
+  it('end with the machine that has made them, as its tokens and their tokens do, and no others', () => {
+    const log = admitted();
+    log.applyBy('desk', tokenCreation({ token: 'child', scopes: ['admin'] }));
+    log.applyBy('child', tokenCreation({ token: 'grandchild' }));
+    log.applyBy('child', { op: 'PutJoinToken', hash: 'made', ttlMs: 3_600_000 });
+    log.must({ op: 'RevokeToken', token: 'child' });
+    log.must(tokenCreation({ token: 'other' }));
+    log.must({ op: 'PutJoinToken', hash: second, ttlMs: 3_600_000 });
+
+    log.must({ op: 'RevokeMachine', machine: 'desk' });
+
+    expect([...log.state.tokens.all()].map(({ id }) => id)).to.deep.equal(['other']);
+    expect([...log.state.members.tokens()].map(([hash]) => hash)).to.deep.equal([second]);
   });
 });
 

@@ -79,6 +79,7 @@ const ops: readonly Step['op'][] = [
   'CreateToken',
   'AdmitMachine',
   'RevokeToken',
+  'RevokeMachine',
   'RegisterAgent',
   'RegisterAgent',
   'RegisterAgent',
@@ -259,6 +260,8 @@ function commandOf(step: Step, state: ClusterState): Command {
         invitation: undefined,
         joinHash: undefined,
       };
+    case 'RevokeMachine':
+      return { op: step.op, machine: 'desk' };
     case 'RevokeAllTokens':
     case 'RevokeToken':
       return step.bit && step.small === 0 ? { op: 'RevokeAllTokens' } : { op: 'RevokeToken', token: `k${step.small}` };

@@ -194,6 +194,7 @@ const commands: readonly Command[] = [
   { op: 'ForgetMember', node },
   { op: 'PutJoinToken', hash: 'h', ttlMs: 1000 },
   { op: 'RevokeAllTokens' },
+  { op: 'RevokeMachine', machine: 'desk' },
   {
     op: 'AdmitMachine',
     machine: 'desk',

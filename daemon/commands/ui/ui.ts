@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { dashboardPageOf } from '../../../src/contract/dashboard-page.ts';
 import type { Environment } from '../../../src/core/environment.ts';
+import { noNodeLeft } from '../../../src/client/link/nodes.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError, Http } from '../../cli/http.ts';
@@ -71,7 +72,7 @@ async function serving({ settings: { endpoints, timeoutMs }, at, voters }: Sessi
   }
   if (errors.some(({ status }) => status === 404))
     throw new ApiError('not_found', 'no node that answers serves the dashboard', 404, { next: 'start one with --ui on or --ui read-only' });
-  throw errors.at(-1) ?? new Error('there is an endpoint');
+  throw errors.at(-1) ?? new ApiError('unavailable', noNodeLeft, 0);
 }
 
 /** A development cluster has a token, but doesn't ask for it. Then it stays out of the address. */

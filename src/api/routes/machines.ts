@@ -2,9 +2,10 @@ import { machinesAnswer, machineTokenAnswer, revokedMachineAnswer } from '../../
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { machineBody, machineParams } from '../../contract/requests/machines.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { createClientToken } from '../../node/client-token.ts';
 import type { NodeService } from '../../node/service.ts';
-import { operatorId } from '../../state/tokens.ts';
+import { operatorId, tokensEndingWith } from '../../state/tokens.ts';
 import { resultOf, route, type Route } from '../route.ts';
 
 /** The machines of a cluster. A machine is the tokens that carry its name, and the member of that name. */
@@ -45,22 +46,36 @@ export const machineRoutes = (node: NodeService): Route[] => [
     path: '/v1/machines/:name/tokens',
     needs: 'token',
     awaitsReplay: true,
-    summary: 'Revoke all tokens of a machine; needs one of them, or the scope admin',
+    summary:
+      "Revoke a machine's tokens; needs one of them, or the scope admin. With another's token, also revoke the tokens and invitations that the machine has made",
     params: machineParams,
     query: noQuery,
     answers: { 200: revokedMachineAnswer },
     handle: async ({ params: { name }, by, check, submit, signal }) => {
       await node.readPoint('linearizable', { signal });
-      const ids = node
-        .state()
-        .tokens.ofMachine(name)
-        .map(({ id }) => id);
-      const own = ids.filter((id) => id === by);
-      if (own.length === 0) check({}, 'admin');
-      if (ids.length === 0 && node.status().members.every((member) => member.name !== name))
-        throw new QuorateError(failure('not_found', `there is no machine ${name}`));
+      const { tokens, members, version } = node.state();
+      const held = tokens.ofMachine(name).map(({ id }) => id);
       // The caller's own token goes last, because the log takes no command of a revoked one.
-      for (const token of [...ids.filter((id) => id !== by), ...own]) resultOf(await submit({ op: 'RevokeToken', token }));
+      const revoke = async (ids: readonly string[]): Promise<void> => {
+        for (const token of ids.toSorted((a, b) => Number(a === by) - Number(b === by)))
+          resultOf(await submit({ op: 'RevokeToken', token }));
+      };
+      if (held.includes(by ?? '')) {
+        await revoke(held);
+        return { body: { name } };
+      }
+      check({}, 'admin');
+      const ending = tokensEndingWith(name, tokens.all());
+      const hasInvited = [...members.tokens()].some(([, { madeOn }]) => madeOn === name);
+      if (ending.length === 0 && !hasInvited && node.status().members.every((member) => member.name !== name))
+        throw new QuorateError(failure('not_found', `there is no machine ${name}`));
+      if (version >= versionWith.rightsEndWithMachine) {
+        resultOf(await submit({ op: 'RevokeMachine', machine: name }));
+      } else {
+        // Such a state doesn't know whose a join token is.
+        resultOf(await submit({ op: 'RevokeJoinTokens' }));
+        await revoke(ending);
+      }
       return { body: { name } };
     },
   }),

@@ -69,6 +69,7 @@ export class ClientCells {
       parts.voters.onSwitch = () => {
         if (this.#first.isCutOff) this.#first.reconnect();
       };
+    if (parts.voters !== undefined) parts.voters.onDrop = () => this.#first.reconnect();
     // The stream must not wait long for a node that the previous client has found silent.
     if (parts.voters?.choosesFirstNode === true) void parts.voters.start();
   }
@@ -92,8 +93,8 @@ export class ClientCells {
   keepToGiven(): void {
     if (this.#homeEndpoints === 'given') return;
     this.#homeEndpoints = 'given';
-    const { voters, endpoints } = this.#parts;
-    const hasStandIn = voters !== undefined && voters.nodes.endpoints.length > endpoints.length;
+    const { voters } = this.#parts;
+    const hasStandIn = voters !== undefined && voters.nodes.endpoints.length > voters.given.length;
     voters?.stop();
     if (hasStandIn) this.#first.reconnect();
     const way = this.home && this.#ways[this.home.number];

@@ -4,7 +4,7 @@ import type { Surroundings } from '../surroundings.ts';
 import { explainHandshake, tokenRefusalIn } from './handshake.ts';
 import { Herd, herdTimes } from './herd.ts';
 import { NodeSearch } from './node-search.ts';
-import type { Nodes } from './nodes.ts';
+import { noNodeLeft, type Nodes } from './nodes.ts';
 import { farMs, scoutMs, Scouts } from './scouts.ts';
 import { StreamConnection } from './stream-connection.ts';
 import { type Expected, StreamWatch, watchTickMs } from './stream-watch.ts';
@@ -164,9 +164,18 @@ export class Dialer {
   /** A herd spreads over the nodes that have not failed. */
   #dialNext(): void {
     const { preferred, endpoints } = this.#nodes;
+    if (endpoints.length === 0) return this.#awaitNode();
     if (!this.herd.isMember) return this.#dial(preferred, scoutMs);
     const sound = endpoints.filter((endpoint) => this.#nodes.faultOf(endpoint) === undefined);
     return this.#dial(sound[Math.floor(this.#surroundings.random() * sound.length)] ?? preferred, herdTimes.aloneMs);
+  }
+
+  /** Has the directory of voters look for a node. */
+  #awaitNode(): void {
+    this.#state = { is: 'pausing' };
+    this.#trouble = noNodeLeft;
+    this.#nodes.onFault?.('');
+    this.#setTimer(scoutMs, () => this.#redialIfNeeded());
   }
 
   /** `aloneMs`: how long this endpoint is the only one that is tried. */

@@ -9,6 +9,7 @@ export type HttpQuery = Readonly<Record<string, string | number | readonly strin
 /** The part of `VoterDirectory` that requests use. */
 export interface StandIns {
   readonly nodes: Nodes;
+  readonly given: readonly string[];
   readonly hasReserve: boolean;
   readonly choosesFirstNode: boolean;
   start(): Promise<void>;

@@ -9,7 +9,7 @@ import { HttpError, worseOf } from './http-error.ts';
 import { HttpExchange } from './http-exchange.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
-import { Nodes } from './nodes.ts';
+import { Nodes, noNodeLeft } from './nodes.ts';
 
 /** Most requests in flight, and most that wait at a node: a process may have only 1024 open files. */
 const [maxCalls, maxWaits] = [64, 256];
@@ -110,7 +110,7 @@ export class Http {
         worst = worseOf(worst, error);
       }
     }
-    throw worst ?? new HttpError(failure('unavailable', 'no endpoint is known'), 0);
+    throw worst ?? noNode();
   }
 
   /**
@@ -130,6 +130,7 @@ export class Http {
     for (;;) {
       const endpoint = this.#nodes.preferred;
       try {
+        if (endpoint === '') throw noNode();
         const stream = await this.#exchange.open(endpoint, { ...read, lastId });
         hasBegun = true;
         triesLeft = absences;
@@ -153,9 +154,10 @@ export class Http {
   async #learnVoters({ signal, timeoutMs = this.#options.timeoutMs }: RequestOptions): Promise<void> {
     const { voters, surroundings } = this.#options;
     const looked = voters?.start();
-    if (voters?.choosesFirstNode !== true) return;
+    if (voters === undefined || (!voters.choosesFirstNode && this.#nodes.endpoints.length > 0)) return;
     const over = new AbortController();
-    await Promise.race([looked, pause(surroundings, timeoutMs / 2, over.signal, signal)]);
+    const chosen = looked?.then(() => (this.#nodes.endpoints.length === 0 ? voters.standIn([]) : undefined));
+    await Promise.race([chosen, pause(surroundings, timeoutMs / 2, over.signal, signal)]);
     over.abort();
   }
 
@@ -171,6 +173,7 @@ export class Http {
       const listed = order[at % order.length] ?? '';
       // A stand-in that has failed meanwhile must prove itself again before it gets the token.
       const endpoint = voters === undefined || this.#nodes.endpoints.includes(listed) ? listed : this.#nodes.preferred;
+      if (endpoint === '') break;
       try {
         return await this.#tryNode(call, endpoint, at === order.length - 1 && voters?.hasReserve !== true);
       } catch (error) {
@@ -182,10 +185,10 @@ export class Http {
       if (order.length > maxShares && surroundings.now() >= endMs) break;
       if (voters === undefined || at >= order.length || surroundings.now() >= endMs) continue;
       // A stand-in is in use because the given endpoints have failed, so the next stand-in comes before them.
-      const standIn = at === order.length - 1 || !this.#options.endpoints.includes(endpoint) ? await voters.standIn(order) : undefined;
+      const standIn = at === order.length - 1 || !voters.given.includes(endpoint) ? await voters.standIn(order) : undefined;
       if (standIn !== undefined) order.splice(at + 1, 0, standIn);
     }
-    throw call.worst ?? new HttpError(failure('unavailable', 'no endpoint is known'), 0);
+    throw call.worst ?? noNode();
   }
 
   /** The last node gets its whole share of the time, because all links may be slow. */
@@ -276,6 +279,8 @@ export class Http {
     return this.#shares > 1;
   }
 }
+
+const noNode = (): HttpError => new HttpError(failure('unavailable', noNodeLeft), 0);
 
 /** @throws HttpError if JSON can't encode it. */
 function encoded(body: unknown): Call['body'] {

@@ -3,6 +3,9 @@ import type { Surroundings } from '../surroundings.ts';
 /** How long a failure is held against a node. */
 export const shunMs = 5000;
 
+/** Why a client has no node to ask. */
+export const noNodeLeft = 'the nodes at the given endpoints have left the cluster, and no other known voter answers';
+
 /** `silent`: it gave no answer, or lost its connection. `shunned`: it answered that it can't serve. */
 export type NodeFault = 'silent' | 'shunned';
 
@@ -19,6 +22,7 @@ export class Nodes {
   /** Called after each failure of any kind. */
   onFault: ((endpoint: string) => void) | undefined;
   readonly #clock: Pick<Surroundings, 'now'>;
+  /** Empty while all given nodes have left the cluster, and no other voter has answered. */
   #endpoints: readonly string[];
   #preferred: string;
   /** The last failure of each node, the oldest first. */

@@ -1,7 +1,7 @@
 import { isObject } from '../../core/object-of.ts';
 import { type ListedMember, rosterMessage } from '../../crypto/roster-text.ts';
 import { isSignedBy } from '../../crypto/signed-text.ts';
-import type { SignedVoters } from './voter-list.ts';
+import type { KnownVoter, SignedVoters } from './voter-list.ts';
 
 /** The other fields only enter the signed text, whatever they are. */
 const isListed = (value: unknown): value is ListedMember =>
@@ -17,6 +17,19 @@ export function signedVotersIn(answer: unknown, nonce: string): SignedVoters | u
   if (typeof clusterId !== 'string' || typeof by !== 'string' || typeof signature !== 'string') return undefined;
   if (typeof index !== 'number' || !Array.isArray(members) || !members.every(isListed)) return undefined;
   if (!isSignedBy(by, rosterMessage(clusterId, nonce, { index, members }), signature)) return undefined;
-  const voters = members.flatMap(({ nodeId, http, voter }) => (voter && URL.canParse(http) ? { nodeId, url: new URL(http).origin } : []));
-  return { clusterId, index, voters, by, isGrowing: voters.length < 3 && members.some(({ labels }) => labels?.['voting'] === 'auto') };
+  const isAuto = ({ labels }: ListedMember): boolean => labels?.['voting'] === 'auto';
+  const voters = members.filter(({ voter }) => voter).flatMap(located);
+  // With four voters, a promotion may need a certificate, which a join token doesn't give.
+  const heirs = members.filter((member) => voters.length < 4 && !member.voter && isAuto(member)).flatMap(located);
+  return {
+    clusterId,
+    index,
+    voters,
+    heirs,
+    members: members.map(({ nodeId }) => nodeId),
+    by,
+    isGrowing: voters.length < 3 && members.some(isAuto),
+  };
 }
+
+const located = ({ nodeId, http }: ListedMember): KnownVoter[] => (URL.canParse(http) ? [{ nodeId, url: new URL(http).origin }] : []);

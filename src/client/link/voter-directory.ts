@@ -9,12 +9,14 @@ import { HttpError } from './http-error.ts';
 import { HttpExchange } from './http-exchange.ts';
 import { Nodes } from './nodes.ts';
 import { secureFetch } from './secure-fetch.ts';
-import type { LearnedVoters, SignedVoters, VoterMemory } from './voter-list.ts';
+import { afterList, hasLeft, type LearnedVoters, type SignedVoters, type VoterMemory } from './voter-list.ts';
 
 /** The pause between two looks at the list. A cluster that is growing may lose its first machine right afterwards. */
 const [usualPauseMs, growingPauseMs] = [3000, 1000];
 /** The least pause of a client that looks seldom, and up to twice as much. Each look costs the node a signature. */
 const seldomPauseMs = 180_000;
+/** Every so many looks, a client also asks a voter that it doesn't use. Its own node may not know of its removal. */
+const looksPerCrossCheck = 4;
 const answerMs = 5000;
 /** How long a node is asked alone: one in use, one of a new client, and one that was silent for the previous client. */
 const headStartsMs = { inUse: 2000, untried: 1000, silent: 100 };
@@ -36,12 +38,15 @@ export const directoryFor = (options: DirectoryOptions & { readonly learnVoters:
 /**
  * Learns a cluster's voters from its signed list (docs/decisions/0079-clients-learn-voters.md). If all given endpoints
  * fail, it adds one voter to `nodes`: the stand-in. A stand-in has just proved its key and its vote at its address.
+ * A given endpoint whose node has left the cluster is taken out of `nodes`, which may then be empty.
  * The directory never sends a token, and its timers keep no process alive.
  */
 export class VoterDirectory {
   readonly nodes: Nodes;
   /** Called when the directory has made the client prefer another node. */
   onSwitch = (): void => {};
+  /** Called when a list has taken a node out of `nodes`. */
+  onDrop = (): void => {};
   /** Whether many other clients share this client's node. */
   isInHerd = (): boolean => false;
   readonly #options: DirectoryOptions;
@@ -61,8 +66,13 @@ export class VoterDirectory {
     this.#options = options;
     this.#exchange = new HttpExchange({ endpoints, timeoutMs: answerMs, signal, surroundings });
     this.#learned = memory?.read();
-    this.nodes = new Nodes(endpoints, surroundings);
+    this.nodes = new Nodes(this.given, surroundings);
     this.nodes.onFault = (endpoint) => this.#onFault(endpoint);
+  }
+
+  /** The given endpoints that may get the token. */
+  get given(): readonly string[] {
+    return this.#options.endpoints.filter((endpoint) => !hasLeft(endpoint, this.#learned));
   }
 
   /** True if a voter is known that could stand in. */
@@ -97,7 +107,7 @@ export class VoterDirectory {
   /** From now on, the client keeps to the given endpoints. */
   stop(): void {
     this.#isStopped = true;
-    this.nodes.use(this.#options.endpoints);
+    this.nodes.use(this.given);
   }
 
   /** Finds a stand-in that is not among these endpoints. Callers at the same time share one search. */
@@ -112,7 +122,7 @@ export class VoterDirectory {
 
   /** A client with three endpoints of its own outlasts the loss of a node without the list. */
   get #looksSeldom(): boolean {
-    return this.isInHerd() || (this.#options.endpoints.length >= 3 && !this.hasMemory);
+    return this.isInHerd() || (this.given.length >= 3 && !this.hasMemory);
   }
 
   get #isOver(): boolean {
@@ -120,23 +130,25 @@ export class VoterDirectory {
   }
 
   #isGiven(endpoint: string): boolean {
-    return this.#options.endpoints.includes(endpoint);
+    return this.given.includes(endpoint);
   }
 
   /** The voters that may stand in. The one that answered last comes last, so that searches take them in turn. */
   get #reserve(): readonly string[] {
     if (this.#learned === undefined || this.#isOver) return [];
-    const [{ endpoints }, { voters, answered }] = [this.#options, this.#learned];
+    const [{ endpoints }, { voters, heirs, answered }] = [this.#options, this.#learned];
     const scheme = endpoints.some((url) => url.startsWith('https:')) ? /^https:/ : /^https?:/;
     const isLocal = (url: string): boolean => isLoopback(new URL(url).hostname);
-    const urls = voters.map(({ url }) => url).filter((url) => !this.#isGiven(url) && scheme.test(url));
+    // A proxy may lead to another node by now, so the endpoints that were dropped are candidates too.
+    const candidates = new Set([...[...voters, ...heirs].map(({ url }) => url), ...endpoints]);
+    const urls = [...candidates].filter((url) => !this.#isGiven(url) && scheme.test(url));
     const usable = urls.filter((url) => !isLocal(url) || endpoints.some(isLocal));
     const next = usable.indexOf(answered) + 1;
     return [...usable.slice(next), ...usable.slice(0, next)];
   }
 
   async #lookFirst(): Promise<void> {
-    const order = [...this.#options.endpoints, ...this.#reserve.toReversed()];
+    const order = [...this.given, ...this.#reserve.toReversed()];
     const silent = order.slice(0, Math.max(0, order.indexOf(this.#learned?.answered ?? '')));
     const found = await this.#look(order, (endpoint) => (silent.includes(endpoint) ? headStartsMs.silent : headStartsMs.untried));
     if (found !== undefined && this.choosesFirstNode) this.#switchTo(found);
@@ -144,11 +156,19 @@ export class VoterDirectory {
 
   async #keepLooking(): Promise<void> {
     await this.#firstLook;
-    for (;;) {
+    for (let looks = 1; ; looks++) {
       await pause(backgroundTimers, this.#looksSeldom ? 10 * this.#pauseMs : this.#pauseMs);
       if (this.#isOver) return;
       await this.#lookAgain();
+      if (looks % looksPerCrossCheck === 0 && !this.#looksSeldom) void this.#crossCheck(looks / looksPerCrossCheck);
     }
+  }
+
+  async #crossCheck(turn: number): Promise<void> {
+    const others = [...this.given, ...this.#reserve].filter((endpoint) => endpoint !== this.nodes.preferred);
+    const endpoint = others[turn % others.length];
+    const list = endpoint === undefined ? undefined : (await this.#ask(endpoint, this.#options.signal))?.list;
+    if (endpoint !== undefined && list !== undefined && !this.#isOver) this.#learn(list, endpoint, this.#learned?.answered);
   }
 
   async #lookAgain(): Promise<void> {
@@ -164,14 +184,18 @@ export class VoterDirectory {
     const { endpoint, list } = found;
     this.#pauseMs = list?.isGrowing === true ? growingPauseMs : usualPauseMs;
     if (list !== undefined) this.#learn(list, endpoint);
+    if (hasLeft(endpoint, this.#learned)) return undefined;
     if (!this.nodes.endpoints.includes(endpoint)) {
-      this.nodes.use([...this.#options.endpoints, endpoint]);
+      this.nodes.use([...this.given, endpoint]);
       this.#switchTo(endpoint);
     }
     return endpoint;
   }
 
-  /** A given endpoint counts with any answer: it may be a proxy, or a node of an earlier release. */
+  /**
+   * A given endpoint counts with any answer: it may be a proxy, or a node of an earlier release. Once a node has signed
+   * there, only a signed list counts, because the node may have left and another program may have its port.
+   */
   async #ask(endpoint: string, signal: AbortSignal): Promise<{ endpoint: string; list: SignedVoters | undefined } | undefined> {
     const nonce = randomBytes(24).toString('base64url');
     const answer = await this.#exchange
@@ -179,23 +203,40 @@ export class VoterDirectory {
       .catch((error: unknown) => error);
     // Loaded here, because it would delay the start of every command.
     const list = (await import('./signed-voters.ts')).signedVotersIn(answer, nonce);
-    if (this.#isGiven(endpoint)) return answer instanceof HttpError && answer.status === 0 ? undefined : { endpoint, list };
-    if (list !== undefined && this.#isByVoter(list)) return { endpoint, list };
-    this.#dismiss(endpoint);
+    if (!this.#isGiven(endpoint)) {
+      if (list !== undefined && this.#isByVoter(list)) return { endpoint, list };
+      this.#dismiss(endpoint);
+      return undefined;
+    }
+    if (list === undefined) {
+      const isSilent = answer instanceof HttpError && answer.status === 0;
+      return isSilent || this.#learned?.nodeAt[endpoint] !== undefined ? undefined : { endpoint, list };
+    }
+    if (list.members.includes(list.by)) return { endpoint, list };
+    // The node says that it was removed.
+    this.#learn(list, endpoint);
     return undefined;
   }
 
   #isByVoter({ clusterId, by, voters }: SignedVoters): boolean {
     const known = this.#learned;
-    return clusterId === known?.clusterId && [known.voters, voters].every((all) => all.some(({ nodeId }) => nodeId === by));
+    return (
+      clusterId === known?.clusterId && [[...known.voters, ...known.heirs], voters].every((all) => all.some(({ nodeId }) => nodeId === by))
+    );
   }
 
-  #learn(list: SignedVoters, answered: string): void {
-    const before = this.#learned;
-    const { clusterId, index, voters } = before?.clusterId === list.clusterId && before.index > list.index ? before : list;
-    this.#learned = { clusterId, index, voters, answered };
+  #learn(list: SignedVoters, endpoint: string, answered = endpoint): void {
+    const [before, givenBefore] = [this.#learned, this.given];
+    const learned = { ...afterList(before, list, endpoint, this.#options.endpoints), answered };
+    this.#learned = learned;
     // The index alone rises with every write to the cluster.
-    if (JSON.stringify({ ...before, index }) !== JSON.stringify(this.#learned)) this.#options.memory?.write(this.#learned);
+    if (JSON.stringify({ ...before, index: learned.index }) !== JSON.stringify(learned)) this.#options.memory?.write(learned);
+    const inUse = this.nodes.endpoints;
+    const isListed = (url: string): boolean => learned.voters.some((voter) => voter.url === url);
+    const standIns = inUse.filter((url) => !givenBefore.includes(url) && (url === endpoint || isListed(url)));
+    const next = [...new Set([...this.given, ...standIns])];
+    if (next.join() !== inUse.join()) this.nodes.use(next);
+    if (inUse.some((url) => !next.includes(url))) this.onDrop();
   }
 
   #switchTo(endpoint: string): void {
@@ -206,11 +247,11 @@ export class VoterDirectory {
 
   /** Another program may get the address of a stand-in that has failed, so it must prove itself again. */
   #dismiss(standIn: string): void {
-    if (this.nodes.endpoints.includes(standIn)) this.nodes.use(this.#options.endpoints);
+    if (this.nodes.endpoints.includes(standIn)) this.nodes.use(this.given);
   }
 
   #onFault(endpoint: string): void {
-    const { endpoints } = this.#options;
+    const endpoints = this.given;
     if (!this.#isGiven(endpoint)) this.#dismiss(endpoint);
     else if (endpoints.some((given) => this.nodes.faultOf(given) === undefined)) return;
     void this.standIn(endpoints);

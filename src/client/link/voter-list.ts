@@ -11,6 +11,10 @@ export interface VoterList {
   readonly clusterId: string;
   readonly index: number;
   readonly voters: readonly KnownVoter[];
+  /** The learners that the leader makes voters by itself, as when the only voter leaves. */
+  readonly heirs: readonly KnownVoter[];
+  /** The ids of all members. */
+  readonly members: readonly string[];
 }
 
 /** A list that a node has just signed. */
@@ -24,6 +28,26 @@ export interface SignedVoters extends VoterList {
 export interface LearnedVoters extends VoterList {
   /** The endpoint that answered last. */
   readonly answered: string;
+  /** The node that was last known to be at each given endpoint. */
+  readonly nodeAt: Readonly<Record<string, string>>;
+}
+
+/** True if the node of a given endpoint has left the cluster. The endpoint must then prove itself like a stand-in. */
+export function hasLeft(endpoint: string, learned: LearnedVoters | undefined): boolean {
+  const node = learned?.nodeAt[endpoint];
+  return node !== undefined && learned?.members.includes(node) === false;
+}
+
+/** The knowledge after `endpoint` has shown this list. An older list of the same cluster changes no member. */
+export function afterList(known: LearnedVoters | undefined, list: SignedVoters, endpoint: string, given: readonly string[]): LearnedVoters {
+  const before = known?.clusterId === list.clusterId ? known : undefined;
+  const { clusterId, index, voters, heirs, members } = before !== undefined && before.index > list.index ? before : list;
+  const listedAt = (url: string, all: readonly KnownVoter[] = []): string | undefined => all.find((voter) => voter.url === url)?.nodeId;
+  const pairs = given.flatMap((url) => {
+    const node = url === endpoint ? list.by : (listedAt(url, voters) ?? before?.nodeAt[url] ?? listedAt(url, before?.voters));
+    return node === undefined ? [] : [[url, node] as const];
+  });
+  return { clusterId, index, voters, heirs, members, answered: endpoint, nodeAt: Object.fromEntries(pairs) };
 }
 
 /** Neither method throws: a client works without its memory. */

@@ -18,6 +18,7 @@ export const clientTokensAnswer = listOf(
     ...rights,
     creator: text.optional().describe('id of the token that created it, or operator'),
     machine: text.optional().describe('the machine that got it from `quorate up` or `quorate join`'),
+    madeOn: text.optional().describe('the machine whose token has created it; `machine revoke` of that machine ends it'),
     expires: z.iso.datetime().optional(),
   }),
 );

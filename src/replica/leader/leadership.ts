@@ -356,14 +356,18 @@ export class Leader {
     else if (command.op === 'ReservePaths' && this.#context.leader.isServing)
       this.#dispatch.onReserveApplied(command, this.#context.applier.state);
     else if (command.op === 'Tick') this.#dispatch.onTickApplied();
-    // Nodes save their commit index only with entries. Without one, the token would be valid again after a restart.
-    else if ((command.op === 'RevokeToken' || command.op === 'RevokeAllTokens') && this.#context.leader.isServing)
-      this.#parts.pipeline.add({ op: 'Tick' });
+    else if (command.op === 'RevokeToken' || command.op === 'RevokeAllTokens' || command.op === 'RevokeMachine') this.#onRevoked(command);
     else if (command.op === 'SetStateVersion') this.#upgrade.onRaised();
     else if (command.op === 'ForgetMember') this.#membership.onForgotten(command.node);
     else if (command.op === 'RevokeJoinTokens') this.#membership.onJoinTokensRevoked();
     else if (command.op === 'MoveMember') this.#membership.onMoved(command.node, command);
     else this.#onRecord(command);
+  }
+
+  #onRevoked(command: Command): void {
+    if (command.op === 'RevokeMachine') this.#membership.onMachineRevoked(command.machine);
+    // Nodes save their commit index only with entries. Without one, the token would be valid again after a restart.
+    if (this.#context.leader.isServing) this.#parts.pipeline.add({ op: 'Tick' });
   }
 
   #onRecord(command: Command): void {

@@ -163,6 +163,14 @@ export class Membership {
       if (!present.has(nodeId) && !this.#revoked.has(nodeId)) this.#revoked.set(nodeId, clock.monotonicMs() + revokedJoiningMs);
   }
 
+  /** A node whose join has stopped halfway could complete it with its record alone. */
+  onMachineRevoked(machine: string): void {
+    const { applier, leader } = this.#context;
+    for (const { nodeId, name } of applier.state.members.all())
+      if (name === machine && !this.#members.includes(nodeId)) this.#departed.add(nodeId);
+    if (leader.isServing) this.#forgetDeparted();
+  }
+
   /** The log has forgotten a node's addresses. */
   onForgotten(node: NodeId): void {
     this.#revoked.delete(node);

@@ -1,6 +1,8 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { digestLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, setOf, text } from '../field.ts';
+import { originOf } from '../machine-rights.ts';
 import { done, refused } from '../machine.ts';
 import { scopes } from '../tokens.ts';
 import { cannotCreateToken } from './create-token.ts';
@@ -36,14 +38,15 @@ export const admitMachine = command({
   steps: 'usual',
   check: 'none',
   apply(state, { machine, token: id, hash, scopes: given, invitation, joinHash }) {
-    const { tokens, members, index, ts, by } = state;
+    const { tokens, members, index, ts, by, version } = state;
     if (tokens.get(id)?.hash === hash) return done;
     const refusal = cannotCreateToken(state, id);
     if (refusal !== undefined) return refusal;
     if (invitation !== undefined) {
       if (tokens.ofMachine(machine).length > 0) return refused('id_conflict', `there is a machine ${machine} already`);
       if (!members.useToken(invitation, ts)) return refused('token_refused', 'the invitation is used or has expired');
-      if (joinHash !== undefined) members.putToken(joinHash, ts + joinMs);
+      const holder = version < versionWith.rightsEndWithMachine ? undefined : machine;
+      if (joinHash !== undefined) members.putToken(joinHash, { endTs: ts + joinMs, holder });
     }
     tokens.put({
       id,
@@ -56,6 +59,7 @@ export const admitMachine = command({
       creator: by,
       index,
       machine,
+      ...originOf(state),
     });
     return done;
   },

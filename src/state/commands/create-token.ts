@@ -2,6 +2,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { digestLength, maxDelayMs, maxKeyLength, maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, setOf, text, whole } from '../field.ts';
+import { originOf } from '../machine-rights.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { operatorId, scopes } from '../tokens.ts';
 
@@ -32,7 +33,7 @@ export const createToken = command({
     const { tokens, index, ts, by } = machine;
     const { hash, agents, swarm, keys } = rest;
     const endTs = ttlMs === undefined ? undefined : ts + ttlMs;
-    tokens.put({ id, hash, scopes: rest.scopes, agents, swarm, keys, endTs, creator: by, index });
+    tokens.put({ id, hash, scopes: rest.scopes, agents, swarm, keys, endTs, creator: by, index, ...originOf(machine) });
     return done;
   },
 });

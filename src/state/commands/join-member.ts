@@ -24,6 +24,9 @@ export const joinMember = command({
     if (known !== undefined && known.name === record.name && known.http === record.http && known.peer === record.peer) return done;
     const refusal = cannotPut(machine, record);
     if (refusal !== undefined) return refusal;
+    // Under another name, the node would outlast the revocation of its machine.
+    const holder = members.holderOf(tokenHash) ?? record.name;
+    if (holder !== record.name) return refused('token_refused', `the token is for the node of the machine ${holder}`);
     if (!members.useToken(tokenHash, ts)) return refused('token_refused', 'the token is unknown, used or expired');
     members.put(record);
     return done;

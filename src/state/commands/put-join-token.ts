@@ -1,3 +1,4 @@
+import { originOf } from '../machine-rights.ts';
 import { done, refused } from '../machine.ts';
 import { digestLength, maxDelayMs } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -17,11 +18,12 @@ export const putJoinToken = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply({ members, limits, ts }, { hash, ttlMs }) {
+  apply(machine, { hash, ttlMs }) {
+    const { members, limits, ts } = machine;
     members.expireTokens(ts);
     if (members.tokenCount >= limits.maxJoinTokens)
       return refused('overloaded', `there are ${limits.maxJoinTokens} unused tokens; use them or let them expire`);
-    members.putToken(hash, ts + ttlMs);
+    members.putToken(hash, { endTs: ts + ttlMs, ...originOf(machine) });
     return done;
   },
 });

@@ -1,4 +1,5 @@
 import { command } from '../command.ts';
+import { revokeTokens } from '../machine-rights.ts';
 import { done } from '../machine.ts';
 
 /** Ends all tokens of clients in one step, because an administrator can create them faster than they are revoked. */
@@ -14,8 +15,9 @@ export const revokeAllTokens = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply({ tokens }) {
-    for (const { id } of tokens.all()) tokens.retire(id);
+  apply(machine) {
+    const ids = Array.from(machine.tokens.all(), ({ id }) => id);
+    revokeTokens(machine, ids);
     return done;
   },
 });

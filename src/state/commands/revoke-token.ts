@@ -1,5 +1,6 @@
 import { command } from '../command.ts';
 import { name } from '../field.ts';
+import { revokeTokens } from '../machine-rights.ts';
 import { done, refused } from '../machine.ts';
 
 export const revokeToken = command({
@@ -14,9 +15,9 @@ export const revokeToken = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply({ tokens }, { token }) {
-    if (tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
-    tokens.retire(token);
+  apply(machine, { token }) {
+    if (machine.tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
+    revokeTokens(machine, [token]);
     return done;
   },
 });

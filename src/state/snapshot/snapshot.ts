@@ -9,7 +9,7 @@ import type { Decision, Decisions } from '../decisions.ts';
 import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
-import type { EpochRecord, EpochTable, MemberRecord, MemberTable } from '../members.ts';
+import type { EpochRecord, EpochTable, JoinRight, MemberRecord, MemberTable } from '../members.ts';
 import type { NotifierSetup, NotifierTable } from '../notifier.ts';
 import type { Placement } from '../placement.ts';
 import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
@@ -19,7 +19,7 @@ import { readBatch, writeBatch } from './batch-record.ts';
 import { readLogbook } from './logbook-records.ts';
 import { readNotifier, writeNotifier } from './notifier-record.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
-import { readToken, writeToken } from './token-record.ts';
+import { readJoinRight, readToken, writeJoinRight, writeToken } from './token-record.ts';
 import { copyRecords, readCopy } from './copy-records.ts';
 import { historyKinds, historyTableRecords, readHistoryTable } from './history-table-records.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
@@ -106,7 +106,7 @@ export const lineOf = (record: SnapshotRecord): string => `${JSON.stringify(reco
 interface View {
   readonly keys: Iterable<KeyEntry>;
   readonly members: Iterable<MemberRecord>;
-  readonly tokens: Iterable<readonly [hash: string, endTs: number]>;
+  readonly tokens: Iterable<readonly [hash: string, right: JoinRight]>;
   readonly epochs: Iterable<EpochRecord>;
   readonly lost: Iterable<NodeId>;
   readonly decisions: Iterable<Decision>;
@@ -223,7 +223,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const { key, value, version, ttlMs } of view.keys)
     yield ttlMs === undefined ? ['key', key, value, version] : ['key', key, value, version, ttlMs];
   for (const member of view.members) yield writeMember(member);
-  for (const [hash, endTs] of view.tokens) yield ['token', hash, endTs];
+  for (const [hash, right] of view.tokens) yield writeJoinRight(hash, right);
   if (at.version < versionWith.snapshotHead) yield* epochsIn(view);
   for (const decision of view.decisions) yield writeDecision(decision);
   for (const [proposer, proposerSeq] of view.forgotten) yield ['forgotten', proposer, proposerSeq];
@@ -380,7 +380,7 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       members.put(readMember(fields));
       break;
     case 'token':
-      members.putToken(fields.text(), fields.number());
+      members.putToken(fields.text(), readJoinRight(fields));
       break;
     case 'epoch':
       epochs.add(readEpoch(fields));

@@ -1,7 +1,20 @@
+import type { JoinRight } from '../members.ts';
 import { scopes, type Token } from '../tokens.ts';
 import { asNumber, asText, type RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
-export const writeToken = ({ id, hash, scopes: may, agents, swarm, keys, endTs, creator, index, machine }: Token): SnapshotRecord => {
+export const writeToken = ({
+  id,
+  hash,
+  scopes: may,
+  agents,
+  swarm,
+  keys,
+  endTs,
+  creator,
+  index,
+  machine,
+  madeOn,
+}: Token): SnapshotRecord => {
   return [
     'access',
     id,
@@ -13,7 +26,7 @@ export const writeToken = ({ id, hash, scopes: may, agents, swarm, keys, endTs, 
     endTs ?? null,
     creator ?? null,
     index,
-    ...trimmed([machine ?? null]),
+    ...trimmed([machine ?? null, madeOn ?? null]),
   ];
 };
 
@@ -28,4 +41,15 @@ export const readToken = (fields: RecordFields): Token => ({
   creator: fields.maybe(asText),
   index: fields.number(),
   ...fields.maybe(() => ({ machine: fields.text() })),
+  ...fields.maybe(() => ({ madeOn: fields.text() })),
+});
+
+export function writeJoinRight(hash: string, { endTs, madeOn, holder }: JoinRight): SnapshotRecord {
+  return ['token', hash, endTs, ...trimmed([madeOn ?? null, holder ?? null])];
+}
+
+export const readJoinRight = (fields: RecordFields): JoinRight => ({
+  endTs: fields.number(),
+  madeOn: fields.maybe(asText),
+  holder: fields.maybe(asText),
 });

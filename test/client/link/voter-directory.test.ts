@@ -25,6 +25,7 @@ class Lister {
   id = nodeId(peerIdOf(this.key.publicKey));
   clusterId = 'c';
   members: readonly CurrentMember[] = [];
+  index = 1;
   nonce: string | undefined;
   state: 'up' | 'broken' | 'silent' = 'up';
   readonly tokens = new Set<string>();
@@ -32,9 +33,9 @@ class Lister {
     if (headers.authorization !== undefined) this.tokens.add(headers.authorization);
     if (this.state === 'broken') socket.destroy();
     if (this.state !== 'up') return;
-    const { clusterId, members, key, id } = this;
+    const { clusterId, members, key, id, index } = this;
     const nonce = new URL(url, this.url).searchParams.get('nonce');
-    const list = nonce && signRoster((text) => key.sign(text), id, clusterId, this.nonce ?? nonce, { index: 1, members });
+    const list = nonce && signRoster((text) => key.sign(text), id, clusterId, this.nonce ?? nonce, { index, members });
     response.end(JSON.stringify(list ? { ...list, clusterId } : { key: 'k', value: this.url, version: 1 }));
   }).listen(0, '127.0.0.1');
 
@@ -53,13 +54,14 @@ const sdk = fileURLToPath(new URL('../../../../sdk', import.meta.url));
 /** One request without the repeats of `Client`, which would only wait. */
 const program = 'import quorate; print(quorate.Client()._nodes.ask("GET", "/k").value)';
 
+const python = (text: string, env: Env) =>
+  promisify(execFile)(process.env['PYTHON'] ?? 'python3', ['-SBc', text], { env: { ...env, PATH: process.env['PATH'], PYTHONPATH: sdk } });
+
 /** Each returns the URL of the server that has answered, or nothing. */
 const clients: Readonly<Record<string, (env: Env) => Promise<string>>> = {
   'a command': async (env) => (await runWith({ env }, 'kv', 'get', 'k')).out.trim(),
   'a Python program': (env) =>
-    promisify(execFile)(process.env['PYTHON'] ?? 'python3', ['-SBc', program], {
-      env: { ...env, PATH: process.env['PATH'], PYTHONPATH: sdk },
-    }).then(
+    python(program, env).then(
       ({ stdout }) => stdout.trim(),
       (error: unknown) => (String(error).includes('QuorateError') ? '' : String(error)),
     ),
@@ -140,6 +142,60 @@ describe('client: a context and its voters @slow', () => {
   }
 
   for (const [doubt, change] of Object.entries(doubts)) it(`keep the token back in the case of ${doubt}`, () => expectNoStandIn(change));
+
+  for (const [name, ask] of Object.entries(clients)) {
+    it(`let ${name} drop the endpoint of a node that has left, whatever it says later`, async () => {
+      await ask(env);
+      given.state = 'broken';
+      [other.members, other.index] = [[other.listed()], 2];
+      await ask(env);
+
+      given.state = 'up';
+      given.tokens.clear();
+      for (const later of Object.values(clients)) expect(await later(env)).to.equal(other.url);
+      other.state = 'broken';
+      for (const later of Object.values(clients)) expect(await later(env)).to.equal('');
+
+      expect([...given.tokens]).to.deep.equal([]);
+    });
+
+    it(`let ${name} leave a node that lists its own removal`, async () => {
+      await ask(env);
+      given.tokens.clear();
+      given.members = other.members = [other.listed()];
+
+      expect(await ask(env)).to.equal(other.url);
+      expect([...given.tokens]).to.deep.equal([]);
+    });
+
+    it(`let ${name} follow the only voter's heir`, async () => {
+      given.members = [given.listed(), { ...other.listed(false), labels: { voting: 'auto' } }];
+      await ask(env);
+
+      given.state = 'broken';
+      [other.members, other.index] = [[other.listed()], 2];
+
+      expect(await ask(env)).to.equal(other.url);
+    });
+  }
+
+  it('make a Python program ask for a proof on each new connection to a voter', async () => {
+    await clients['a command']?.(env);
+    given.state = 'broken';
+    other.server.on('request', ({ url }, response) => {
+      if (url !== '/first') return;
+      // From its next connection on, another program has the voter's port.
+      other.key = signingKey(randomBytes(32));
+      other.tokens.clear();
+      response.once('close', () => other.server.closeAllConnections());
+    });
+    const twice = 'import quorate; nodes = quorate.Client()._nodes; print(nodes.ask("GET", "/first").value); nodes.ask("GET", "/k")';
+
+    const failure = await python(twice, env).catch((error: unknown) => error);
+
+    expect(failure).to.include({ stdout: `${other.url}\n` });
+    expect([...other.tokens]).to.deep.equal([]);
+  });
 
   it('never lead from https to http', async () => {
     await store(given.url, given.url.replace('http', 'https'));

@@ -238,6 +238,7 @@ function addTasks(log: Writer): void {
       invitation: undefined,
       joinHash: undefined,
     },
+    { op: 'RevokeMachine', machine: 'attic' },
     { op: 'ExtendAttempts', attempts: [of('taken-away')], pausedMs: 45_000 },
     { op: 'ExpireLeases', leases: [of('taken-away')] },
     // Rejected, and kept as an orphan.

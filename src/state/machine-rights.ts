@@ -1,0 +1,16 @@
+import { versionWith } from '../core/state-rules.ts';
+import type { Machine } from './machine.ts';
+
+// A right names the machine that it comes from, so that it can end with that machine.
+
+/** The field `madeOn` of a token or join token that the present command creates. */
+export function originOf({ tokens, by, version }: Machine): { readonly madeOn?: string } {
+  const madeOn = version < versionWith.rightsEndWithMachine ? undefined : tokens.machineBehind(by);
+  return madeOn === undefined ? {} : { madeOn };
+}
+
+/** Revokes tokens. A machine that is left without one also loses the join token of its admission. */
+export function revokeTokens({ tokens, members }: Machine, ids: readonly string[]): void {
+  for (const id of ids) tokens.retire(id);
+  members.endTokens(({ holder }) => holder !== undefined && tokens.ofMachine(holder).length === 0);
+}
