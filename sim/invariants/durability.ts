@@ -1,7 +1,8 @@
 import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
 import { isAsNew } from '../../src/raft/raft-log.ts';
-import { decodeRejoin, isCertainLoss } from '../../src/raft/rejoin.ts';
+import { decodeRejoin } from '../../src/raft/rejoin.ts';
+import { isCertainLoss } from '../../src/raft/rejoin-state.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
 import type { Disk } from './disk.ts';
@@ -114,7 +115,7 @@ export class LostDisksStayOut implements Invariant {
 
   onSaving({ id, disk }: NodeView, batch: SaveBatch): void {
     const { entries = [], hardState } = batch;
-    for (const { kind, data } of entries) if (kind === 'rejoin') this.#ended.add(decodeRejoin(data).nonce);
+    for (const { kind, data } of entries) if (kind === 'rejoin') this.#ended.add(decodeRejoin(data).code);
     const { rejoining: loss, held } = disk.hardState;
     if (hardState?.rejoining === 0 && isCertainLoss(loss) && held === undefined)
       hold(this.#ended.has(loss), this.name, () => `${id} takes its disk for whole, although no entry has ended its loss`);

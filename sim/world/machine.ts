@@ -3,7 +3,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { PartitionState } from '../../src/partition/partition-state.ts';
 import type { Position } from '../../src/raft/messages.ts';
-import { isCertainLoss } from '../../src/raft/rejoin.ts';
+import { isCertainLoss } from '../../src/raft/rejoin-state.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';

@@ -2,7 +2,6 @@ import type { Cell } from '../core/cell.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import type { Peers } from './members/peers.ts';
-import { isCertainLoss, isEmptyVolume } from '../raft/rejoin.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Voting } from '../voting/votes.ts';
@@ -66,9 +65,18 @@ export function statusOf(
 }
 
 function lostOf({ rejoining, term }: RaftStatus): NodeStatus['lost'] {
-  // A node that may be new has lost nothing as long as it knows of no election.
-  if (rejoining === 0 || (rejoining > 0 && !isCertainLoss(rejoining) && term === 0)) return null;
-  return rejoining > 0 ? 'store' : 'log';
+  switch (rejoining.kind) {
+    case 'whole':
+      return null;
+    case 'lost-disk':
+      return 'store';
+    case 'lost-log':
+      return 'log';
+    case 'maybe-new':
+    case 'empty-volume':
+      // A node that may be new has lost nothing as long as it knows of no election.
+      return term === 0 ? null : 'store';
+  }
 }
 
 function roleOf(role: string, isLearner: boolean): NodeStatus['role'] {
@@ -96,7 +104,7 @@ export function readinessOf({ replica, peers, disk }: StatusParts): Health {
       ok: raft.leader !== undefined,
       detail:
         raft.leader === undefined
-          ? `no leader is known${isEmptyVolume(raft.status().rejoining) ? awaitsFounders : ''}`
+          ? `no leader is known${raft.status().rejoining.kind === 'empty-volume' ? awaitsFounders : ''}`
           : `leader is ${raft.leader}`,
     },
     {

@@ -13,6 +13,7 @@ import { dataBytes, entriesAfter, type RaftLog } from './raft-log.ts';
 import { maxQueuedReads, ReadIndexRounds, type ReadRequest } from './read-index.ts';
 import type { SentChunk, SnapshotSend } from './ready.ts';
 import { encodeRejoin, endsRejoining } from './rejoin.ts';
+import { rejoinCodeOf, type RejoinState, rejoinStateOf, wholeNode } from './rejoin-state.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { MemberStatus, ProposeResult } from './status.ts';
 
@@ -126,7 +127,7 @@ export class Leadership {
       index,
       conflictIndex: 0,
       conflictTerm: 0,
-      rejoining: 0,
+      rejoining: rejoinCodeOf(wholeNode),
     });
   }
 
@@ -136,7 +137,7 @@ export class Leadership {
       // Entries of earlier terms were not counted.
       if (entry.term === this.#term) this.#uncommittedBytes -= entry.data.length;
       if (entry.kind !== 'rejoin') continue;
-      for (const [id, { readmission }] of this.#progress) if (endsRejoining(entry, id, readmission.nonce)) readmission.onEnded(entry.index);
+      for (const [id, { readmission }] of this.#progress) if (endsRejoining(entry, id, readmission.state)) readmission.onEnded(entry.index);
     }
   }
 
@@ -176,7 +177,7 @@ export class Leadership {
     const progress = this.#progress.get(from);
     if (progress === undefined) return;
     progress.unansweredTicks = 0;
-    this.#hearRejoining(from, progress, rejoining, success ? index : 0);
+    this.#hearRejoining(from, progress, rejoinStateOf(rejoining), success ? index : 0);
     if (!success) {
       // Goes back to the last position where both logs may agree: neither past the follower's conflict, nor past our
       // own last entry with a term that low.
@@ -202,15 +203,15 @@ export class Leadership {
    * Readmits a member that lost its disk, by an entry. The member may vote again when it applies the entry, which a
    * majority without it has then committed.
    */
-  #hearRejoining(id: NodeId, progress: Progress, said: number, held: LogIndex): void {
+  #hearRejoining(id: NodeId, progress: Progress, reported: RejoinState, held: LogIndex): void {
     const { readmission } = progress;
     const wasLeftOut = readmission.isLeftOut;
-    progress.hearRejoining(said, this.#log.committed, held);
+    progress.hearRejoining(reported, this.#log.committed, held);
     if (readmission.isLeftOut) this.#lease.forget(id);
     // The acknowledgements that it sent meanwhile count from now on.
     if (wasLeftOut && !readmission.isLeftOut) this.#maybeCommit();
     if (this.#transferee !== undefined || !readmission.isDue(progress.match, this.#options.electionTicks)) return;
-    this.#append('rejoin', encodeRejoin(id, readmission.nonce), 1);
+    this.#append('rejoin', encodeRejoin(id, rejoinCodeOf(readmission.state)), 1);
   }
 
   /** The last index that a member is known to hold; 0 while it must not be counted. */
@@ -315,7 +316,7 @@ export class Leadership {
     const progress = this.#progress.get(from);
     if (progress === undefined) return;
     progress.unansweredTicks = 0;
-    this.#hearRejoining(from, progress, rejoining, 0);
+    this.#hearRejoining(from, progress, rejoinStateOf(rejoining), 0);
     progress.answered = context;
     if (progress.hasAnswered) this.#noticeLoss(progress);
     if (progress.readmission.isLeftOut) return;

@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId, Term } from '../core/ids.ts';
+import type { RejoinCode } from './rejoin-state.ts';
 
 /**
  * `noop`: a new leader's first entry (Raft §8). `configuration`: a change of the members. `command`: opaque bytes for
@@ -39,13 +40,9 @@ export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | undefined;
   readonly commitIndex: LogIndex;
-  /**
-   * 0 on a node with an intact disk. A positive number identifies a loss of the disk, until the others have readmitted
-   * the node (see rejoin.ts); from 2^47 on, the node may also be new. A negative number identifies a loss of entries
-   * alone: the node still knows its votes and where its log ended.
-   */
-  readonly rejoining: number;
-  /** Only if `rejoining` is negative: where the lost log ended. */
+  /** The node's `RejoinState`, encoded: whether it has lost its disk or its log. 0 if it has lost nothing. */
+  readonly rejoining: RejoinCode;
+  /** Only in the state `lost-log`: where the lost log ended. */
   readonly held?: Position;
 }
 
@@ -123,10 +120,10 @@ export interface AppendEntriesResponse {
   readonly conflictIndex: LogIndex;
   readonly conflictTerm: Term;
   /**
-   * As in the sender's hard state. If it is positive, the answer only controls the flow and doesn't count as an
-   * acknowledgement.
+   * The sender's `RejoinState`, encoded. If the sender may have lost its disk, the leader uses this answer only for
+   * flow control, and counts it for no majority.
    */
-  readonly rejoining: number;
+  readonly rejoining: RejoinCode;
 }
 
 /**
@@ -146,7 +143,7 @@ export interface HeartbeatResponse {
   readonly term: Term;
   readonly context: number;
   /** As in `AppendEntriesResponse`. */
-  readonly rejoining: number;
+  readonly rejoining: RejoinCode;
   /**
    * Milliseconds, from the sending of the heartbeat, in which the sender of this answer votes for no other node (thesis
    * §6.4.1); 0 is no promise.

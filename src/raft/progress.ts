@@ -4,6 +4,7 @@ import type { RaftOptions } from './config.ts';
 import { Inflights } from './inflights.ts';
 import type { Entry, SnapshotMeta } from './messages.ts';
 import { Readmission } from './rejoin.ts';
+import type { RejoinState } from './rejoin-state.ts';
 
 /**
  * `probe`: one message at a time, to find where the logs agree. `replicate`: a stream. `snapshot`: the log no longer
@@ -122,8 +123,8 @@ export class Progress {
    * Handles `rejoining` of an answer; `held` is the last index that the answer acknowledges. A member that lost its
    * disk holds nothing of what it acknowledged before.
    */
-  hearRejoining(nonce: number, committed: LogIndex, held: LogIndex): void {
-    if (!this.readmission.hear(nonce, committed, Math.max(held, this.match))) return;
+  hearRejoining(reported: RejoinState, committed: LogIndex, held: LogIndex): void {
+    if (!this.readmission.hear(reported, committed, Math.max(held, this.match))) return;
     this.#forgetMatch();
   }
 
@@ -147,7 +148,7 @@ export class Progress {
    * late, the next answer raises it again. False if the rejection is stale.
    */
   onRejected(rejected: LogIndex, agree: LogIndex): boolean {
-    if (this.readmission.nonce !== 0 && rejected <= this.match) {
+    if (this.readmission.state.kind !== 'whole' && rejected <= this.match) {
       // A late acknowledgement from before the disk loss had raised `match`.
       this.#forgetMatch();
       return true;

@@ -24,6 +24,7 @@ import { Outbox } from './outbox.ts';
 import { isAsNew, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
 import { OwnLoss } from './rejoin.ts';
+import { knowsItsVotes } from './rejoin-state.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
 import { type ChunkFilter, isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
@@ -421,21 +422,21 @@ export class Raft {
   }
 
   #answerAppend(to: NodeId, success: boolean, index: LogIndex, { index: conflictIndex, term: conflictTerm }: Position): void {
-    const rejoining = this.#loss.number;
+    const rejoining = this.#loss.code;
     this.#send(to, { type: 'AppendEntriesResponse', term: this.#term, success, index, conflictIndex, conflictTerm, rejoining });
   }
 
   #commitAsTold(leaderCommit: LogIndex): void {
     // After a disk loss, entries that the leader counts as matching may be missing. Only AppendEntries is reliable. The
     // same holds if this log ends before the index: then it is an older copy.
-    if (this.#loss.number === 0 && this.#log.termAt(leaderCommit) !== undefined) this.#log.commitTo(leaderCommit);
+    if (this.#loss.isWhole && this.#log.termAt(leaderCommit) !== undefined) this.#log.commitTo(leaderCommit);
   }
 
   #onHeartbeat(from: NodeId, { leaderCommit, context }: Heartbeat): void {
     this.#hear(from);
     this.#commitAsTold(leaderCommit);
-    const rejoining = this.#loss.number;
-    const leaseMs = rejoining <= 0 ? this.#options.leaseMs : 0;
+    const rejoining = this.#loss.code;
+    const leaseMs = knowsItsVotes(this.#loss.state) ? this.#options.leaseMs : 0;
     this.#send(from, { type: 'HeartbeatResponse', term: this.#term, context, rejoining, leaseMs });
   }
 
@@ -583,12 +584,12 @@ export class Raft {
   /** True if there is nothing to save, apply or send, as in most turns. */
   get #isSettled(): boolean {
     const log = this.#log;
-    return this.#outbox.isEmpty && !log.hasUnsaved && log.applied === log.committed && this.#loss.number === 0 && !this.#isVoteChanged;
+    return this.#outbox.isEmpty && !log.hasUnsaved && log.applied === log.committed && this.#loss.isWhole && !this.#isVoteChanged;
   }
 
   get #isVoteChanged(): boolean {
     const { currentTerm, votedFor, rejoining } = this.#savedHardState;
-    return this.#term !== currentTerm || this.#votedFor !== votedFor || this.#loss.number !== rejoining;
+    return this.#term !== currentTerm || this.#votedFor !== votedFor || this.#loss.code !== rejoining;
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId, Term } from '../core/ids.ts';
 import type { Configuration, Position } from './messages.ts';
 import type { ProgressState } from './progress.ts';
+import type { RejoinState } from './rejoin-state.ts';
 
 export type Role = 'follower' | 'precandidate' | 'candidate' | 'leader';
 
@@ -38,8 +39,8 @@ export interface RaftStatus {
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly configuration: Configuration;
-  /** As in the hard state: 0 on a node with an intact disk. */
-  readonly rejoining: number;
+  /** Whether this node has lost its disk or its log. */
+  readonly rejoining: RejoinState;
   /** Index of the entry that took this node in again, if that happened since its start. */
   readonly rejoinedAt: LogIndex | undefined;
   /** Where the log ends; on a node that lost its log, where the lost one ended. */

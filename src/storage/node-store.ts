@@ -2,7 +2,7 @@ import { access, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, isDiskFull } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
-import { isCertainLoss } from '../raft/rejoin.ts';
+import { isCertainLoss } from '../raft/rejoin-state.ts';
 import { readIfThere, syncPath, writeDurably } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
 import { isFailedWrite, openingError, lockDirectory, openLevelStore } from './level-store.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from '../core/logger.ts';
 import { isAsNew } from '../raft/raft-log.ts';
-import { emptyVolume, isCertainLoss, uncertainLoss } from '../raft/rejoin.ts';
+import { isCertainLoss, uncertainLoss } from '../raft/rejoin-state.ts';
 import { DurableStore } from './durable-store.ts';
 import type { Operation, StorageEngine } from './engine.ts';
 import { decodeSlots, encodeSlot, type GuardSlot, slotOf } from './guard.ts';
@@ -56,7 +56,7 @@ export interface OpenOptions {
  * nothing says that this is its first start, so it asks the other founders.
  */
 export const lossOf = (hadStore: boolean, isAlone: boolean, nonce: () => number, awaitsFounders = false): number =>
-  hadStore ? nonce() : isAlone ? 0 : (awaitsFounders ? emptyVolume : uncertainLoss)(nonce());
+  hadStore ? nonce() : isAlone ? 0 : uncertainLoss(awaitsFounders ? 'empty-volume' : 'maybe-new', nonce());
 
 /**
  * One opening of a node's store. Openings are ordered by `life`, which grows with each store that the node creates,

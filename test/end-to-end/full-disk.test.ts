@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import * as z from 'zod';
 import { createClient } from '../../src/client/client.ts';
 import { nodeId } from '../../src/core/ids.ts';
-import { uncertainLoss } from '../../src/raft/rejoin.ts';
+import { uncertainLoss } from '../../src/raft/rejoin-state.ts';
 import { keepReserve, openNodeStore } from '../../src/storage/node-store.ts';
 import { run } from '../daemon/run.ts';
 import { executable, freePorts, json, passing, post, served, until, untilSlowly } from './dev-cluster.ts';
@@ -200,7 +200,7 @@ describe('end to end: a start on a full disk', () => {
     const { store, state } = await openNodeStore(options);
     await store.close();
 
-    expect(state.hardState.rejoining, 'the same store').to.equal(uncertainLoss(1));
+    expect(state.hardState.rejoining, 'the same store').to.equal(uncertainLoss('maybe-new', 1));
     expect(readdirSync(dataDir)).to.have.members(['lock', 'other', 'started', 'store']);
     expect(readdirSync(join(dataDir, 'store'))).not.to.include('reserve');
   });

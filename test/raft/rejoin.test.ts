@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
-import { decodeRejoin, emptyVolume, encodeRejoin, uncertainLoss } from '../../src/raft/rejoin.ts';
+import { decodeRejoin, encodeRejoin } from '../../src/raft/rejoin.ts';
+import { uncertainLoss, wholeNode } from '../../src/raft/rejoin-state.ts';
 import { emptyDisk } from '../../src/storage/memory-store.ts';
 import { drain, electionTicks, entry, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
 import { restart } from './restart.ts';
@@ -17,12 +18,14 @@ function loseDisk(network: Network, id: NodeId, options = {}, lost = nonce) {
   return restart(network, id, options, true);
 }
 
+const lostDisk = (number: number) => ({ kind: 'lost-disk', nonce: number });
+
 describe('raft: a member that lost its disk', () => {
   it('is named by an entry, whose data a dishonest leader may have cut off', () => {
     const data = encodeRejoin(n3, nonce);
 
-    expect(decodeRejoin(data)).to.deep.equal({ node: n3, nonce });
-    expect(decodeRejoin(data.subarray(0, 3))).to.deep.equal({ node: '', nonce: 0 });
+    expect(decodeRejoin(data)).to.deep.equal({ node: n3, code: nonce });
+    expect(decodeRejoin(data.subarray(0, 3))).to.deep.equal({ node: '', code: 0 });
   });
 
   it('gives neither vote nor pre-vote, and never campaigns', () => {
@@ -35,7 +38,7 @@ describe('raft: a member that lost its disk', () => {
 
     expect(ofType(sent, 'RequestVoteResponse').map(({ voteGranted }) => voteGranted)).to.deep.equal([false, false]);
     expect(ofType(sent, 'RequestVote')).to.deep.equal([]);
-    expect(raft.status()).to.include({ role: 'follower', votedFor: undefined, rejoining: nonce });
+    expect(raft.status()).to.deep.include({ role: 'follower', votedFor: undefined, rejoining: lostDisk(nonce) });
   });
 
   it('catches up, rejoins by an entry that the others commit, and votes again', () => {
@@ -44,12 +47,12 @@ describe('raft: a member that lost its disk', () => {
     for (let i = 0; i < 5; i++) leader.propose(new Uint8Array([i]));
     network.settle();
     const lost = loseDisk(network, n3, product);
-    expect(lost.status().rejoining).to.equal(nonce);
+    expect(lost.status().rejoining).to.deep.equal(lostDisk(nonce));
 
     network.tick(3);
 
     const rejoinedAt = network.applied.get(n3)?.find(({ kind }) => kind === 'rejoin')?.index ?? 0;
-    expect(lost.status()).to.include({ rejoining: 0, rejoinedAt, commitIndex: leader.commitIndex });
+    expect(lost.status()).to.deep.include({ rejoining: wholeNode, rejoinedAt, commitIndex: leader.commitIndex });
     expect(network.disks.get(n3)?.hardState.rejoining).to.equal(0);
     network.isolate(n1);
     network.tick(4 * electionTicks);
@@ -65,7 +68,7 @@ describe('raft: a member that lost its disk', () => {
 
     const again = restart(network, n3, product);
 
-    expect(again.status().rejoining).to.equal(nonce);
+    expect(again.status().rejoining).to.deep.equal(lostDisk(nonce));
   });
 
   it('is not made whole by an entry for an earlier loss or for another node', () => {
@@ -83,7 +86,7 @@ describe('raft: a member that lost its disk', () => {
     drain(again);
 
     expect(entries.filter(({ kind }) => kind === 'rejoin')).to.have.length(2);
-    expect(again.status()).to.include({ commitIndex: index, rejoining: nonce + 1 });
+    expect(again.status()).to.deep.include({ commitIndex: index, rejoining: lostDisk(nonce + 1) });
   });
 
   it('counts for no commit, read or quorum: without a majority of whole voters nothing is committed', () => {
@@ -100,7 +103,7 @@ describe('raft: a member that lost its disk', () => {
 
     expect(leader.status().progress.get(n3)?.match, 'it takes the entries').to.be.greaterThan(committed);
     expect(leader.commitIndex).to.equal(committed);
-    expect(lost.status().rejoining).to.equal(nonce);
+    expect(lost.status().rejoining).to.deep.equal(lostDisk(nonce));
     expect(network.reads).to.deep.equal([]);
     network.tick(electionTicks - 2);
     expect(leader.role).to.equal('follower');
@@ -173,7 +176,7 @@ describe('raft: a member that lost its disk', () => {
     network.tick(5);
 
     const rejoinedAt = network.applied.get(n3)?.find(({ kind }) => kind === 'rejoin')?.index ?? 0;
-    expect(lost.status()).to.include({ rejoining: 0, rejoinedAt, commitIndex: leader.commitIndex });
+    expect(lost.status()).to.deep.include({ rejoining: wholeNode, rejoinedAt, commitIndex: leader.commitIndex });
   });
 });
 
@@ -225,7 +228,7 @@ describe('raft: a member that lost entries alone', () => {
 
     expect(again.role).to.equal('leader');
     for (const id of three) {
-      expect(network.at(id).status()).to.include({ commitIndex: again.commitIndex, rejoining: 0 });
+      expect(network.at(id).status()).to.deep.include({ commitIndex: again.commitIndex, rejoining: wholeNode });
       expect(network.disks.get(id)?.hardState).to.not.have.property('held');
       expect(network.applied.get(id)?.map(({ data }) => data[0])).to.include.members([0, 1, 2, 3, 4, 9]);
     }
@@ -245,12 +248,12 @@ describe('raft: a member that lost entries alone', () => {
 
     network.tick(3);
 
-    expect(lost.status()).to.include({ rejoining: 0, lastIndex, commitIndex: leader.commitIndex });
+    expect(lost.status()).to.deep.include({ rejoining: wholeNode, lastIndex, commitIndex: leader.commitIndex });
   });
 });
 
 describe('raft: a member without a trace of an earlier disk', () => {
-  const blank = (number: number) => ({ hardState: { ...emptyDisk.hardState, rejoining: uncertainLoss(number) }, entries: [] });
+  const blank = (number: number) => ({ hardState: { ...emptyDisk.hardState, rejoining: uncertainLoss('maybe-new', number) }, entries: [] });
 
   it('founds the cluster with others like it', () => {
     const network = new Network(three, product);
@@ -267,7 +270,7 @@ describe('raft: a member without a trace of an earlier disk', () => {
     leader.propose(new Uint8Array([1]));
     network.tick(electionTicks);
 
-    expect(three.map((id) => network.at(id).status().rejoining)).to.deep.equal([0, 0, 0]);
+    expect(three.map((id) => network.at(id).status().rejoining)).to.deep.equal([wholeNode, wholeNode, wholeNode]);
     expect(new Set(three.map((id) => network.at(id).commitIndex))).to.deep.equal(new Set([leader.commitIndex]));
     expect(leader.commitIndex).to.be.greaterThan(1);
   });
@@ -286,7 +289,7 @@ describe('raft: a member without a trace of an earlier disk', () => {
     network.tick(3 * electionTicks);
 
     expect(three.map((id) => network.at(id).role)).to.not.include('leader');
-    expect([n2, n3].map((id) => network.at(id).status().rejoining)).to.deep.equal([1, 2]);
+    expect([n2, n3].map((id) => network.at(id).status().rejoining)).to.deep.equal([lostDisk(1), lostDisk(2)]);
   });
 
   it('withdraws as a candidate when it learns that a third has the log', () => {
@@ -301,7 +304,7 @@ describe('raft: a member without a trace of an earlier disk', () => {
     raft.step(n3, { ...answer, preVote: true, voteGranted: false, commitIndex: 9, commitTerm: 1 });
     raft.step(n2, { ...answer, preVote: false, voteGranted: true });
 
-    expect(raft.status()).to.include({ role: 'follower', rejoining: 1 });
+    expect(raft.status()).to.deep.include({ role: 'follower', rejoining: lostDisk(1) });
   });
 
   it('elects nobody whose log may lack what it once acknowledged', () => {
@@ -321,7 +324,7 @@ describe('raft: a member without a trace of an earlier disk', () => {
 
     network.heal();
     network.tick(6 * electionTicks);
-    expect(again.status().rejoining).to.equal(0);
+    expect(again.status().rejoining).to.deep.equal(wholeNode);
     expect(again.commitIndex).to.be.at.least(acknowledged);
   });
 });
@@ -329,7 +332,7 @@ describe('raft: a member without a trace of an earlier disk', () => {
 describe('raft: a founder with an empty volume', () => {
   function wipe(network: Network, ...ids: typeof three): void {
     for (const [i, id] of ids.entries()) {
-      network.disks.set(id, { hardState: { ...emptyDisk.hardState, rejoining: emptyVolume(i + 1) }, entries: [] });
+      network.disks.set(id, { hardState: { ...emptyDisk.hardState, rejoining: uncertainLoss('empty-volume', i + 1) }, entries: [] });
       restart(network, id, product, true);
     }
   }
@@ -345,7 +348,7 @@ describe('raft: a founder with an empty volume', () => {
     network.tick(4 * electionTicks);
 
     expect(three.map((id) => network.at(id).role)).to.include('leader');
-    expect(three.map((id) => network.at(id).status().rejoining)).to.deep.equal([0, 0, 0]);
+    expect(three.map((id) => network.at(id).status().rejoining)).to.deep.equal([wholeNode, wholeNode, wholeNode]);
   });
 
   for (const [spare, entries, leaders] of [
@@ -354,7 +357,7 @@ describe('raft: a founder with an empty volume', () => {
   ] as const)
     it(`founds ${leaders} clusters with all voters like it, if a spare ${spare}`, () => {
       const [network, voters, learners] = [new Network(three, product), [n1, n2], [n3]];
-      const hardState = { ...emptyDisk.hardState, rejoining: emptyVolume(1) };
+      const hardState = { ...emptyDisk.hardState, rejoining: uncertainLoss('empty-volume', 1) };
       for (const id of voters) network.nodes.set(id, makeRaft(id, voters, { hardState, learners }, product));
       network.nodes.set(n3, makeRaft(n3, voters, { entries: [...entries], learners }, product));
 

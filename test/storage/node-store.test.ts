@@ -3,7 +3,7 @@ import { cp, lchown, mkdir, mkdtemp, open, readdir, readFile, realpath, rename, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { isCertainLoss, uncertainLoss } from '../../src/raft/rejoin.ts';
+import { isCertainLoss, uncertainLoss } from '../../src/raft/rejoin-state.ts';
 import { isFailedWrite, openLevelStore } from '../../src/storage/level-store.ts';
 import { filesIn, writeDurably } from '../../src/storage/files.ts';
 import { countDamagedStores, openNodeStore, openToRead } from '../../src/storage/node-store.ts';
@@ -63,7 +63,7 @@ describe('storage: the store of a node @slow', function () {
     const alone = await openOnce(true);
     await alone.store.close();
 
-    expect(state.hardState.rejoining).to.equal(uncertainLoss(101));
+    expect(state.hardState.rejoining).to.equal(uncertainLoss('maybe-new', 101));
     expect(alone.state.hardState.rejoining).to.equal(0);
   });
 

@@ -1,5 +1,4 @@
 import type { NodeId } from '../../core/ids.ts';
-import { isCertainLoss } from '../../raft/rejoin.ts';
 import type { Guard } from '../../replica/guarded/guard.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { VoteRecord } from '../../storage/store.ts';
@@ -48,7 +47,7 @@ export function votesBeside(parts: ReplicaVotesParts, records: readonly VoteReco
       lostIn: (epoch) => (replica.state.epochs.current === epoch ? replica.state.epochs.lost : []),
       current: () => ({ configuration: guard.current, from: guard.currentFrom }),
       configurationOf: (epoch) => guard.configurationOf(epoch),
-      isRejoining: () => isCertainLoss(replica.raft.status().rejoining),
+      isRejoining: () => replica.raft.status().rejoining.kind === 'lost-disk',
       readmittedBy: () => replica.raft.status().rejoinedAt ?? replica.raft.commitIndex,
       appliedIndex: () => replica.appliedIndex,
       votes: {

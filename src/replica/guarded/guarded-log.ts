@@ -5,7 +5,8 @@ import { versionWith } from '../../core/state-rules.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { decodeRejoin, isCertainLoss } from '../../raft/rejoin.ts';
+import { decodeRejoin } from '../../raft/rejoin.ts';
+import { isCertainLoss } from '../../raft/rejoin-state.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { MemberStep, StateEvent } from '../../tasks/events.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
@@ -72,9 +73,9 @@ export class GuardedLog {
 
   /** Notes a voter that was taken in again after it lost its disk. */
   onRejoin({ data }: Entry, { version, epochs }: ClusterState): void {
-    const { node, nonce } = decodeRejoin(data);
+    const { node, code } = decodeRejoin(data);
     const voter = this.#parts.guard?.configurationOf(epochs.current)?.members.find(({ nodeId }) => nodeId === node);
-    if (version >= versionWith.lostDisksNoted && isCertainLoss(nonce) && voter !== undefined) epochs.noteLoss(voter.nodeId);
+    if (version >= versionWith.lostDisksNoted && isCertainLoss(code) && voter !== undefined) epochs.noteLoss(voter.nodeId);
   }
 
   /** Reports the changes of the members where the state has arrived, and enters the epoch that begins there, if any. */
