@@ -39,7 +39,7 @@ export interface EngineOptions {
   readonly notary: Notary;
   /** How long this member waits for ballots. */
   readonly timeoutMs: number;
-  /** The timeout of view 0: at least 150, and 9 times the p99 of a message with the write before it. */
+  /** The timeout of view 0: at least 150 ms, and 9 times the p99 of the time to save and deliver a message. */
   readonly viewMs: () => number;
   /**
    * The state saved before a restart, or `emptyMemory` if only the proposal is known. If given, the engine asks the
@@ -59,7 +59,7 @@ export interface EngineOptions {
  * Times are in milliseconds of a monotonic clock.
  */
 export class Engine {
-  /** The time at which this member abstains, unless it has cast a ballot. */
+  /** The deadline for ballots. From then on this member signs an expiry for the items that are still open. */
   readonly deadlineMs: number;
   readonly #motion: Motion;
   readonly #self: MemberIndex;
@@ -71,9 +71,9 @@ export class Engine {
   #ballot: SignedBallot | undefined;
   #expiry: SignedExpiry | undefined;
   #hasCast = false;
-  /** The deadline for ballots has passed since this start. */
+  /** True once the deadline for ballots has passed. After a restart the member waits its full time again. */
   #isOver = false;
-  /** The items in this member's expiry, signed or about to be. */
+  /** The bitmap of the items in this member's newest expiry, which may still await its signature. */
   #expiring: Uint8Array | undefined;
   #toSign: (Ballot | Expiry)[] = [];
   #messages: OutgoingStatement[] = [];
@@ -226,8 +226,9 @@ export class Engine {
   }
 
   /**
-   * Adopts this member's own ballot and expiry if another member returns one that is not in its memory: its files were
-   * put back from a copy. A second ballot would convict it of a lie.
+   * Adopts this member's own ballot and expiry if they arrive from another member but are missing in its memory. That
+   * happens if its files were restored from an old copy. Without this it might cast a second ballot, which would be
+   * evidence against it.
    */
   #remember(verdict: BallotVerdict): BallotVerdict {
     const [ballot, expiry] = [this.#box.ballotOf(this.#self), this.#box.expiryOf(this.#self)];
@@ -241,12 +242,15 @@ export class Engine {
   }
 
   #takeWitness(from: MemberIndex, witness: Witness): BallotVerdict {
-    // It may have a ballot of this member that is not in its memory.
+    // The witness may contain a ballot of this member that is missing in its memory.
     const verdict = this.#remember(this.#witnesses.offer(from, witness));
     if (verdict.type === 'taken' && this.#witnesses.keep(this.statement)) this.#mustSave = true;
     return verdict;
   }
 
+  /**
+   * Stores a peer's statement if it is well formed and newer. A statement that contradicts the last one is evidence.
+   */
   #takeStatement(from: MemberIndex, peer: Peer, message: StatementMessage, nowMs: number): BallotVerdict {
     const { statement, ballots, expiries, asks } = message;
     if (!isBitmap(ballots, this.#motion.n) || !isBitmap(expiries, this.#motion.n)) return rejected('malformed bitmap');
@@ -336,8 +340,8 @@ export class Engine {
     const leads = proposed === undefined && this.#agreement.leaderOf(view) === this.#self;
     const wished = leads ? this.#agreement.wishes().find(isMissing) : undefined;
     if (wished !== undefined) return wished;
-    // This member voted for these values because a quorum did. If one has to be proposed again, some member must still
-    // have its witness.
+    // This member voted for these values in phase 3 because a quorum did in phase 2, so it may lack their witnesses. It
+    // fetches them, because a later leader may have to propose one of these values again.
     return [current[2], frozen[2]?.value].find(isMissing);
   }
 
@@ -379,11 +383,12 @@ export class Engine {
     this.#askForWitness(nowMs);
   }
 
+  /** True if the peer needs a reminder: it lacks something of this member, or this member waits for its statement. */
   #isOwed(member: MemberIndex, peer: Peer): boolean {
     if (peer.mustAsk) return true;
     const { boot, revision, view, viewChange, decided } = this.statement;
-    // A member that has asked for the next view runs no timer, and a member that has decided answers only when asked.
-    // The next view may need that member too: its word alone decides nothing.
+    // After asking for the next view, this member runs no timer, so only reminders keep the vote moving. They also go
+    // to a peer that has decided. That peer answers only when asked, and the next view may need it for a quorum.
     if (viewChange > view && decided === undefined) return true;
     if (this.#agreement.statementOf(member)?.decided !== undefined) return false;
     return (revision > 0 && isNewer({ boot, revision }, peer.seen)) || this.#lackedBy(member, peer).length > 0;

@@ -4,7 +4,7 @@ import { hasBit } from './ballots/ballot.ts';
 import type { Value } from './ballots/witness.ts';
 
 const maxReminderMs = 2000;
-/** The most answers to one peer within `answersMs`. A small question can have a large answer. */
+/** Limit of the answers to one peer within `answersMs`, because a small request can have a large answer. */
 const maxAnswers = 4;
 const answersMs = 100;
 const noBits = new Uint8Array(0);
@@ -16,8 +16,8 @@ export class Peer {
   ballots: Uint8Array = noBits;
   expiries: Uint8Array = noBits;
   /**
-   * The next `Ready` sends the peer nothing, the statement, or the statement with a request for the peer's
-   * own.
+   * The message that the next `Ready` has for the peer: none, this member's statement, or that statement with a request
+   * for the peer's statement (`question`).
    */
   telling: 'nothing' | 'statement' | 'question' = 'nothing';
   /** Set after a restart or a lost link: the peer's last statement may be missing here. */

@@ -15,7 +15,7 @@ const [minCompareMs, maxCompareMs] = [1000, 60_000];
 /** The interval for `hurryForMs` after a link came up or a loss was noticed. */
 const hurriedMs = 50;
 const hurryForMs = 2000;
-/** The interval once this node has seen no write for `calmAfterMs`. Nodes with a new one ask at the usual pace. */
+/** The interval after `calmAfterMs` without any write. A node that sees a write returns to `intervalMs`. */
 const calmMs = 1000;
 const calmAfterMs = 10_000;
 
@@ -83,7 +83,7 @@ export class AntiEntropy {
     return this.#linked.includes(peer);
   }
 
-  /** Notes a write of any node. */
+  /** Records that some node has written, which ends the slow pace of a calm cluster. */
   stir(nowMs: number): void {
     if (this.#isCalm(nowMs)) this.#dueMs = Math.min(this.#dueMs, nowMs + intervalMs);
     this.#stirredMs = nowMs;
@@ -99,7 +99,9 @@ export class AntiEntropy {
     this.#dueMs = Math.min(this.#dueMs, nowMs + this.#pause(nowMs));
   }
 
-  /** `awaited` are peers that have writes missing here; they are asked first. */
+  /**
+   * Sends a digest if one is due: to a random peer of `awaited`, which a heal waits for, or else to any linked peer.
+   */
   tick(nowMs: number, awaited: readonly NodeId[]): OutgoingGossip | undefined {
     if (nowMs < this.wakeAtMs) return undefined;
     this.#dueMs = nowMs + this.#pause(nowMs);
@@ -148,7 +150,10 @@ export class AntiEntropy {
     return { type: 'digest', have: this.#store.streams.digest(), buckets: this.#store.buckets, epoch: this.#epoch, isAnswer };
   }
 
-  /** The writes after these counters, of the streams that have one; `undefined` if there are none. */
+  /**
+   * The writes after the counter that `placeOf` returns for each stream; undefined if there are none. A stream for
+   * which it returns undefined is left out.
+   */
   #delta(placeOf: (node: NodeId, boot: number) => number | undefined): DeltaMessage | undefined {
     const entries = new Map<string, GossipEntry>();
     const ranges: Range[] = [];
@@ -195,7 +200,10 @@ export class AntiEntropy {
     return { type: 'delta', ranges, entries, whole: this.#store.hasRefused ? 0 : whole, isPart: false };
   }
 
-  /** As many of these buckets as fit into one answer. It begins at a random one, because some may differ for good. */
+  /**
+   * As many of these buckets as fit into one answer. The first bucket is random, so that buckets which differ
+   * permanently can't crowd out the others.
+   */
   #fitting(bits: number): Pick<DeltaMessage, 'entries' | 'whole'> {
     const all = this.#store.inBuckets(bits);
     if (fits(all)) return { entries: all, whole: bits };
@@ -224,8 +232,9 @@ const fits = (entries: DeltaMessage['entries']): boolean =>
   entries.length <= gossipLimits.bucketEntries && entries.reduce((sum, [, { vector }]) => sum + vector.length, 0) <= gossipLimits.deltaDots;
 
 /**
- * The keys in complete buckets that the sender lacks although it has seen all their writes: they were removed. Only the
- * writer of a value is believed, because a value that was seen is never taken again.
+ * The keys that the sender has removed: it has seen all their writes, but its complete buckets lack them. The sender is
+ * believed only about values of its own or of former members. A false removal would be permanent, because a write that
+ * was seen is never accepted again.
  */
 export function goneFrom(
   from: NodeId,

@@ -66,7 +66,7 @@ export class Buckets {
   }
 
   #hashOf(node: NodeId): number {
-    // A liar can make up ever new writers.
+    // The cache is bounded, because a liar can invent any number of writers.
     if (this.#nodes.size > 2 * gossipLimits.vectorNodes) this.#nodes.clear();
     let hash = this.#nodes.get(node);
     if (hash === undefined) this.#nodes.set(node, (hash = hashText(node)));

@@ -2,13 +2,13 @@ import type { NodeId } from '../core/ids.ts';
 import type { BatchHeader } from './batch.ts';
 import { bootOf } from './dot.ts';
 
-/** A batch of so many updates makes its writer busy for `busyMs`. */
+/** A batch with at least `busyUpdates` updates marks its writer as busy for `busyMs`. */
 const [busyUpdates, busyMs] = [64, 1000];
 /** While its writer is busy, a batch counts as on its way for one to two of these periods. */
 const periodMs = 2000;
 
 interface BusyWriter {
-  /** The times of its first and its last large batch. They are equal after a single burst. */
+  /** The times of the writer's first and last large batch. They are equal after a single burst. */
   readonly firstMs: number;
   lastMs: number;
   readonly periodEndsMs: number;
@@ -18,8 +18,9 @@ interface BusyWriter {
 }
 
 /**
- * Knows which writes are probably still on their way to a peer. Every digest lacks the newest writes of a busy writer.
- * To answer with those would double the work of nodes that are already behind, and the next batch reveals a loss.
+ * Tracks which writes are probably still in flight to a peer. Every digest lacks the newest writes of a busy writer. If
+ * anti-entropy sent those writes too, it would double the work of nodes that are already behind. Leaving them out is
+ * safe, because the writer's next batch reveals a gap.
  */
 export class BusyWriters {
   readonly #writers = new Map<NodeId, BusyWriter>();

@@ -10,8 +10,8 @@ export interface Dot {
 }
 
 /**
- * A version vector (Parker et al. 1983): the highest dot of each node that a value includes, sorted by node without
- * duplicates.
+ * A version vector, which is the vector clock of one key (Parker et al. 1983): for each node, the highest dot that the
+ * key's values include or have replaced. Sorted by node, without duplicates.
  */
 export type VersionVector = readonly Dot[];
 

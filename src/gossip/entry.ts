@@ -42,7 +42,7 @@ export interface GossipEntry {
   readonly siblings: readonly Sibling[];
 }
 
-/** Creates the entry for a write by a node that has seen `seen`. It replaces all values there. */
+/** Creates the entry after a local write. The new value replaces all values of `seen`, the entry before it. */
 export const write = (seen: GossipEntry | undefined, { dot, stamp, generation, role, value }: Sibling): GossipEntry => ({
   vector: joinVectors([dot], seen?.vector ?? []),
   // The value may be part of a large buffer, which would stay as long as the key.
@@ -102,9 +102,9 @@ function compareBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): num
 }
 
 /**
- * Removes nodes that are not members from an entry. Their values stay only if no member has a value. Their counters
- * stay in the vector beside their values, and while `isKnown` is true, because members may still send their writes.
- * Returns the entry itself if nothing changes.
+ * Removes former members from an entry. Their values stay only if no member has a value. A former member's counter
+ * stays in the vector while its value stays, or while `isKnown` is true, because other members may still send its
+ * writes. Returns the entry itself if nothing changes.
  */
 export function project(entry: GossipEntry, isMember: (node: NodeId) => boolean, isKnown: (node: NodeId) => boolean): GossipEntry {
   if (entry.vector.every(({ node }) => isMember(node))) return entry;

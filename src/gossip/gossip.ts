@@ -35,9 +35,12 @@ export interface GossipOptions {
   readonly boot: number;
   readonly sealer: Sealer;
   readonly random: Random;
-  /** A member that has spent its budget isn't heard until time has refilled it. */
+  /** Limits the work that each member may cause. A member whose budget is spent is ignored until it refills. */
   readonly budgets: Budgets<NodeId>;
-  /** Must also allow a registration that this node's log doesn't have yet. By default every write is allowed. */
+  /**
+   * Decides which writes are accepted; by default all. This node's log may be behind, so the function must also allow
+   * writes for an agent's registration that the log doesn't have yet.
+   */
   readonly mayWrite?: MayWrite;
   readonly hasRoom?: HasRoom | undefined;
   /**
@@ -72,15 +75,18 @@ export class Gossip {
   readonly #store: Store;
   readonly #antiEntropy: AntiEntropy;
   readonly #budgets: Budgets<NodeId>;
-  /** Pay for what peers pass on and repair. A liar can cause that, so it must not stop a peer's link. */
+  /**
+   * Separate budgets for forwarded batches and for repairs. A liar can make an honest peer send those, so they must not
+   * use up the budget on which that peer's link depends.
+   */
   readonly #chores: Budgets<NodeId>;
   readonly #clock = new HybridClock();
   readonly #outbox: UpdateOutbox;
   readonly #reunion = new Reunion();
   readonly #members = new KnownMembers();
-  /** The latest write that each node reported about itself. Other nodes' reports beyond it may be false. */
+  /** The highest counter that each node has reported for its own writes. A higher one from others may be false. */
   readonly #named = new Map<NodeId, number>();
-  /** Ids of batches that arrived before earlier ones, which `have` doesn't cover. The oldest are dropped first. */
+  /** Ids of batches that arrived after a gap, and so are not in the digest yet. The oldest ids are dropped first. */
   readonly #early = new BoundedMap<string, true>(maxRemembered);
   readonly #neededMs = new Map<NodeId, number>();
   #counter: number;
@@ -173,9 +179,9 @@ export class Gossip {
     this.#antiEntropy.linkDown(peer);
   }
 
-  // Splits: step H4 of healing (docs/internals/network.md).
+  // Splits. After a lost peer is back, the heal waits until `isMerged` (docs/internals/network.md, step H4).
 
-  /** How much of each node's writes this node has. */
+  /** The vector clock of the whole map: the counter up to which this node has each node's writes. */
   get digest(): StreamDigest {
     return this.#store.streams.digest();
   }
@@ -299,9 +305,10 @@ export class Gossip {
     }
   }
 
-  // Batches. Cheap checks come before the signature. The origin pays for the updates that it has signed, and the peer
-  // that sent them for all else.
+  // Batches. Cheap checks come before the signature. The updates are charged to the budget of the origin that signed
+  // them. All other work is charged to the peer that sent the batch.
 
+  /** Checks a batch: its origin is a member, it is new, its signature is valid, and its vectors are plausible. */
   #takeBatch(from: NodeId, batch: SealedBatch, now: Moment): GossipVerdict {
     const { origin, high, count } = batch.header;
     if (!this.#members.has(origin)) return this.refusals.ignore('stranger');
@@ -309,7 +316,7 @@ export class Gossip {
     const id = batchId(origin, high);
     if (origin === this.#self || this.#store.streams.isSeen({ node: origin, counter: high }) || this.#early.has(id))
       return this.refusals.ignore('duplicate');
-    // Others may have invented as many starts as they may bring.
+    // Anti-entropy can bring up to `starts` invented boots of this origin. Twice the limit leaves room for real ones.
     if (!this.#store.streams.hasRoomFor({ node: origin, counter: high }, 2 * gossipLimits.starts)) return this.refusals.ignore('full');
     if (!this.#budgets.admits(origin)) return this.refusals.ignore('flood');
     this.#chores.charge(prices.signature);
@@ -318,7 +325,8 @@ export class Gossip {
     if (updates === undefined || !isOfHeader(updates, batch.header)) return this.refusals.reject('malformed', origin);
     const dots = updates.filter(({ vector }) => vector.length > 0).flatMap(({ vector }) => vector);
     const isAhead = dots.some((dot) => this.#isAhead(dot));
-    // The origin's price covers neither made-up nodes nor a batch that isn't taken, which anyone can send again.
+    // The sender is charged for dots of unknown nodes, and for a batch that is refused as `ahead`. Any peer can send
+    // that batch again, so charging the origin would let a liar drain the origin's budget.
     this.#chores.charge(
       prices.dot * dots.filter(({ node }) => !this.#members.isKnown(node)).length + (isAhead ? prices.update * count : 0),
     );
@@ -327,6 +335,9 @@ export class Gossip {
     return this.#apply(from, batch.header, updates, now);
   }
 
+  /**
+   * Merges a verified batch. The digest advances only if no earlier write is missing; otherwise the gap is requested.
+   */
   #apply(from: NodeId, header: BatchHeader, updates: readonly Update[], now: Moment): GossipVerdict {
     const { low, high } = header;
     const origin = this.#members.interned(header.origin);
@@ -360,8 +371,8 @@ export class Gossip {
   }
 
   /**
-   * True if the counter, which another node reports, is far ahead of the known ones. It may be made up, which would
-   * make this node ignore the real writes. If it is right, anti-entropy delivers it.
+   * True if a dot in another node's vector is far beyond the known writes of the dot's node. Such a dot may be made up,
+   * and would cover that node's real writes. If the dot is real, anti-entropy delivers the update later.
    */
   #isAhead({ node, counter }: { readonly node: NodeId; readonly counter: number }): boolean {
     if (node === this.#self) return counter > this.#counter;
@@ -384,8 +395,8 @@ export class Gossip {
   }
 
   /**
-   * Accepts a node's own report of how much it has written. If other nodes have reported more, that is discarded;
-   * otherwise the node's new writes would look old.
+   * Compares a node's own report of its writes with this node's digest. If the digest is ahead, other nodes have
+   * overstated those writes, and new writes would look old. Then the stream is reset and fetched again.
    */
   #hearOwn(from: NodeId, have: StreamDigest, now: Moment): void {
     const own = have.reduce((last, { node, counter }) => (node === from ? Math.max(last, counter) : last), 0);
@@ -399,9 +410,9 @@ export class Gossip {
   }
 
   /**
-   * The counter up to which a range counts; 0 if it doesn't. Other nodes' word counts as far as the entries mention the
-   * node's writes. If the range goes beyond what a linked node says of itself, the sender was misled, and may lack
-   * writes in between too.
+   * The counter up to which a delta's range may advance this node's digest; 0 if the range is ignored. A sender is
+   * believed about its own writes. About another writer, it is believed only as far as its entries mention that writer.
+   * If the range goes beyond what a linked writer reports itself, the sender was misled, and the range is ignored.
    */
   #believed(from: NodeId, { node, upTo }: Range, mentioned: ReadonlyMap<NodeId, number>): number {
     if (from === node) {
@@ -412,6 +423,7 @@ export class Gossip {
     return named !== undefined && upTo > named ? 0 : Math.min(upTo, mentioned.get(node) ?? 0);
   }
 
+  /** Merges a peer's answer to a digest, and advances this node's digest by the ranges that continue it. */
   #takeDelta(from: NodeId, message: DeltaMessage, now: Moment): GossipVerdict {
     let repaired = 0;
     for (const [, { vector }] of message.entries) this.#chores.charge(prices.update + prices.dot * vector.length);
@@ -435,19 +447,19 @@ export class Gossip {
       const counter = this.#believed(from, range, mentioned);
       if (counter > range.after) this.#store.streams.advance({ node: range.node, counter });
     }
-    // The peer has sent all it has of those nodes, credible or not, so healing doesn't wait for more.
+    // The peer has sent all that it has in these ranges. Healing doesn't wait for more, even if a range was ignored.
     this.#reunion.onTold(
       from,
       told.map(({ node, upTo }) => ({ node, counter: upTo })),
     );
-    // Otherwise the answer would be refused. The next question is due soon anyway.
+    // With an overdrawn budget, this node would refuse the peer's answer. The next digest is due soon anyway.
     if (message.isPart && !this.#chores.isOverdrawn) this.#messages.push(this.#antiEntropy.askOn(from));
     return taken;
   }
 
   /**
-   * Returns the entry without values of too many starts, and without those that their writers may not write; the peer's
-   * log may be behind. Returns `undefined` if it covers writes that this node has not made yet.
+   * Filters an entry from anti-entropy. Drops values whose writer has too many boots, or may not write this key; the
+   * peer's log may be behind. Returns `undefined` if the vector covers writes that this node has never made.
    */
   #fairPart(key: string, entry: GossipEntry): GossipEntry | undefined {
     if (heldOf(entry.vector, this.#self) > this.#counter) return undefined;
@@ -480,8 +492,8 @@ export class Gossip {
   }
 
   /**
-   * Notes that a message arrived. If the last one is older than tombstones live, this node may hold removed keys, so it
-   * discards all values that are not its own.
+   * Records that a message has arrived. If this node has heard nothing for longer than tombstones live, it may have
+   * missed removals. Then it discards all keys without a value of its own, so that it can't spread removed keys.
    */
   #hear(now: Moment): void {
     const isLongAgo = now.ms - this.#heardMs > gossipLimits.tombstoneMs;

@@ -1,8 +1,9 @@
 import type { NodeId } from '../core/ids.ts';
 
 /**
- * The members by this node's log, and the nodes that have left as long as some member may not know it. Until then, that
- * member may still send what their writes replaced.
+ * The members according to this node's log, and the former members. A former member is remembered until all members
+ * know that it has left. Until then a member may still send values that the former member's writes replaced, so vectors
+ * must keep its counters.
  */
 export class KnownMembers {
   /** The log index of the configuration. */
@@ -17,7 +18,10 @@ export class KnownMembers {
   /** True for members, and for nodes that have left but may still be mentioned. */
   readonly isKnown = (node: NodeId): boolean => this.#members.has(node) || this.#former.has(node);
 
-  /** The one string for a member's id. V8 compares a decoded copy character by character, for each update. */
+  /**
+   * Returns the stored string of a member's id. V8 compares that string by identity, but a decoded copy by its
+   * characters.
+   */
   interned(node: NodeId): NodeId {
     return this.#members.get(node) ?? node;
   }
@@ -38,7 +42,9 @@ export class KnownMembers {
     this.#epochs.set(member, Math.max(epoch, this.#epochs.get(member) ?? 0));
   }
 
-  /** Forgets the nodes that have left if all members know it. False if nothing changes. */
+  /**
+   * Forgets the former members once all members report the current configuration. Returns true if it has forgotten any.
+   */
   forgetFormer(self: NodeId): boolean {
     if (this.#former.size === 0 || this.without(self).some((member) => (this.#epochs.get(member) ?? -1) < this.epoch)) return false;
     this.#former.clear();

@@ -29,8 +29,8 @@ export const gossipLimits = {
   /** Dots in the version vectors of one answer. Each costs the receiver time. */
   deltaDots: 65_536,
   /**
-   * Starts of a node of which others may bring values; former members have as many together. Each adds a dot to every
-   * digest, and a liar could invent them.
+   * Boots of one node whose values anti-entropy may bring; all former members together have the same limit. Each boot
+   * adds a dot to every digest, and a liar could invent boots.
    */
   starts: 64,
   /**

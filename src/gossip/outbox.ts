@@ -90,9 +90,12 @@ const sizeOf = ({ key, vector, value }: Update): number => 48 + 3 * key.length +
 /** Identifies a batch: no two batches of an origin end with the same counter. */
 export const batchId = (origin: NodeId, high: number): string => `${origin}/${Math.floor(high / 2 ** 32)}/${numberOf(high)}`;
 
-/** The longest intervals of a late and of a busy writer. Beyond them, values would be too old when they arrive. */
+/**
+ * The longest flush intervals of a writer whose flushes are late, and of a writer with many updates. With longer
+ * intervals, values would be too old when they arrive.
+ */
 const longestMs = { late: 50, busy: 80 };
-/** A busy writer's interval: so many milliseconds for each 1,000 updates a second. */
+/** A busy writer's interval grows by this many milliseconds for each 1,000 updates a second. */
 const busyMsPerThousand = 20;
 
 /**

@@ -31,6 +31,6 @@ export interface GossipReady {
   readonly messages: readonly OutgoingGossip[];
   /** The keys whose values may have changed. */
   readonly changed: ReadonlySet<string>;
-  /** Each node at most once a second. */
+  /** Nodes that have misbehaved. Each node is reported at most once a second. */
   readonly suspects: readonly Suspect[];
 }

@@ -8,7 +8,7 @@ export type GossipCounters = Record<
   number
 >;
 
-/** Counts what a node refuses. The node at fault pays for it. */
+/** Counts refused messages by reason, and charges provably wrong messages to the budget of the node at fault. */
 export class Refusals {
   readonly counters: GossipCounters = {
     duplicate: 0,

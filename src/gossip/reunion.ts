@@ -65,7 +65,7 @@ export class Reunion {
     this.settle(peer, isHere);
   }
 
-  /** Removes what has arrived since, from any peer. */
+  /** Removes the dots that have arrived from the peer's target. Once the target is empty, the peer is merged. */
   settle(peer: NodeId, isHere: (dot: Dot) => boolean): void {
     const missing = this.#missing.get(peer)?.filter((dot) => !isHere(dot));
     if (missing === undefined) return;
@@ -74,8 +74,8 @@ export class Reunion {
   }
 
   /**
-   * Called when the peer has sent these streams up to their counters. Their values may already be replaced here, and
-   * the streams dropped.
+   * Called when the peer has sent these streams up to their counters. They leave the target even if this node's digest
+   * lacks them, because a stream is dropped once all its values are replaced.
    */
   onTold(peer: NodeId, told: StreamDigest): void {
     if (!this.isApart(peer)) return;

@@ -4,7 +4,9 @@ import { hashText, type KeyHash } from './buckets.ts';
 import { isSameDot } from './dot.ts';
 import type { GossipEntry, Sibling, WriterRole } from './entry.ts';
 
-/** An entry with one value, whose dot is the whole vector. Most are such, because a key usually has one writer. */
+/**
+ * An entry with one value, whose dot is the whole vector. This is the usual case, because most keys have one writer.
+ */
 interface Plain {
   readonly is: 'plain';
   node: NodeId;
@@ -18,8 +20,9 @@ interface Plain {
 type Content = Plain | { readonly is: 'whole'; readonly entry: GossipEntry };
 
 /**
- * The place of a key in the store. An update overwrites a plain entry in place, so all that it has allocated dies
- * young. Otherwise the collector would copy a dozen objects for each update, and then copy them again.
+ * Holds one key's entry in the store. An update overwrites a plain entry in place, so the update's own objects are
+ * garbage at once. If the store kept those objects, the garbage collector would copy a dozen of them twice for each
+ * update.
  */
 export class Slot implements KeyHash {
   readonly key: string;

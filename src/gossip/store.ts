@@ -17,7 +17,7 @@ const noteEveryMs = 1000;
 /** The result of merging another node's entry. */
 type Taken = 'changed' | 'known' | 'full';
 
-/** Whether a store with so many keys takes this new one. */
+/** Returns whether a store that holds `keys` keys may add `key`. */
 export type HasRoom = (key: string, keys: number) => boolean;
 
 /** All keys that a node stores, with an index of writes and the bucket hashes. */
@@ -86,8 +86,8 @@ export class Store {
   }
 
   /**
-   * Merges another node's entry. A value that was seen but is no longer here has been replaced or removed, so it is not
-   * restored.
+   * Merges another node's entry. If the digest covers a value that is not stored here, the value was replaced or
+   * removed, so it is not restored.
    */
   take(key: string, theirs: GossipEntry, nowMs: number): Taken {
     const slot = this.#entries.get(key);

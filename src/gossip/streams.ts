@@ -2,8 +2,8 @@ import type { NodeId } from '../core/ids.ts';
 import { type Dot, bootOf, counterOf, numberOf } from './dot.ts';
 
 /**
- * How much of each stream a node has, as one dot per stream (Scuttlebutt, van Renesse 2008). The node has all writes up
- * to that dot, or newer ones that replaced them.
+ * A vector clock over streams, where a stream is the writes of one boot of one node (Scuttlebutt, van Renesse 2008).
+ * For each stream it has one dot: the node has all writes up to that dot, or newer writes that replaced them.
  */
 export type StreamDigest = readonly Dot[];
 
@@ -18,7 +18,9 @@ export function countersOf(have: StreamDigest): Map<NodeId, Map<number, number>>
   return places;
 }
 
-/** The low 32 bits of a counter, which are unique within a boot. V8 would allocate each whole counter in a map. */
+/**
+ * The low 32 bits of a counter, which are unique within a boot. As a map's key, a whole counter would be a heap object.
+ */
 const shortOf = (counter: number): number => counter | 0;
 
 /** The writes of one boot of one node. */
@@ -103,7 +105,9 @@ export class Streams {
     return this.haveOf(node, bootOf(counter)) >= counter;
   }
 
-  /** True if a value of this dot belongs to a known start, or to one of at most `starts`. */
+  /**
+   * True if the dot's boot is known, or its node has fewer than `starts` streams. Former members share one such limit.
+   */
   hasRoomFor({ node, counter }: Dot, starts: number): boolean {
     const boots = this.#nodes.get(node);
     if (boots?.has(bootOf(counter)) === true) return true;
@@ -132,7 +136,7 @@ export class Streams {
     this.#prune(node);
   }
 
-  /** Resets a stream of which less is here than was assumed, so that all its current values are requested again. */
+  /** Resets a stream whose counter was too high, so that all its current values are requested again. */
   restart({ node, counter }: Dot): void {
     const stream = this.#nodes.get(node)?.get(bootOf(counter));
     if (stream !== undefined) stream.have = counterOf(bootOf(counter), 0);

@@ -5,13 +5,14 @@ import type { SentChunk } from './ready.ts';
 interface Sent {
   readonly bytes: number;
   readonly tick: number;
-  /** All bytes in flight after it was sent. */
+  /** The bytes in flight right after this chunk was sent, its own included. */
   readonly inflight: number;
 }
 
 /**
- * The chunks of a snapshot on their way to one member, in order. There is one at first, and up to twice as many with
- * each round trip. Heartbeats wait behind them, so there are no more than the link carries in half an election timeout.
+ * The window of snapshot chunks in flight to one member. It starts with one chunk, and may double with each round trip.
+ * Heartbeats are queued behind the chunks, so the window holds at most what the link carries in half an election
+ * timeout.
  */
 export class ChunkWindow {
   readonly snapshot: SnapshotMeta;
@@ -25,7 +26,10 @@ export class ChunkWindow {
   #chunks = Infinity;
   /** The driver reads one chunk at a time, so few are in memory. */
   #isReading = false;
-  /** The chunks after `#wanted` were lost, and each that arrives nevertheless says so again. */
+  /**
+   * True from `goBack` until the next acknowledgement. Each chunk that is still in flight makes the member ask for
+   * `#wanted` again, and those repeated requests must not cause further retransmissions.
+   */
   #isBack = false;
   #ticks = 0;
   /** Ticks since a chunk was sent or answered. */
@@ -49,7 +53,7 @@ export class ChunkWindow {
 
   /** Returns the chunk to read and send now, if there is room for one. */
   take(): number | undefined {
-    // Only a liar asks beyond the end. Its node would get nothing more in this term, not even once it is honest again.
+    // Only a liar asks for a chunk beyond the last. Starting over lets that member catch up once it is honest again.
     if (this.#wanted >= this.#chunks) this.goBack(0);
     const next = this.#wanted + this.#sent.length;
     if (this.#isReading || next >= this.#chunks || (this.#bytes > 0 && this.#bytes >= this.#limit)) return undefined;
@@ -57,18 +61,18 @@ export class ChunkWindow {
     return next;
   }
 
-  /** The driver has sent the chunk that it took. */
+  /** Records that the driver has sent the chunk that `take` returned. */
   onSent(chunk: number, { bytes, chunks }: SentChunk): void {
     this.#isReading = false;
     this.#idleTicks = 0;
     this.#chunks = chunks;
-    // The member has asked for another one meanwhile.
+    // The member has asked for another chunk while the driver was reading this one.
     if (chunk !== this.#wanted + this.#sent.length) return;
     this.#bytes += bytes;
     this.#sent.push({ bytes, tick: this.#ticks, inflight: this.#bytes });
   }
 
-  /** The member has all chunks before this one. */
+  /** Handles the member's answer: it has all chunks before `chunk`. */
   onWanted(chunk: number): void {
     const answered = this.#sent.splice(0, Math.max(0, chunk - this.#wanted));
     const last = answered.at(-1);

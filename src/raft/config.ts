@@ -7,12 +7,12 @@ export interface RaftOptions {
   readonly id: NodeId;
   /**
    * Ticks without a leader before a campaign, drawn at random each time from [electionTicks, 2 * electionTicks). A
-   * higher value tolerates longer stalls, but a silent death of the leader costs as much more availability.
+   * higher value tolerates longer stalls, but a leader that dies silently is replaced later.
    */
   readonly electionTicks: number;
   /** Ticks between heartbeats, below `electionTicks`. */
   readonly heartbeatTicks: number;
-  /** Ask for pre-votes before raising the term (thesis §9.6). On in the product; scripts may switch it off. */
+  /** Ask for pre-votes before raising the term (thesis §9.6). On in the product; tests may switch it off. */
   readonly preVote: boolean;
   /**
    * A leader that hears no majority for `electionTicks` steps down, and voters stay with a live leader (thesis §6.2,
@@ -23,7 +23,7 @@ export interface RaftOptions {
    * AppendEntries in flight to one replicating follower. A higher value hides latency and costs memory in the network.
    */
   readonly maxInflight: number;
-  /** The same bound in bytes; at least `maxSizePerMessage`. */
+  /** Bytes of entries in flight to one follower; at least `maxSizePerMessage`. */
   readonly maxInflightBytes: number;
   /** Bytes of entries in one AppendEntries. A single larger entry is sent alone. */
   readonly maxSizePerMessage: number;
@@ -46,18 +46,19 @@ export interface RaftOptions {
   readonly leaseMs: number;
   readonly random: Random;
   /**
-   * Extra ticks before a campaign, from 0 to `electionTicks`, read at each tick. They let better-connected nodes
-   * campaign first. If those don't, the election is delayed by as much. By default 0.
+   * Extra ticks before a campaign, from 0 to `electionTicks`, read at each tick. The delay lets better-connected nodes
+   * campaign first. If none of them campaigns, the election is that much later. By default 0.
    */
   readonly campaignDelay?: () => number;
   /**
-   * The number of voters that stand before this one in the first try after a leader is lost. They stand a tenth of
-   * `electionTicks` apart, which should be a round trip. Undefined, the default: at random, as in all later tries.
+   * The number of voters that campaign before this node in the first election after a leader is lost. Voters campaign a
+   * sixth of `electionTicks` apart, which should exceed a round trip. If it is undefined, which is the default, the
+   * order is random, as in all later elections.
    */
   readonly campaignPlace?: () => number | undefined;
   /**
-   * Whether clients may wait at this member until it learns of a commit. Other members get one message a tick that
-   * says nothing else, and later commits with the next entries. By default true.
+   * Whether clients may be waiting at this member for a commit. If so, the member hears of each commit at once. Other
+   * members get at most one message per tick with only a commit index. By default true.
    */
   readonly hasClients?: (member: NodeId) => boolean;
 }

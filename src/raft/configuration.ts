@@ -2,7 +2,7 @@ import type { NodeId } from '../core/ids.ts';
 import { type ConfigurationChange, decodeConfigurationChange, type MemberChange } from './configuration-change.ts';
 import type { Configuration, Entry } from './messages.ts';
 
-/** With all voters, they must fit into the frames that name the members. */
+/** Limit of learners. Voters and learners together must fit into the frames that list the members. */
 const maxLearners = 256;
 
 /** The configuration after a change, or why there is none. */
@@ -19,7 +19,7 @@ export const isJoint = (configuration: Configuration): boolean => configuration.
 export const isVoter = (configuration: Configuration, id: NodeId): boolean =>
   configuration.voters.includes(id) || configuration.outgoing.includes(id);
 
-/** The last result for each list of voters. Lists never change, and every tick asks for the members several times. */
+/** Caches the result of `members` by the list of voters, which is immutable. Each tick asks several times. */
 const knownMembers = new WeakMap<readonly NodeId[], Pick<Configuration, 'outgoing' | 'learners'> & { readonly all: readonly NodeId[] }>();
 
 /** All nodes that receive entries, each once, voters first. */

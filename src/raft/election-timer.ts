@@ -1,11 +1,11 @@
 import type { RaftOptions } from './config.ts';
 
-/** Election timeouts without a message for which parts of frames show that a node is alive. */
+/** For this many election timeouts, parts of frames may stand in for a node's whole messages as a sign of life. */
 export const patience = 5;
 
 /**
- * Candidates that stand in order do so within this many turns, which make an election timeout. A turn must outlast the
- * way between two voters and a heartbeat interval, because one of them may have missed the leader's last heartbeat.
+ * The number of slots in an election timeout, if candidates campaign in order (`campaignPlace`). A slot must outlast a
+ * message between two voters plus a heartbeat interval, because a voter may have missed the leader's last heartbeat.
  */
 const turns = 6;
 
@@ -15,16 +15,16 @@ export class ElectionTimer {
   #elapsed = 0;
   #timeout = 0;
   /**
-   * Set while the leader's connection is known to be lost: timeouts are drawn from this many ticks, doubling, until
-   * they are ordinary again.
+   * 0, unless the connection to the leader is known to be lost. Then timeouts are drawn from a range of this many
+   * ticks. The range doubles after each timeout, until it reaches `electionTicks`.
    */
   #hastenedTicks = 0;
   /**
-   * Ticks since a leader was last heard. At a start it begins at 0, because the node may have heard one just before.
-   * Nothing else resets it.
+   * Ticks since a leader was last heard; a change of term doesn't reset it. After a restart it begins at 0, because the
+   * node may have promised a lease just before it stopped.
    */
   #unheardTicks = 0;
-  /** True until this node has stood or seen a new term since it started, heard a leader, or was hastened. */
+  /** True if the next campaign is the first since the leader was lost. Only that campaign uses `campaignPlace`. */
   #isFirstTry = true;
 
   constructor(options: RaftOptions) {
@@ -42,7 +42,7 @@ export class ElectionTimer {
     return this.#options.leaseMs > 0 && this.#unheardTicks < this.#options.electionTicks;
   }
 
-  /** True if the timeout has passed. */
+  /** Counts one tick. Returns true if the timeout has passed. */
   tick(): boolean {
     this.#unheardTicks++;
     const { electionTicks, campaignDelay } = this.#options;
@@ -51,20 +51,20 @@ export class ElectionTimer {
     return this.#elapsed >= timeout && this.#elapsed >= timeout + Math.min(electionTicks, campaignDelay?.() ?? 0);
   }
 
-  /** The timeout by this node's place among the candidates, if they stand in order. */
+  /** The timeout that this node's `campaignPlace` gives it; undefined if the timeout is random. */
   get #inOrder(): number | undefined {
     const { electionTicks, campaignPlace } = this.#options;
     const place = this.#isFirstTry ? campaignPlace?.() : undefined;
     if (place === undefined) return undefined;
     const turn = Math.ceil(electionTicks / turns);
-    // The first waits a turn too: voters that heard the leader a moment later would ignore it.
+    // The first candidate waits one slot too, or voters that heard the leader a moment later would ignore it.
     const first = this.#hastenedTicks > 0 && this.#hastenedTicks < electionTicks ? 1 : electionTicks + turn;
     return first + Math.min(place, turns - 1) * turn;
   }
 
   /** Restarts with a newly drawn timeout. */
   reset(): void {
-    // Candidates stand in order where round trips are long. Short timeouts would end an election that is under way.
+    // `campaignPlace` is set where round trips are long. There, short timeouts would interrupt a running election.
     if (this.#hastenedTicks > 0 && this.#options.campaignPlace?.() !== undefined) this.calm();
     this.#isFirstTry = false;
     this.#draw();
@@ -87,12 +87,15 @@ export class ElectionTimer {
     this.#elapsed = 0;
   }
 
-  /** A part of a frame of the leader arrived. Its heartbeats may wait behind that, or its disk hangs. */
+  /**
+   * Called when a part of a frame from the leader arrives. Heartbeats may be queued behind that frame, so the timer
+   * restarts. It does so only for `patience` timeouts, because a leader whose disk hangs may still send bytes.
+   */
   hearPart(): void {
     if (this.#unheardTicks < patience * this.#options.electionTicks) this.restart();
   }
 
-  /** The leader was heard. */
+  /** Called for each message from the leader: restarts the timer, and ends shortened timeouts. */
   hear(): void {
     this.#elapsed = 0;
     this.#unheardTicks = 0;
@@ -102,33 +105,34 @@ export class ElectionTimer {
     this.#draw();
   }
 
-  /** The timeout has passed: the next one is ordinary again, or closer to it. */
+  /** Called when the timeout has passed: draws the next timeout, from a doubled range if timeouts are shortened. */
   slacken(): void {
     this.#hastenedTicks *= 2;
     this.reset();
   }
 
-  /** The next timeouts are ordinary. */
+  /** Ends shortened timeouts, from the next draw on. */
   calm(): void {
     this.#hastenedTicks = 0;
   }
 
   /**
-   * The leader's connection was lost. Nodes that lose it at the same time may split the vote, hence short timeouts that
-   * double.
+   * Shortens the timeout, because the connection to the leader was lost. Several nodes may notice that at once and
+   * split the vote, so the following timeouts are short too, and double.
    */
   hasten(): void {
     const { electionTicks, heartbeatTicks, random, campaignDelay } = this.#options;
     const letsOthersFirst = (campaignDelay?.() ?? 0) > 0;
     this.#hastenedTicks = letsOthersFirst ? electionTicks : heartbeatTicks;
-    // It votes for them at once, but keeps its full timeout: they may not have noticed the loss yet.
+    // This node may vote for better-connected nodes at once. It keeps its full timeout, because those nodes may not
+    // have noticed the loss yet.
     if (letsOthersFirst) return;
     this.#isFirstTry = true;
     this.#elapsed = 0;
     this.#timeout = 1 + random.below(heartbeatTicks);
   }
 
-  /** For scripts: fixes the current timeout. */
+  /** Sets the current timeout, for tests. */
   fix(ticks: number): void {
     this.#timeout = ticks;
   }

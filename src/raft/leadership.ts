@@ -78,14 +78,14 @@ export class Leadership {
     );
   }
 
-  /** False if the leader has lost contact with a majority: the node must step down. */
+  /** Advances time by one tick. Returns false if the leader has lost contact with a majority, and must step down. */
   tick(): boolean {
     const { heartbeatTicks, electionTicks, checkQuorum } = this.#options;
     // The transfer times out: the target may be dead, and proposals are rejected meanwhile (thesis §3.10).
     if (++this.#transferElapsed >= electionTicks) this.#transferee = undefined;
     for (const progress of this.#progress.values()) {
       progress.tick(electionTicks);
-      // Chunks, or their acknowledgements, were lost.
+      // The follower answers heartbeats but no chunks, so chunks or their acknowledgements were lost.
       if (progress.chunks?.tick() === true && progress.hasAnswered) progress.chunks.goBack();
     }
     if (checkQuorum && !this.#hearsMajority()) return false;
@@ -107,7 +107,7 @@ export class Leadership {
     return jointVote(this.#configuration, (id) => id === this.#id || isHeard(this.#progress.get(id))) === 'won';
   }
 
-  /** Does what must happen before a turn's work is handed out. */
+  /** Runs once before each `Ready`: starts the turn's reads, and sends the turn's entries together. */
   finishTurn(nowMs: number | undefined): void {
     this.#lease.observe(nowMs);
     this.#leaveJoint();
@@ -131,7 +131,7 @@ export class Leadership {
     });
   }
 
-  /** The driver was handed these entries to apply. */
+  /** Records that these entries are handed out to be applied: frees their bytes, and notes `rejoin` entries. */
   noteCommitted(entries: readonly Entry[]): void {
     for (const entry of entries) {
       // Entries of earlier terms were not counted.
@@ -141,7 +141,7 @@ export class Leadership {
     }
   }
 
-  /** The node steps down. */
+  /** Refuses this node's pending reads, because it steps down. */
   end(): void {
     this.#refuse(this.#rounds.clear());
     this.#refuse(this.#readRequests.splice(0));
@@ -166,7 +166,10 @@ export class Leadership {
     return index;
   }
 
-  /** Something of the member arrived. Over a slow link, its answers may wait behind the writes that it forwards. */
+  /**
+   * Records that bytes from the member have arrived. They show that the member is alive, although on a slow link its
+   * answers may be queued behind the writes that it forwards.
+   */
   heard(id: NodeId): void {
     const progress = this.#progress.get(id);
     if (progress !== undefined) progress.silentTicks = 0;
@@ -179,14 +182,14 @@ export class Leadership {
     progress.unansweredTicks = 0;
     this.#hearRejoining(from, progress, rejoinStateOf(rejoining), success ? index : 0);
     if (!success) {
-      // Goes back to the last position where both logs may agree: neither past the follower's conflict, nor past our
-      // own last entry with a term that low.
+      // Goes back to the last position where both logs may agree. That position is not past the follower's conflict,
+      // and its term is not above the follower's term there.
       const agree = this.#log.lastWithTermAtMost(Math.min(conflictIndex, this.#log.endBefore(index)), conflictTerm).index;
       progress.onRejected(index, agree);
       return;
     }
-    // Below the first index everything is committed, so the logs are equal there. Above it, an index that ends no entry
-    // here can't answer anything we sent.
+    // A follower acknowledges only indices at which this leader's entries end, so any other index is ignored. Compacted
+    // indices can't be checked, but they are committed, so the logs are equal there.
     if (index >= this.#log.firstIndex && this.#log.termAt(index) === undefined) return;
     const isNews = progress.update(index);
     progress.inflights.freeTo(index);
@@ -200,15 +203,15 @@ export class Leadership {
   }
 
   /**
-   * Readmits a member that lost its disk, by an entry. The member may vote again when it applies the entry, which a
-   * majority without it has then committed.
+   * Handles the state that a member reports, and proposes a `rejoin` entry once a member without a disk has caught up.
+   * The member may vote again when it applies that entry, which a majority without it has then committed.
    */
   #hearRejoining(id: NodeId, progress: Progress, reported: RejoinState, held: LogIndex): void {
     const { readmission } = progress;
     const wasLeftOut = readmission.isLeftOut;
     progress.hearRejoining(reported, this.#log.committed, held);
     if (readmission.isLeftOut) this.#lease.forget(id);
-    // The acknowledgements that it sent meanwhile count from now on.
+    // The acknowledgements that the member sent while it was left out count from now on.
     if (wasLeftOut && !readmission.isLeftOut) this.#maybeCommit();
     if (this.#transferee !== undefined || !readmission.isDue(progress.match, this.#options.electionTicks)) return;
     this.#append('rejoin', encodeRejoin(id, rejoinCodeOf(readmission.state)), 1);
@@ -238,7 +241,7 @@ export class Leadership {
     }
   }
 
-  /** False if there is nothing more to send. */
+  /** Sends the follower one AppendEntries, if one is due. Returns false if there are no further entries to send. */
   #sendAppend(to: NodeId, progress: Progress): boolean {
     if (progress.state === 'replicate' && progress.next > this.#log.lastIndex && progress.sentCommit >= this.#log.committed) return false;
     const prevLogIndex = progress.next - 1;
@@ -273,7 +276,7 @@ export class Leadership {
     return last !== undefined;
   }
 
-  /** The next entries for a member that is behind the log's tail; undefined until the driver has read them. */
+  /** The next entries for a member that needs entries which only the store has. Undefined until they are read. */
   #takeStored(to: NodeId, progress: Progress): readonly Entry[] | undefined {
     const { state, next, fromStore } = progress;
     // A probe finds where the logs agree without entries. So nothing is read for a member that is down.
@@ -290,13 +293,17 @@ export class Leadership {
     return undefined;
   }
 
-  /** The driver has read entries. They are committed, so it doesn't matter in which term they were asked for. */
+  /** Takes entries that the driver has read from the store. They are committed, so a late answer is still right. */
   reportEntries(to: NodeId, entries: readonly Entry[]): void {
     const progress = this.#progress.get(to);
     if (progress !== undefined) progress.fromStore = entries;
   }
 
-  /** A message and its answer for each commit would double what a write costs. Changes of the members never wait. */
+  /**
+   * True if the follower should get a message that carries only a new commit index. One such message for each commit
+   * would double the messages of a write. So a follower gets one per tick, unless clients may wait there, or a change
+   * of the members is pending.
+   */
   #isCommitDue(to: NodeId, { sentCommit, wasNotified }: Progress): boolean {
     if (sentCommit >= this.#log.committed) return false;
     return !wasNotified || sentCommit < this.#pendingChangeIndex || (this.#options.hasClients?.(to) ?? true);
@@ -307,7 +314,7 @@ export class Leadership {
     this.#lease.onSend(context);
     for (const [id, progress] of this.#progress) {
       if (id === this.#id) continue;
-      // Never beyond what the follower is known to hold: its later entries may differ from ours.
+      // The commit index stops at the follower's `match`, because its later entries may differ from the leader's.
       this.#outbox.send(id, { type: 'Heartbeat', term: this.#term, leaderCommit: Math.min(progress.match, this.#log.committed), context });
     }
   }
@@ -327,8 +334,8 @@ export class Leadership {
   }
 
   /**
-   * The follower has answered a heartbeat that was sent after all entries. Messages arrive in order, so whatever it has
-   * not acknowledged was lost, and no rejection will tell.
+   * Called when the follower has answered a heartbeat that was sent after all entries. Messages arrive in order, so the
+   * unacknowledged entries were lost. If no further entries follow, no rejection would reveal that loss.
    */
   #noticeLoss(progress: Progress): void {
     progress.probeSent = false;
@@ -336,7 +343,7 @@ export class Leadership {
     if (progress.state === 'replicate' && progress.match < this.#log.lastIndex && isAllSent) progress.becomeProbe();
   }
 
-  /** A connection was lost: probes again for what that follower holds. */
+  /** Handles a lost connection: entries in flight may be lost, so the leader probes that follower again. */
   reportUnreachable(id: NodeId): void {
     const progress = this.#progress.get(id);
     if (progress?.state === 'replicate') progress.becomeProbe();
@@ -357,7 +364,10 @@ export class Leadership {
     this.#outbox.sendChunk({ to, term: this.#term, snapshot: newest, chunk });
   }
 
-  /** The driver has sent the chunk, or could not read it. Reading takes time, in which heartbeats leave. */
+  /**
+   * Records that the driver has sent the chunk; `sent` is undefined if it could not be read. Heartbeats may have left
+   * while the driver was reading, so the chunk counts as sent after the newest heartbeat.
+   */
   reportSnapshot({ to, term, snapshot, chunk }: SnapshotSend, sent: SentChunk | undefined): void {
     const progress = this.#progress.get(to);
     if (progress?.chunks?.snapshot.index !== snapshot.index || term !== this.#term) return;
@@ -475,7 +485,7 @@ export class Leadership {
     return { ok: true, index, term: this.#term };
   }
 
-  /** A configuration with this node as a voter came into force. */
+  /** Adopts a configuration that has come into force, and in which this node is still a voter. */
   follow(configuration: Configuration): void {
     this.#configuration = configuration;
     this.#followProgress();
@@ -514,6 +524,9 @@ export class Leadership {
   }
 }
 
-/** Answers of a member that is heard may be missing for a while, but perhaps another leader gets them. */
+/**
+ * True if the member has answered within an election timeout. While other bytes arrive from it, its answers may take
+ * `patience` timeouts. There is a limit, because the member may be answering another leader.
+ */
 const isAlive = ({ unansweredTicks, silentTicks }: Progress, electionTicks: number): boolean =>
   unansweredTicks < electionTicks || (silentTicks < electionTicks && unansweredTicks < patience * electionTicks);

@@ -42,7 +42,10 @@ export class Lease {
     }
   }
 
-  /** A heartbeat is about to be sent. The promise counts from the last time set, which can only be too early. */
+  /**
+   * Records that a heartbeat is about to be sent. Promises count from the time of the last `observe`. That time is
+   * never later than the real sending, so the lease can only end early.
+   */
   onSend(round: number): void {
     if (this.#ms === 0 || this.#nowMs === undefined) return;
     this.#sent.push({ round, atMs: this.#nowMs });
@@ -65,7 +68,7 @@ export class Lease {
     this.#isGivenUp = true;
   }
 
-  /** True if promises of a majority (of both, in a joint configuration) are in force at the last time set. */
+  /** True if a majority's promises still hold at the time of the last `observe`. A joint configuration needs both. */
   isHeld(configuration: Configuration, self: NodeId): boolean {
     const nowMs = this.#nowMs;
     if (this.#ms === 0 || this.#isGivenUp || nowMs === undefined) return false;
@@ -73,7 +76,7 @@ export class Lease {
     return jointVote(configuration, isBound) === 'won';
   }
 
-  /** This member was removed, or lost its disk. */
+  /** Drops the promise of a member that was removed, or that lost its disk and so its memory of the promise. */
   forget(id: NodeId): void {
     this.#untilMs.delete(id);
   }

@@ -166,15 +166,15 @@ export interface InstallSnapshotResponse {
   readonly type: 'InstallSnapshotResponse';
   readonly term: Term;
   readonly index: LogIndex;
-  /** The chunk that is wanted next. The last one is answered like an append. */
+  /** The chunk that the follower wants next. The last chunk is answered with an `AppendEntriesResponse` instead. */
   readonly nextChunk: number;
 }
 
-/** The leader asks this node to campaign at once (thesis §3.10). */
+/** Asks the receiver to campaign at once, so that it takes over the leadership (thesis §3.10). */
 export interface TimeoutNow {
   readonly type: 'TimeoutNow';
   readonly term: Term;
-  /** As in `Heartbeat`. A change of the members that is in force on the leader then comes into force here first. */
+  /** As in `Heartbeat`. With it the receiver applies a committed change of the members before it campaigns. */
   readonly leaderCommit: LogIndex;
 }
 

@@ -32,7 +32,7 @@ export class Outbox {
     this.#entryReads.push(read);
   }
 
-  /** True while a chunk waits to be saved. There is no room for another until it is handed out. */
+  /** True while a received chunk waits to be saved. A `Ready` carries at most one chunk. */
   get hasChunk(): boolean {
     return this.#snapshotChunk !== undefined;
   }

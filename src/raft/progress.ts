@@ -22,43 +22,46 @@ export class Progress {
   next: LogIndex;
   /** Ticks since the member last answered, or since it was added. */
   unansweredTicks = 0;
-  /** Ticks since anything of it arrived, perhaps only a part of a frame. */
+  /** Ticks since any bytes from the member arrived, even a part of a frame. */
   silentTicks = 0;
   /** A probe is in flight: nothing more is sent until it is answered. */
   probeSent = false;
   /** The newest commit index that was sent to this member. */
   sentCommit: LogIndex = 0;
-  /** A commit index was sent without entries since the last tick. */
+  /** True if the member was sent a commit index without entries since the last tick. */
   wasNotified = false;
   /**
-   * Number of the last heartbeat before the newest AppendEntries or chunk. On a long link, several are in flight, and
-   * their answers say nothing of what was sent after them.
+   * Number of the last heartbeat that left before the newest AppendEntries or chunk. Only the answer to a later
+   * heartbeat shows that this AppendEntries or chunk should have arrived.
    */
   sentAfter = 0;
   /** Number of the last heartbeat that the member has answered. */
   answered = 0;
   readonly inflights: Inflights;
-  /** End of the entries that this member was ever sent. */
+  /** The highest index that was ever sent to this member. Entries up to it are retransmissions. */
   #sentTo: LogIndex = 0;
-  /** The newest snapshot that it was sent, and the last chunk. */
+  /** The index of the newest snapshot that was sent to this member, and the last chunk that was sent. */
   #sentChunk = { index: 0, chunk: -1 };
-  /** Bytes that it was sent again, less what has passed since. */
+  /**
+   * The budget that retransmissions to this follower have used. It drains with each tick. While it is spent, the leader
+   * sends the follower no entries or chunks, so a follower that rejects every message can't make it resend megabytes.
+   */
   #againBytes = 0;
   readonly #maxAgainBytes: number;
   /** Only in the state `snapshot`. */
   chunks: ChunkWindow | undefined;
-  /** Entries that were read from the store for it, and that are not all sent yet. */
+  /** Entries that were read from the store for this member, and are not sent yet. */
   fromStore: readonly Entry[] | 'reading' = [];
   readonly readmission = new Readmission();
 
   constructor(next: LogIndex, maxInflight: number, maxInflightBytes: number) {
     this.next = next;
     this.inflights = new Inflights(maxInflight, maxInflightBytes);
-    // Two full windows may be lost in a row before it has to wait.
+    // Two full windows may be lost in a row before the leader pauses.
     this.#maxAgainBytes = 2 * maxInflightBytes;
   }
 
-  /** Called once per tick. In an election timeout, a member may get twice as many bytes again as may be in flight. */
+  /** Called once per tick. The budget of retransmissions drains completely in one election timeout. */
   tick(electionTicks: number): void {
     this.unansweredTicks++;
     this.silentTicks++;
@@ -67,22 +70,19 @@ export class Progress {
     this.#againBytes = Math.max(0, this.#againBytes - this.#maxAgainBytes / electionTicks);
   }
 
-  /**
-   * Notes entries that are sent, up to `last`. A few bytes of a dishonest member would otherwise have the leader send
-   * it the same megabytes at once, again and again.
-   */
+  /** Records that entries up to `last` are sent, and charges them to the budget if they were sent before. */
   onSent(last: LogIndex, bytes: number): void {
     if (last <= this.#sentTo) this.#againBytes += bytes;
     this.#sentTo = Math.max(this.#sentTo, last);
   }
 
-  /** The same for a chunk of the snapshot at `index`. */
+  /** Records that a chunk of the snapshot at `index` is sent, and charges it to the budget if it was sent before. */
   onChunkSent(index: LogIndex, chunk: number, bytes: number): void {
     if (index === this.#sentChunk.index && chunk <= this.#sentChunk.chunk) this.#againBytes += bytes;
     else this.#sentChunk = { index, chunk };
   }
 
-  /** True while it gets nothing, because it was sent too much again. */
+  /** True while the budget of retransmissions is spent. */
   get isGreedy(): boolean {
     return this.#againBytes >= this.#maxAgainBytes;
   }
@@ -120,8 +120,8 @@ export class Progress {
   }
 
   /**
-   * Handles `rejoining` of an answer; `held` is the last index that the answer acknowledges. A member that lost its
-   * disk holds nothing of what it acknowledged before.
+   * Handles the state that an answer reports; `held` is the last index that the answer acknowledges. A new loss resets
+   * `match`, because the member has lost the entries that it acknowledged before.
    */
   hearRejoining(reported: RejoinState, committed: LogIndex, held: LogIndex): void {
     if (!this.readmission.hear(reported, committed, Math.max(held, this.match))) return;
@@ -133,7 +133,7 @@ export class Progress {
     this.becomeProbe();
   }
 
-  /** Handles an acknowledgement up to `index`; false if it is not news. */
+  /** Handles an acknowledgement up to `index`. Returns true if it raises `match`. */
   update(index: LogIndex): boolean {
     this.next = Math.max(this.next, index + 1);
     if (index <= this.match) return false;
@@ -143,9 +143,9 @@ export class Progress {
   }
 
   /**
-   * Handles a rejection of entries after `rejected`. `next` goes back to right after `agree`, where the logs may still
-   * be the same. So does `match`: the member's log may have been replaced by an older copy. If the rejection was only
-   * late, the next answer raises it again. False if the rejection is stale.
+   * Handles a rejection of the entries after `rejected`. The logs may still be equal up to `agree`, so `next` goes back
+   * to `agree + 1`. `match` goes back too, because the member's log may have been replaced by an older copy. If the
+   * rejection was only late, the next answer raises `match` again. Returns false if the rejection is stale.
    */
   onRejected(rejected: LogIndex, agree: LogIndex): boolean {
     if (this.readmission.state.kind !== 'whole' && rejected <= this.match) {

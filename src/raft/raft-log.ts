@@ -16,7 +16,7 @@ const maxTruncated = 256;
 
 export const dataBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entry.data.length, 0);
 
-/** Nearly every index that is looked up is in one of so many last entries. */
+/** Nearly every lookup is for one of this many last entries, so `placeOf` scans them before its binary search. */
 const nearEnd = 16;
 
 /** Place of the first entry that ends at or after `index`. */
@@ -59,7 +59,7 @@ export class RaftLog {
   #compacted: Position;
   #committed: LogIndex;
   #applied: LogIndex;
-  /** Everything up to here was handed to the disk. */
+  /** The last index that a `Ready` has handed out to be saved. */
   #handedToDisk: LogIndex;
   #truncated: Entry[] = [];
 
@@ -93,7 +93,7 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** Entries up to here have their data in the store only. */
+  /** The last index whose data was released from memory, so that only the store has it. */
   get released(): LogIndex {
     return this.#released;
   }
@@ -139,7 +139,7 @@ export class RaftLog {
     return entries.at(-1)?.index ?? after.index;
   }
 
-  /** How many of a leader's entries after `index` are here already. `merge` keeps ours, whatever theirs contain. */
+  /** Counts how many of `entries`, which follow `index`, this log has already. Compares only indices and terms. */
   countKnown(index: LogIndex, entries: readonly Entry[]): number {
     const from = this.#at(index + 1);
     const isNew = (entry: Entry, own: Entry | undefined): boolean => own?.index !== entry.index || own.term !== entry.term;
@@ -147,7 +147,7 @@ export class RaftLog {
     return first < 0 ? entries.length : first;
   }
 
-  /** The newest entries that a leader's entries have replaced since the last call. */
+  /** The entries that `merge` has truncated since the last call, at most `maxTruncated`. */
   takeTruncated(): readonly Entry[] {
     const truncated = this.#truncated;
     this.#truncated = [];
@@ -159,7 +159,8 @@ export class RaftLog {
    * §5.3).
    */
   lastWithTermAtMost(index: LogIndex, term: Term): Position {
-    // Terms never fall along the log. A walk would let one frame of rejections hold up the leader for seconds.
+    // Terms never fall along the log, so a binary search works. With a linear search, one frame full of rejections
+    // could block the leader for seconds.
     const entry = this.#entries[firstIndex(this.#at(index + 1), (at) => (this.#entries[at]?.term ?? 0) > term) - 1];
     if (entry !== undefined) return { index: entry.index, term: entry.term };
     return this.#compacted.index <= index && this.#compacted.term <= term ? this.#compacted : { index: 0, term: 0 };

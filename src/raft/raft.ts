@@ -45,7 +45,7 @@ export class Raft {
   #term: Term;
   #votedFor: NodeId | undefined;
   readonly #loss: OwnLoss;
-  /** The last term in which its leader asked this node to campaign. */
+  /** The last term in which the leader has asked this node to campaign (`TimeoutNow`). */
   #askedTerm: Term | undefined;
   #leader: NodeId | undefined;
   #savedHardState: HardState;
@@ -88,12 +88,12 @@ export class Raft {
     return this.#leader;
   }
 
-  /** True if this node leads, or has heard its leader within the shortest timeout. */
+  /** True if this node leads, or has heard from its leader within the shortest election timeout. */
   get isLed(): boolean {
     return this.#role === 'leader' || (this.#leader !== undefined && this.#timer.hasHeardLately);
   }
 
-  /** True while a leader's lease may rest on this node's promise to vote for no one, itself included. */
+  /** True while this node has promised not to vote, not even for itself. A leader's lease may rely on that. */
   get isBound(): boolean {
     return this.#timer.isBound;
   }
@@ -102,7 +102,7 @@ export class Raft {
     return this.#log.committed;
   }
 
-  /** Everything up to here was handed out to be applied. */
+  /** The last index that a `Ready` has handed out to be applied. */
   get appliedIndex(): LogIndex {
     return this.#log.applied;
   }
@@ -111,7 +111,7 @@ export class Raft {
     return this.#configuration;
   }
 
-  /** Configuration changes up to `index`, by default all, that are not applied yet, so not in force. */
+  /** The configuration entries up to `index` that are not applied yet, and so are not in force. */
   changesUpTo(index = this.#log.lastIndex): readonly Entry[] {
     return this.#log.unapplied(index).filter((entry) => entry.kind === 'configuration');
   }
@@ -121,12 +121,12 @@ export class Raft {
     return this.#log.termAt(index);
   }
 
-  /** How many of a leader's entries after `index` this log has already, by their indices and terms alone. */
+  /** Counts how many of `entries`, which follow `index`, this log has already. Compares only indices and terms. */
   countKnown(index: LogIndex, entries: readonly Entry[]): number {
     return this.#log.countKnown(index, entries);
   }
 
-  /** The newest entries that a leader's entries have replaced since the last call. The driver tells their proposers. */
+  /** The entries that were truncated since the last call, so that the driver can tell their proposers. */
   takeTruncated(): readonly Entry[] {
     return this.#log.takeTruncated();
   }
@@ -148,6 +148,7 @@ export class Raft {
     };
   }
 
+  /** Advances time by one tick. A leader sends heartbeats and checks its majority; any other node may campaign. */
   tick(): void {
     if (this.#leadership === undefined) {
       if (!this.#timer.tick()) return;
@@ -159,7 +160,7 @@ export class Raft {
     }
   }
 
-  /** For scripts: fixes the current randomised timeout. */
+  /** Sets the current randomised election timeout, so that a test can choose which node campaigns. */
   setRandomizedElectionTimeout(ticks: number): void {
     this.#timer.fix(ticks);
   }
@@ -174,7 +175,10 @@ export class Raft {
     else this.#becomeCandidate(false);
   }
 
-  /** Stands again for a term above this one, as leader. A node that is in this one follows no leader of an earlier. */
+  /**
+   * Makes this leader campaign for the term after `term`. A voter that has reached `term` can't follow a leader of an
+   * earlier term, so the leader needs a later term to win that voter back.
+   */
   standAbove(term: Term): void {
     if (this.#role !== 'leader' || !this.#mayVote || this.#log.hasUnappliedChange) return;
     this.#becomeFollower(term, undefined);
@@ -220,6 +224,7 @@ export class Raft {
     }
   }
 
+  /** Grants at most one vote per term, and only to a log at least as up to date as this one (§5.2, §5.4.1). */
   #onRequestVote(from: NodeId, message: RequestVote): void {
     const { term, preVote, lastLogIndex, lastLogTerm } = message;
     this.#learnCommit(from, message);
@@ -229,7 +234,8 @@ export class Raft {
     const last = { index: lastLogIndex, term: lastLogTerm };
     const voteGranted = this.#loss.allowsVoteFor(last) && canVote && isAsNew(last, this.#log.last);
     if (voteGranted && !preVote) {
-      // Gives the candidate time to win. Only once, or a liar could keep this node from standing by asking again.
+      // Gives the candidate time to win. Only the first request restarts the timer. Otherwise a liar could keep this
+      // node from campaigning by repeating its request.
       if (this.#votedFor !== from) this.#timer.restart();
       this.#votedFor = from;
       this.#loss.onFounding();
@@ -242,16 +248,18 @@ export class Raft {
     this.#send(to, { type: 'RequestVoteResponse', term, preVote, voteGranted, ...this.#known() });
   }
 
+  /** This node's commit index with its term, as election messages carry them. */
   #known(): Pick<RequestVote, 'commitIndex' | 'commitTerm'> {
     const commitIndex = this.#log.committed;
     return { commitIndex, commitTerm: this.#log.termAt(commitIndex) ?? 0 };
   }
 
   /**
-   * Commits a change of the voters that the sender knows to be committed, if it is in this log too (figure 3).
-   * Otherwise elections could stall: the only voters of a new configuration may not know that it is in force. They
-   * would need the votes of nodes that do know, have longer logs, and no longer campaign (etcd #12359; the fix is
-   * raft-rs's). Without such a change it waits for a leader, because the sender may be dishonest.
+   * Takes over the commit index of an election message, if it covers a change of the voters that this log has too.
+   * Otherwise elections could stall (etcd #12359; the fix is raft-rs's). The voters of a new configuration may not know
+   * that it is in force. They would then need the votes of former voters, which have longer logs and don't campaign.
+   *
+   * Any other commit index is ignored until a leader confirms it, because the sender may be dishonest.
    */
   #learnCommit(from: NodeId, message: RequestVote | RequestVoteResponse): void {
     const { commitIndex, commitTerm } = message;
@@ -259,7 +267,7 @@ export class Raft {
     if (this.isLed || !this.#log.matches({ index: commitIndex, term: commitTerm })) return;
     if (!changesMajorities(this.#configuration, this.changesUpTo(commitIndex))) return;
     this.#log.commitTo(commitIndex);
-    // It may be counting votes under a configuration that is no longer in force.
+    // This node may be counting votes under a configuration that has just been replaced.
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);
   }
 
@@ -284,7 +292,7 @@ export class Raft {
     if (term > this.#term) {
       this.#term = term;
       this.#votedFor = undefined;
-      // Even if the same node leads again: it has forgotten the reads of the previous term.
+      // Refuses the forwarded reads. Even if the same node leads again, it has forgotten the reads of its last term.
       this.#setLeader(undefined);
     }
     this.#role = 'follower';
@@ -317,7 +325,8 @@ export class Raft {
   /** Handles a message from a peer, or from this node itself (see `Ready`). No message can crash the node. */
   step(from: NodeId, message: RaftMessage, maySave?: ChunkFilter): void {
     if (message.term > maxNumber) return undefined;
-    // Checked before the terms are compared: docs/internals/raft.md has the histories that break without this.
+    // A node that has promised a lease ignores candidates. This comes before the terms are compared, because the
+    // promise must outlast a change of term (docs/internals/raft.md).
     if (message.type === 'RequestVote' && message.term >= this.#term && !message.transfer && this.#timer.isBound) return undefined;
     if (message.term < this.#term) return this.#onLowerTerm(from, message);
     if (message.term > this.#term && !this.#onHigherTerm(from, message)) return undefined;
@@ -353,10 +362,11 @@ export class Raft {
     }
   }
 
-  /** False if the message must be ignored. */
+  /** Moves this node to the message's term, unless it is a pre-vote. Returns false if the message must be ignored. */
   #onHigherTerm(from: NodeId, message: RaftMessage): boolean {
     if (message.type === 'RequestVote') {
-      // Leader stickiness (thesis §4.2.3): a node that hears its leader ignores candidates that it didn't send.
+      // Leader stickiness (thesis §4.2.3): while this node hears its leader, it ignores candidates. The exception is a
+      // candidate that the leader has asked to campaign.
       const hearsLeader = this.#options.checkQuorum && this.#leader !== undefined && this.#timer.hasHeardLately;
       if (hearsLeader && !message.transfer) return false;
       if (message.preVote) return true;
@@ -369,8 +379,8 @@ export class Raft {
 
   #onLowerTerm(from: NodeId, message: RaftMessage): void {
     if (isFromLeader(message)) {
-      // A node with a higher term ignores the leader and, with pre-vote, can't win. Its rejection makes the old leader
-      // step down, and the next election includes it.
+      // This node ignores a leader of an earlier term, and with pre-vote it can't win an election either. The rejection
+      // makes that leader step down, so that the next election includes this node.
       this.#reject(from, 0, { index: 0, term: 0 });
     } else if (message.type === 'RequestVote' && message.preVote) {
       // Tells a pre-candidate with an old term the current one. Without an answer it could stay behind indefinitely.
@@ -378,7 +388,7 @@ export class Raft {
     }
   }
 
-  /** A message of this term's leader. */
+  /** Records a message from this term's leader: follows that leader, and restarts the election timer. */
   #hear(leader: NodeId): void {
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, leader);
     this.#setLeader(leader);
@@ -392,11 +402,14 @@ export class Raft {
     return this.#leadership?.propose(data, count, kind) ?? notLeader;
   }
 
-  /** The driver has read the first entries of an `EntryRead`, or none. */
+  /** Takes the driver's answer to an `EntryRead`: the first of the requested entries, or none. */
   reportEntries(to: NodeId, entries: readonly Entry[]): void {
     this.#leadership?.reportEntries(to, entries);
   }
 
+  /**
+   * Appends a leader's entries if the entry before them matches (Log Matching, §5.3). The answer waits for the save.
+   */
   #onAppendEntries(from: NodeId, message: AppendEntries): void {
     this.#hear(from);
     const { prevLogIndex, prevLogTerm, entries, leaderCommit } = message;
@@ -427,8 +440,8 @@ export class Raft {
   }
 
   #commitAsTold(leaderCommit: LogIndex): void {
-    // After a disk loss, entries that the leader counts as matching may be missing. Only AppendEntries is reliable. The
-    // same holds if this log ends before the index: then it is an older copy.
+    // A heartbeat's commit index relies on what the leader believes this log to hold. That belief is wrong after a
+    // loss, and if this log is an older copy that ends before the index. Then only AppendEntries may commit.
     if (this.#loss.isWhole && this.#log.termAt(leaderCommit) !== undefined) this.#log.commitTo(leaderCommit);
   }
 
@@ -440,16 +453,22 @@ export class Raft {
     this.#send(from, { type: 'HeartbeatResponse', term: this.#term, context, rejoining, leaseMs });
   }
 
-  /** Something of this member arrived. `isRest`: it continues a frame, and a leader's heartbeats wait behind that. */
+  /**
+   * Records that bytes from `id` have arrived. `isRest` is true if they continue a large frame. The leader's heartbeats
+   * are queued behind that frame, so these bytes must delay the election timer in their place.
+   */
   heard(id: NodeId, isRest: boolean): void {
     this.#leadership?.heard(id);
     if (isRest && id === this.#leader) this.#timer.hearPart();
   }
 
-  /** A connection was lost. A leader probes that follower again; a follower of that leader campaigns early. */
+  /**
+   * Handles a lost connection to `id`. A leader probes that follower again. If `id` leads, this node campaigns early.
+   */
   reportUnreachable(id: NodeId): void {
     this.#leadership?.reportUnreachable(id);
-    // A live leader stays, because a pre-vote needs a majority that has lost it too. Leases rely on voters that wait.
+    // An early pre-vote can't depose a live leader, because a majority must have lost that leader too. With leases no
+    // voter campaigns early, because the leader relies on the full timeout.
     if (this.#role !== 'follower' || id !== this.#leader || this.#options.leaseMs > 0 || !this.#options.preVote) return;
     this.#timer.hasten();
   }
@@ -526,7 +545,7 @@ export class Raft {
     this.#becomeFollower(this.#term, undefined);
   }
 
-  /** The driver hears a majority again: if there is no leader, this node campaigns early, with a pre-vote. */
+  /** Called when the driver hears a majority again. If there is no leader, this node starts a pre-vote early. */
   campaignSoon(): void {
     if (this.#leader === undefined && this.#options.leaseMs === 0 && this.#options.preVote) this.#timer.hasten();
   }
@@ -538,7 +557,7 @@ export class Raft {
     return this.#leadership?.proposeConfigChange(change) ?? notLeader;
   }
 
-  /** Applies a configuration entry. A change that is no longer valid changes nothing, on every node alike. */
+  /** Applies a committed configuration entry. If the change is invalid by now, every node ignores it. */
   applyConfigChange(entry: Entry): Configuration {
     const change = decodeConfigurationChange(entry.data);
     const changed = change === undefined ? undefined : changeConfiguration(this.#configuration, change);
@@ -572,9 +591,10 @@ export class Raft {
     if (last !== undefined) this.#leadership?.acknowledgeOwn(last.index);
     const committedEntries = this.#log.takeCommitted();
     this.#leadership?.noteCommitted(committedEntries);
-    // Saved below in the same write as the entry, if the entry is not on disk yet.
+    // If this ends a loss, the new state is saved below: in the same write as the `rejoin` entry, or after it.
     this.#loss.onTurn(this.id, committedEntries, this.#log.last);
-    // A node that restarted with the previous configuration would wait for the votes of nodes that may be gone.
+    // A committed change forces a write of the commit index. Otherwise this node could restart with the previous
+    // configuration, and wait for the votes of nodes that are gone.
     const hasChange = committedEntries.some(({ kind }) => kind === 'configuration');
     const hardState = this.#takeHardState(entries.length > 0 || this.#outbox.hasChunk || hasChange);
     if (hardState === undefined && entries.length === 0 && committedEntries.length === 0 && this.#outbox.isEmpty) return undefined;
@@ -593,8 +613,9 @@ export class Raft {
   }
 
   /**
-   * A new commit index alone is rarely worth a write, but every entry is saved with it. It may prove that a
-   * configuration was committed. A node that forgot this in a crash could win an election with the previous voters.
+   * The hard state to save, if any. A new commit index alone causes no write, but it is saved with every entry, because
+   * it may prove that a configuration is in force. A node that forgot this in a crash could win an election with the
+   * previous voters.
    */
   #takeHardState(isSaving: boolean): HardState | undefined {
     const commitIndex = this.#log.committed;

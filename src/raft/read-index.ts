@@ -22,8 +22,8 @@ export interface ReadRound {
 export const maxQueuedReads = 65_536;
 
 /**
- * Limit of unanswered rounds. Then reads wait until one is answered. None is rejected to make room: its caller would
- * ask again at once and displace the next, without end.
+ * Limit of unanswered rounds. At the limit, further reads wait until a round is answered. No round is rejected to make
+ * room, because its callers would ask again at once and displace the next round, without end.
  */
 const maxRounds = 1024;
 
@@ -64,7 +64,7 @@ export class ReadIndexRounds {
     return this.#rounds.splice(0, newest + 1);
   }
 
-  /** Leadership is lost: nothing can be confirmed any more. */
+  /** Drops all rounds and returns their requests, because a former leader can confirm no read. */
   clear(): readonly ReadRequest[] {
     const requests = this.#rounds.flatMap((round) => round.requests);
     this.#rounds = [];
@@ -92,7 +92,7 @@ export class ForwardedReads {
     if (this.#contexts.delete(context)) this.#outbox.answerRead(context, index);
   }
 
-  /** There is another leader, or none. */
+  /** Refuses all forwarded reads, because the leader that they were sent to is gone. */
   refuseAll(): void {
     for (const context of this.#contexts) this.#refuse(context);
   }

@@ -47,7 +47,7 @@ export interface SnapshotReceived {
  * A message addressed to this node itself is stepped like any other.
  */
 export interface Ready {
-  /** Set when it changed in a way that must be durable, or when entries are saved along with a newer commit index. */
+  /** Set if the term, the vote or the `RejoinState` has changed, or if a newer commit index must be saved. */
   readonly hardState: HardState | undefined;
   /** Entries to append. They replace a stored suffix from the position of the first one on. */
   readonly entries: readonly Entry[];

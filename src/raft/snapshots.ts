@@ -7,7 +7,7 @@ import { maxNumber } from './terms.ts';
 export const isCredibleSnapshot = ({ index, term, configuration }: SnapshotMeta, now: Term): boolean =>
   index <= maxNumber && term <= now && validateConfiguration(configuration) === undefined;
 
-/** Sees each chunk that is about to be saved, and no other. If it returns false, the snapshot has to begin again. */
+/** Checks each chunk right before it is saved. If it returns false, the transfer of the snapshot starts over. */
 export type ChunkFilter = (from: NodeId, message: InstallSnapshot) => boolean;
 
 /** The newest durable snapshot of this node, and the one that is arriving from a leader (§7). */

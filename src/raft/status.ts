@@ -20,9 +20,9 @@ export interface MemberStatus {
   readonly state: ProgressState;
   readonly inflight: number;
   readonly pendingSnapshot: LogIndex;
-  /** The next chunk of that snapshot that it needs. */
+  /** The next chunk of `pendingSnapshot` that the member needs. */
   readonly wantedChunk: number;
-  /** Ticks since anything of the member arrived, or since this leader began. */
+  /** Ticks since any bytes from the member arrived, or since this leader was elected. */
   readonly silentTicks: number;
   /** The member lost its disk and has not been readmitted: it neither votes nor counts. */
   readonly isRejoining: boolean;
@@ -41,7 +41,7 @@ export interface RaftStatus {
   readonly configuration: Configuration;
   /** Whether this node has lost its disk or its log. */
   readonly rejoining: RejoinState;
-  /** Index of the entry that took this node in again, if that happened since its start. */
+  /** Index of the `rejoin` entry that readmitted this node, if that happened since its start. */
   readonly rejoinedAt: LogIndex | undefined;
   /** Where the log ends; on a node that lost its log, where the lost one ended. */
   readonly logEnd: Position;

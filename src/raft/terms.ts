@@ -1,5 +1,2 @@
-/**
- * Limit of terms and indices: half of the safe integers, so that elections and entries can count on from any accepted
- * one.
- */
+/** The highest term or index that a node accepts. It is half of the safe integers, so counting on can't overflow. */
 export const maxNumber = 2 ** 52;

@@ -24,9 +24,12 @@ export interface AgentProfile {
    * one without waiting for the cluster.
    */
   readonly ahead?: number | undefined;
-  /** It keeps a task beyond its lease for as long as nothing else could use it. For agents that think for long. */
+  /**
+   * True if the agent keeps a task beyond its lease, as long as no other agent could take it. This suits AI agents,
+   * which may think for a long time without a call.
+   */
   readonly soft?: boolean | undefined;
-  /** It gets only tasks of these queues. */
+  /** If set, the agent gets only tasks of these queues. */
   readonly queues?: readonly string[] | undefined;
   /** Agents of one account share a usage limit, so they rest together. */
   readonly account?: string | undefined;
@@ -38,26 +41,29 @@ export interface AgentProfile {
 export interface Rest {
   readonly reason: string;
   readonly untilTs: number;
-  /** Each agent rests for its own part of this time longer, so that they don't all start together. */
+  /**
+   * Each agent's rest ends up to this much later than `untilTs`, by a hash of its id, so that they don't resume
+   * together.
+   */
   readonly spreadMs: number;
-  /** The queue of the task that it gave back. */
+  /** The queue of the task that the agent returned when it asked for the rest. */
   readonly queue: string;
   /** Rests since the last success, this one included. */
   readonly count: number;
 }
 
-/** The attempts that have failed at an agent in a row. */
+/** An agent's circuit breaker: it counts the agent's consecutive failed attempts. */
 export interface Breaker {
   readonly failures: number;
   readonly lastTask: string;
   readonly lastIndex: LogIndex;
-  /** Set once the breaker is open: from then on the agent gets one task, as a trial. */
+  /** Set while the breaker is open. The agent gets no task before this time, and then one task as a trial. */
   readonly trialTs: number | undefined;
 }
 
 export interface Agent extends Omit<AgentProfile, 'agent'> {
   readonly id: AgentId;
-  /** Rises with every registration. Requests with an older one are rejected. */
+  /** The log index of the registration, so it rises with each one. Requests with an older generation are rejected. */
   readonly generation: number;
   readonly state: AgentState;
   /** Number of its assigned, running and cancelling tasks. */
@@ -65,17 +71,20 @@ export interface Agent extends Omit<AgentProfile, 'agent'> {
   readonly registeredIndex: LogIndex;
   /** Id of the token that registered it. */
   readonly by?: string | undefined;
-  /** It outlasts a new registration, because a worker that crashes in a loop registers each time. */
+  /** A new registration keeps the breaker, because a worker that crashes in a loop registers each time. */
   readonly breaker?: Breaker | undefined;
-  /** Its own last rest. It stays after its end, until the agent's next success. */
+  /** The agent's last rest, apart from its account's. It is kept until the next success, so that `count` can grow. */
   readonly rest?: Rest | undefined;
-  /** While it drains: when it must return what it still holds. If it was lost while it drained: when that was. */
+  /**
+   * For a draining agent, the time by which it must return its tasks. For an agent that went down while it was
+   * draining, the time at which it went down.
+   */
   readonly drainEndsTs?: number | undefined;
 }
 
 /**
- * Memory of a capability or swarm beyond its text, in characters: about 80 bytes in the indexes, or 400 if no other
- * agent has it.
+ * The characters that each capability, swarm or queue counts beyond its text, for its memory in the indexes. A name
+ * takes about 80 bytes there, or 400 if no other agent has it.
  */
 const nameOverhead = 200;
 

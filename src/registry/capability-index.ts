@@ -99,7 +99,7 @@ export class CapabilityIndex {
     return list;
   }
 
-  /** Returns true if the name is new. */
+  /** Adds the agent to the set of a capability or swarm. Returns true if that set is new. */
   #put(index: SteadyMap<string, SteadySet<AgentId>>, name: string, agent: AgentId): boolean {
     const known = index.get(name);
     const set = known ?? new SteadySet<AgentId>();
@@ -108,7 +108,7 @@ export class CapabilityIndex {
     return known === undefined;
   }
 
-  /** Returns true if the name is gone. */
+  /** Removes the agent from the set of a capability or swarm. Returns true if that set is now empty, and so dropped. */
   #take(index: SteadyMap<string, SteadySet<AgentId>>, name: string, agent: AgentId): boolean {
     const set = defined(index.get(name), 'a registered agent is in the index');
     assert(set.delete(agent), 'a registered agent is in the index');

@@ -28,7 +28,7 @@ export class Former<K, V> {
     };
   }
 
-  /** False if `keep` would do nothing. */
+  /** True while a view is open. Otherwise callers may skip `keep`. */
   get isViewed(): boolean {
     return this.#views.size > 0;
   }

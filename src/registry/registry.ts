@@ -13,7 +13,7 @@ type AgentRecord = { -readonly [Field in keyof Agent]: Agent[Field] };
 
 /** Size from which the agents of a capability or swarm are kept in order, instead of being sorted for each query. */
 const minKeptSorted = 256;
-/** Limit of the agents that are collected and sorted for a query of any of some capabilities. */
+/** Limit of the agents that a query with `any` collects and sorts. Above it, the query scans all agents in order. */
 const maxUnion = 10_000;
 /** Limit of the accounts whose rest is remembered. The oldest rest makes room. */
 const maxRestedAccounts = 10_000;
@@ -27,8 +27,9 @@ const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a
 
 /**
  * The agents that the log knows, by id, capability and swarm. It holds only facts from the log, not the agents' current
- * activity. All results are ordered by id, so they are the same on every node. Only `apply` may call `register`,
- * `setState`, `setBreaker`, `setRest`, `changeLoad`, `remove` and `restore`. `apply` limits the number of agents.
+ * activity. `all` and `query` return agents in the order of their ids, so pages are the same on every node. Only
+ * `apply` may call `register`, `setState`, `setBreaker`, `setRest`, `changeLoad`, `remove` and `restore`. `apply`
+ * limits the number of agents.
  */
 export class Registry {
   /** The last rest of each account, oldest first. It outlasts the account's agents. Only `apply` may change it. */
@@ -37,7 +38,7 @@ export class Registry {
   readonly #ids = new SortedList<AgentId>(byId);
   readonly #index = new CapabilityIndex();
   readonly #former = new Former<AgentId, Agent>();
-  /** The agents that are up, and an index of them alone: tens of thousands may be down. */
+  /** The agents that are up, with an index of their own, so that a search for a worker skips those that are down. */
   readonly #up = new SteadySet<AgentId>();
   readonly #upIndex = new CapabilityIndex();
   /** The agents that are down, in the order of their registration. */
@@ -85,7 +86,10 @@ export class Registry {
     for (const id of this.#ids) yield this.#record(id);
   }
 
-  /** All agents at this moment, by id, but without their load. The view doesn't change until it is released. */
+  /**
+   * A view of all agents at this moment, by id, for a snapshot. It doesn't change until it is released, except for
+   * `load`, which a restore counts again from the tasks.
+   */
   freeze(): Frozen<Agent> {
     return this.#former.freeze(this.#ids.freeze(), (id) => this.#record(id));
   }
@@ -130,8 +134,8 @@ export class Registry {
   }
 
   /**
-   * The members of a group that are up: first those without an open breaker, among them the primaries, and among them
-   * the longest registered.
+   * The members of a group that are up, best candidate for the seat first. A closed breaker ranks before an open one,
+   * then a primary before a backup, then an earlier registration before a later one.
    */
   upIn(group: string): Iterable<Agent> {
     return this.#groups.get(group) ?? [];
@@ -151,7 +155,10 @@ export class Registry {
     return this.#broken;
   }
 
-  /** If so, breakers are ignored: it is the tasks that fail, and not the agents. */
+  /**
+   * True if most agents that are up have an open breaker. Then the tasks are probably at fault, so breakers are
+   * ignored.
+   */
   get areMostBroken(): boolean {
     return 2 * this.#broken > this.#up.size;
   }
@@ -286,6 +293,7 @@ export class Registry {
     this.#link(record);
   }
 
+  /** Copies the record for the open views of `freeze`. Must be called before the record changes. */
   #keep(agent: Agent): void {
     this.#former.keep(agent.id, () => ({ ...agent }));
   }
@@ -294,7 +302,9 @@ export class Registry {
     return defined(this.#agents.get(id), 'the agent is registered');
   }
 
-  /** Adds an agent to what is kept for its state. */
+  /**
+   * Adds an agent to the indexes and counts of its state. Each change of the state is between `#unlink` and `#link`.
+   */
   #link(agent: Agent): void {
     if (agent.state === 'down') {
       this.#down.add(agent);

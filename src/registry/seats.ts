@@ -1,7 +1,9 @@
 import { BoundedMap } from '../core/bounded-map.ts';
 import type { AgentId } from '../core/ids.ts';
 
-/** The state that a holder has saved elsewhere. An heir with less must load `ref` first. */
+/**
+ * A note of the state that a holder has saved outside the cluster. An heir with a lower `seq` must load `ref` first.
+ */
 export interface SeatCheckpoint {
   readonly seq: number;
   readonly digest: string;
@@ -9,7 +11,10 @@ export interface SeatCheckpoint {
   readonly ts: number;
 }
 
-/** A member that may get the seat. A later registration is another process, without the state that it was named for. */
+/**
+ * A member that may get the seat. Only this generation counts: a later one is a new process, without the holder's
+ * state.
+ */
 export interface Heir {
   readonly agent: AgentId;
   readonly generation: number;
@@ -23,12 +28,15 @@ export interface Seat {
   readonly group: string;
   /** Undefined while no member is up. */
   readonly holder: AgentId | undefined;
-  /** The holder's registration. */
+  /** The generation of the holder's registration. A holder that registers again must be given the seat again. */
   readonly generation: number;
-  /** Rises with every change of the holder. */
+  /** Rises with every change of the holder. A request with another fence is rejected, so a former holder can't act. */
   readonly fence: number;
   readonly checkpoint: SeatCheckpoint | undefined;
-  /** As the leader last named them, the best first. They outlast a move: the next command may free the seat again. */
+  /**
+   * The heirs that the cluster's leader has last named, the best first. They are kept when the seat moves, because the
+   * next command may free the seat again before the leader can name others.
+   */
   readonly heirs?: readonly Heir[] | undefined;
 }
 
@@ -48,7 +56,7 @@ export class Seats {
     return this.#held.get(group) ?? this.#vacant.get(group);
   }
 
-  /** In an order that `put` restores. */
+  /** All seats. Passing them to `put` in this order restores the table, with the age of the vacant seats. */
   all(): readonly Seat[] {
     return [...this.#held.values(), ...this.#vacant.values()];
   }

@@ -40,7 +40,7 @@ export class SortedList<T> {
     return this.#chunks.at(-1)?.at(-1);
   }
 
-  /** The first items, at most so many. */
+  /** The first `count` items, or all if there are fewer. */
   leading(count: number): T[] {
     const items: T[] = [];
     for (const chunk of this.#chunks) if (items.push(...chunk.slice(0, count - items.length)) >= count) break;
@@ -65,7 +65,7 @@ export class SortedList<T> {
     if (chunk.length > maxChunk) this.#split(at, chunk, position === chunk.length - 1);
   }
 
-  /** Adds items that are in order. Those between which the list has no other item cost one search together. */
+  /** Adds sorted items. Items that fall between the same two neighbours cost one search together. */
   addAll(items: readonly T[]): void {
     for (let from = 0; from < items.length; ) {
       const item = defined(items[from], 'an item within bounds');
@@ -94,7 +94,7 @@ export class SortedList<T> {
     return count;
   }
 
-  /** Deletes these very items, which must be in the list. Those in order cost one search for each chunk. */
+  /** Deletes these objects, which must be in the list. If they are sorted, each chunk costs only one search. */
   deleteAll(items: readonly T[]): void {
     for (let from = 0; from < items.length; ) {
       const item = defined(items[from], 'an item within bounds');

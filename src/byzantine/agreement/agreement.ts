@@ -27,11 +27,11 @@ interface AgreementParts {
 }
 
 /**
- * One member's part in agreeing on one value: single-shot TetraBFT (Yu, Losa, Wang, PODC 2024), as rules R1 to R7 in
- * docs/internals/votes.md. The rules look at the newest statement of every member.
+ * One member's part in agreeing on one value: single-shot TetraBFT (Yu, Losa, Wang, PODC 2024). Each of the rules R1 to
+ * R7 is a method below, and looks at the newest statement of every member. docs/internals/votes.md has the proof.
  *
- * It votes once per view and phase, and never in a view below its own. In phase 1 it votes only for a value that it has
- * a witness for. It knows nothing of ballots, time or messages.
+ * The member votes once per view and phase, and never in a view below its own. In phase 1 it votes only for a value
+ * that it has a witness for. This class knows nothing of ballots, time or messages.
  */
 export class Agreement {
   readonly sizes: GroupSizes;
@@ -40,7 +40,7 @@ export class Agreement {
   readonly #candidates: Candidates;
   readonly #statements: (Statement | undefined)[];
   #own: Statement;
-  /** The statement after the last `settle`: the newest that others may have. */
+  /** This member's statement after the last `settle`. Other members can have no newer one. */
   #settled: Statement;
   #breach: readonly Value[] | undefined;
 
@@ -117,7 +117,7 @@ export class Agreement {
     return false;
   }
 
-  /** R3: a value is decided by a quorum's votes in phase 4, or by the word of F+1 members. */
+  /** R3: a value is decided if a quorum voted for it in phase 4, or if F+1 members report it as decided. */
   #decide(): boolean {
     const before = this.#own.decided;
     const values = decisions(this.#statements, this.sizes, before);

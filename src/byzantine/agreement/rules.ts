@@ -26,10 +26,10 @@ export function isAccepted(statements: Statements, { quorum }: GroupSizes, view:
 }
 
 /**
- * The highest view r2 at which the statement claims `value`; it claims it at every lower view too. It always claims
- * `value` at r2 = 0. It claims it at r2 > 0 if one of these is true:
- * - Its last vote is in r2 or later, and for `value`.
- * - It voted for two different values in r2 or later.
+ * The highest view at which the statement *claims* `value`; it claims the value at every lower view too. Every value is
+ * claimed at view 0. A value is claimed at a view r > 0 if one of these is true:
+ * - The sender's last vote is in r or later, and is for `value`.
+ * - The sender voted for two different values in r or later.
  */
 export function claimsUpTo({ frozen, previous }: Statement, value: Value, phase: 0 | 1): number {
   const last = frozen[phase];
@@ -37,8 +37,9 @@ export function claimsUpTo({ frozen, previous }: Statement, value: Value, phase:
 }
 
 /**
- * The phases whose decisive votes and claims `isSafe` checks, as indices from 0: phases 3 and 2 for a proposal, phases
- * 4 and 1 for a vote.
+ * The two phases that `isSafe` looks at, as indices from 0. A vote in the `decisive` phase may have led to a decision;
+ * votes in the `claims` phase vouch for a value. A leader's proposal is checked by phases 3 and 2, and a member's first
+ * vote by phases 4 and 1.
  */
 export interface Level {
   readonly decisive: 2 | 3;

@@ -9,9 +9,9 @@ import { faultOf } from '../ballots/tally.ts';
 import type { Notary, Value, Witness } from '../ballots/witness.ts';
 
 /**
- * The number of stored witnesses for values in this member's statements. Beyond it, the oldest that the current
- * statement doesn't name is dropped. A statement names at most 12 values, and each further value takes a Byzantine
- * leader and a Byzantine voter.
+ * Limit of the witnesses that are kept for this member's statements. Beyond it, the oldest witness whose value the
+ * current statement doesn't name is dropped. A statement names at most 12 values. A vote gets a further value only if
+ * both a leader and a voter are Byzantine.
  */
 export const maxWitnesses = 32;
 

@@ -48,7 +48,7 @@ export class BallotBox {
     this.#expiryBits = this.#ballotBits;
   }
 
-  /** Checks the signature last, and only if it is `unchecked`. */
+  /** Adds a ballot. A voter's second, different ballot is evidence. The signature is checked last, if `unchecked`. */
   addBallot(signed: SignedBallot, signature: 'checked' | 'unchecked' = 'unchecked'): BallotVerdict {
     const { ballot } = signed;
     if (!isBallotFor(this.#motion, ballot)) return rejected('malformed ballot');
@@ -179,6 +179,6 @@ export class BallotBox {
   }
 }
 
-/** Only from voters without contradicting ballots or expiries. */
+/** The ballots or expiries that count: those of voters that have not contradicted themselves. */
 const counted = <T>(slots: readonly (Slot<T> | undefined)[]): T[] =>
   slots.flatMap((slot) => (slot === undefined || slot.second !== undefined ? [] : [slot.first]));

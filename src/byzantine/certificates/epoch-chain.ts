@@ -41,14 +41,14 @@ export const isGuarded = ({ guardMembership }: EpochRules, { members }: EpochCon
   guardMembership && faultTolerance(members.length) > 0;
 
 /**
- * The default if the genesis record doesn't say. Clusters founded with 4 or more voters require certificates. Smaller
- * ones don't: after they grow, their members have no certificates to start from.
+ * Whether changes of the voters need certificates if the genesis record doesn't say. They do in a cluster that was
+ * founded with 4 or more voters. A smaller cluster's later members have no chain of certificates to start from.
  */
 export const isGuardedByDefault = ({ members }: EpochConfiguration): boolean => faultTolerance(members.length) > 0;
 
 /**
  * The next epoch's configuration with these voters. It is `undefined` if there are too many voters or epochs, or if a
- * voter's id contains no key or occurs twice. With several seats, one member could be a quorum.
+ * voter's id contains no key or occurs twice. A member that was listed several times could be a quorum by itself.
  */
 export function nextConfiguration(
   { hashes, keyOf }: Pick<EpochRules, 'hashes' | 'keyOf'>,
@@ -171,7 +171,7 @@ export function followChain(
   return { ok: true, configurations };
 }
 
-/** The members of one epoch that the other lacks. */
+/** The members of the first configuration that are not in `other`. */
 export const without = ({ members }: EpochConfiguration, other: EpochConfiguration): readonly NodeId[] =>
   members.map(({ nodeId }) => nodeId).filter((id) => other.members.every(({ nodeId }) => nodeId !== id));
 

@@ -20,7 +20,7 @@ export interface FrameHeader {
   /** The generations of the two keys from which the MAC key is derived; the receiver's is 0 in a frame to all. */
   readonly fromGeneration: number;
   readonly toGeneration: number;
-  /** The sender's count of its starts, and of its frames since the last one. */
+  /** The sender's count of its starts. `seq` counts the sender's frames since its last start. */
   readonly boot: number;
   readonly seq: number;
 }

@@ -279,10 +279,7 @@ export function decodeStrictly<T>(
   return equalBytes(encode(value, write), bytes) ? value : undefined;
 }
 
-/**
- * Idle writers for reuse, because allocating a buffer costs more than filling it. There are as many as encodings are
- * nested.
- */
+/** Idle writers for reuse, because allocating a buffer costs more than filling it. Nested encodings need one each. */
 const idleWriters: ByteWriter[] = [];
 
 export function encode<T>(value: T, write: (writer: ByteWriter, value: T) => void): Uint8Array {

@@ -1,0 +1,34 @@
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+
+const pathOf = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+const textOf = (path: string): string => readFileSync(pathOf(path), 'utf8');
+
+for (const core of ['raft', 'byzantine', 'gossip', 'registry'])
+  describe(`the README of src/${core}`, () => {
+    const readme = textOf(`src/${core}/README.md`);
+
+    it('shows what its example of under 100 lines prints @slow', () => {
+      const printed = execFileSync(process.execPath, [pathOf(`dist/examples/cores/${core}.js`)], { encoding: 'utf8' });
+
+      expect(printed).to.equal(/^```text\n([^`]*)```/m.exec(readme)?.[1]);
+      expect(textOf(`examples/cores/${core}.ts`).split('\n')).to.have.length.below(100);
+    });
+
+    it('names every file and folder of the core', () => {
+      const names = readdirSync(pathOf(`src/${core}`)).filter((name) => name !== 'README.md');
+
+      expect(names.filter((name) => !readme.includes(`\`${name}`))).to.deep.equal([]);
+    });
+
+    it('names only private methods that the core has', () => {
+      const files = readdirSync(pathOf(`src/${core}`), { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
+      const source = files.map((name) => textOf(`src/${core}/${name}`)).join('');
+      const named = readme.match(/#\w+(?=`)/g) ?? [];
+
+      expect(named).to.not.be.empty;
+      expect(named.filter((method) => !source.includes(`${method}(`))).to.deep.equal([]);
+    });
+  });
