@@ -1,14 +1,15 @@
 import { readFileSync } from 'node:fs';
-import { Command, Help, Option } from 'commander';
+import { Command, Help, type HelpConfiguration, Option } from 'commander';
 import { wholeNumber } from './cli/arguments.ts';
 import { readAsTyped } from './cli/flag-reading.ts';
 import { failIfMissing } from './cli/missing-cells.ts';
 import type { Context } from './cli/context.ts';
 import { noteTo } from './cli/output.ts';
+import { shortHelp } from './short-help.ts';
 
 type Add = (program: Command, context: Context) => void;
 
-/** Commands by their heading in `quorate --help`, and by their names. */
+/** Commands by their heading in `quorate help --all`, and by their names. */
 export type Groups = Readonly<Record<string, Readonly<Record<string, () => Promise<Add>>>>>;
 
 /**
@@ -25,14 +26,19 @@ export async function programOf(groups: Groups, context: Context, args: readonly
       writeErr: (text) => context.err(text),
       outputError: () => {},
     })
+    .configureHelp(withoutAliases)
     .addHelpCommand(
-      new Command('help').argument('[command]').description('display help for a command').helpOption(false).helpGroup('Other:'),
+      new Command('help')
+        .argument('[command]')
+        .description('display help for a command; with --all, this list')
+        .helpOption(false)
+        .helpGroup('Other:'),
     )
     .version(ownVersion(), '--version', 'print the version')
     .addOption(new Option('-o, --output <format>', 'table, json or ndjson; csv or xlsx for `task results` (env QUORATE_OUTPUT)'))
     .option(
       '--endpoints <urls>',
-      'comma-separated node URLs (env QUORATE_ENDPOINTS; default: the cluster of `dev up` in this directory, else http://127.0.0.1:7401)',
+      'comma-separated node URLs (env QUORATE_ENDPOINTS; default: the current context, which `up` and `join` set; else the cluster of `dev up` in this directory; else http://127.0.0.1:7401)',
     )
     .option('--context <name>', 'named cluster to ask, see `quorate context list` (env QUORATE_CONTEXT)')
     .option(
@@ -60,8 +66,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
     (await load())(program, context);
   }
   // Commands inherit the settings that their parent has when they are added, so this comes after them.
-  program.configureHelp({ formatHelp: withOptionsLast });
-  program.addHelpText('after', firstSteps);
+  program.configureHelp({ formatHelp: args.includes('--all') ? withOptionsLast : () => shortHelp(program.description()) });
   readAsTyped(program, (text) => noteTo(context, text));
   return program;
 }
@@ -81,12 +86,11 @@ function withOptionsLast(command: Command, help: Help): string {
   return `${sections.toSorted((a, b) => rank(a) - rank(b)).join('\n\n')}\n`;
 }
 
-const firstSteps = `
-Example:
-  quorate dev up --nodes 3 --detach
-  quorate kv put greeting hello
-  quorate status
-  quorate dev down`;
+/** Aliases keep working, but the help shows each command by one name. */
+const withoutAliases: HelpConfiguration = {
+  subcommandTerm: (command) => new Help().subcommandTerm(command).replace(`|${command.alias()}`, ''),
+  commandUsage: (command) => new Help().commandUsage(command).replace(`|${command.alias()}`, ''),
+};
 
 const ownVersion = (): string => {
   const { version }: { readonly version: string } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { Context } from './cli/context.ts';
 import { type Groups, programOf } from './command-tree.ts';
 
-/** Headings of `quorate --help`, and below them the commands, in order. A file is loaded only for its own commands. */
+/** Headings of `quorate help --all`, with their commands in order. A file is loaded only for its own commands. */
 const groups: Groups = {
   'Every day:': {
     dev: async () => (await import('./commands/dev.ts')).addDevCommands,

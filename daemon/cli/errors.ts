@@ -94,7 +94,7 @@ const advice: Readonly<Record<string, string>> = {
   change_pending: 'wait until the previous change is done, then retry',
   not_caught_up: 'retry in a moment; `quorate member list` shows the members',
   unauthorized:
-    'set --token, QUORATE_TOKEN or QUORATE_TOKEN_FILE; `cluster init` wrote the first one to admin.token; a revoked machine runs `quorate leave`, and joins again; after `recover` or `snapshot restore`, create one with `quorate token create --can admin --ttl 30d --data-dir DIR` (docs/security.md)',
+    'set --token, QUORATE_TOKEN or QUORATE_TOKEN_FILE; `cluster init` wrote the first one to admin.token; a revoked machine runs `quorate leave`, and joins again; after `dr promote` or `snapshot restore`, create one with `quorate token create --can admin --ttl 30d --data-dir DIR` (docs/security.md)',
   forbidden: 'ask an administrator for a token with this right: quorate token create',
   token_refused: 'create a new one with `quorate member token`',
   operator_required: 'set --data-dir to the data directory of that node, or QUORATE_TOKEN_FILE to its operator.token',

@@ -51,7 +51,10 @@ const flagsOf = (command: Command): string[] =>
 
 function* placesOf(command: Command, path: string, globalFlags: readonly string[]): Generator<Place> {
   const flags = path === '' ? globalFlags : [...flagsOf(command), ...globalFlags];
-  yield { path, commands: command.commands, words: [...command.commands.map((child) => child.name()), ...flags, '--help'] };
+  // Old names are hidden, and so not offered. After one is typed, its flags are still completed.
+  const visible = command.createHelp().visibleCommands(command);
+  const commands = command.commands.filter((child) => visible.includes(child));
+  yield { path, commands, words: [...commands.map((child) => child.name()), ...flags, '--help'] };
   for (const child of command.commands) yield* placesOf(child, `${path} ${child.name()}`.trim(), globalFlags);
 }
 

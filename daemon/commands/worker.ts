@@ -9,7 +9,7 @@ export function addAgentAndWorkerCommands(program: Command, context: Context): v
   addAgentCommands(program, context);
   const agent = defined(program.commands.at(-1), 'the command `agent` is added');
   program
-    .command('worker')
+    .command('worker', { hidden: true })
     .description('run a worker: the same as `agent run`; `worker list` and other verbs are those of `agent`')
     .argument('[args...]', 'see `quorate agent run --help`')
     .allowUnknownOption()

@@ -121,7 +121,7 @@ const isCutOff = ({ partition }: Status): boolean => partition.state === 'minori
 /** A change of the members needs a leader with a majority. */
 export const canChangeMembers = (status: Status): boolean => status.leader !== null && !isCutOff(status);
 
-/** Says what to do if only the asked node is cut off. Then no majority is lost, and `recover` would be a mistake. */
+/** Says what to do if only the asked node is cut off. Then no majority is lost, and `dr promote` would be a mistake. */
 function majorityElsewhere(asked: Status, views: readonly MemberView[]): string | undefined {
   const leader = isCutOff(asked) ? views.find(({ status }) => status?.role === 'leader' && !isCutOff(status)) : undefined;
   return (

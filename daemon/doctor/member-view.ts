@@ -145,7 +145,7 @@ export function lostStores({ leader }: Status, views: readonly MemberView[]): Lo
       ...(isFinal ? [missing] : []),
     ].join('; '),
     next: isFinal
-      ? 'bring back the nodes or disks that are missing; if they are gone for good, use `quorate recover` (docs/recovery.md, "Recover from a lost majority")'
+      ? 'bring back the nodes or disks that are missing; if they are gone for good, use `quorate dr promote` (docs/recovery.md, "Recover from a lost majority")'
       : 'wait until the others have repaired them',
     isFinal,
   };

@@ -122,7 +122,7 @@ export async function checkRecovered(dataDir: string, genesis: Genesis): Promise
     throw new CliError(
       exitCodes.error,
       `the recovery of ${dataDir} was interrupted`,
-      `run \`quorate recover --data-dir ${dataDir}\` again`,
+      `run \`quorate dr promote --data-dir ${dataDir}\` again`,
     );
 }
 

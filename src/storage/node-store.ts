@@ -361,8 +361,8 @@ function lost(dataDir: string): StorageError {
   const steps = [
     'if its disk is not mounted, mount it and start the node again',
     'if the cluster has other voters, start this node with --join and a token of `quorate member token`',
-    'if it has only learners, run `quorate recover` on one of them',
-    `if it has no other node and a file is left in ${join(store, snapshotsDirectory)}, \`quorate recover --data-dir ${dataDir}\` saves that snapshot`,
+    'if it has only learners, run `quorate dr promote` on one of them',
+    `if it has no other node and a file is left in ${join(store, snapshotsDirectory)}, \`quorate dr promote --data-dir ${dataDir}\` saves that snapshot`,
     `otherwise restore ${store} from a backup, or, if \`cluster init\` made this node, remove ${['store', ...traces, 'peers.json'].join(', ')} in ${dataDir} to start with an empty cluster`,
   ];
   return new StorageError('damaged', `the store ${store} is lost, and ${alone}: ${steps.join('; ')}.`);
@@ -372,7 +372,7 @@ function lost(dataDir: string): StorageError {
 function unrepaired(dataDir: string, error: StorageError): StorageError {
   const steps = [
     `if the cluster has other voters, move ${join(dataDir, 'store')} elsewhere and start this node with --join and a token of \`quorate member token\``,
-    `otherwise \`quorate recover --data-dir ${dataDir}\` saves what is intact; a learner or a backup may have more`,
+    `otherwise \`quorate dr promote --data-dir ${dataDir}\` saves what is intact; a learner or a backup may have more`,
   ];
   return new StorageError('damaged', `${error.message.replace(/\.$/, '')}, and ${alone}: ${steps.join('; ')}.`, { cause: error });
 }

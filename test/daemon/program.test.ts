@@ -17,6 +17,8 @@ import { run, runWith } from './run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
 import { executable } from '../end-to-end/dev-cluster.ts';
 
+const commandsIn = (help: string): string[] => help.match(/(?<=^ {2})\w+/gm) ?? [];
+
 describe('daemon: usage errors', () => {
   for (const [args, suggestion] of [
     [['statsu'], 'did you mean status?'],
@@ -72,12 +74,40 @@ describe('daemon: usage errors', () => {
     expect(err).to.contain('xml is not one of table, json, ndjson');
   });
 
-  it('begins its help with the daily commands, and ends it with the options and an example', async () => {
+  it('fits the commands of a first week on a screen', async () => {
     const { out } = await run('--help');
-    const headings = out.match(/^\S.*:$/gm) ?? [];
+    const lines = out.trimEnd().split('\n');
 
-    expect([headings[0], ...headings.slice(-2)]).to.deep.equal(['Every day:', 'Options:', 'Example:']);
-    expect(out.match(/(?<=^ {2})\w+/gm)?.slice(0, 4)).to.deep.equal(['dev', 'task', 'agent', 'worker']);
+    expect(lines).to.have.length.of.at.most(36);
+    expect(lines.filter(({ length }) => length > 80)).to.deep.equal([]);
+    expect(commandsIn(out)).to.include.members(['start', 'kv', 'vote', 'agent', 'sim']).and.have.length.within(18, 22);
+    expect(commandsIn((await run('help', '--all')).out)).to.include.members(commandsIn(out));
+    expect(out).to.contain('quorate help --all');
+    expect((await run('help')).out).to.equal(out);
+  });
+
+  it('lists every command but the old names in `help --all`, and then the options', async () => {
+    const { commands } = await createProgram(bareContext({ out: () => {}, err: () => {} }));
+
+    const { code, out } = await run('help', '--all');
+
+    expect(code).to.equal(0);
+    expect(commands.map((command) => command.name()).filter((name) => !commandsIn(out).includes(name))).to.deep.equal([
+      'worker',
+      'recover',
+    ]);
+    expect(out.match(/^\S.*:$/gm)?.at(-1)).to.equal('Options:');
+  });
+
+  it('takes aliases and old names, and advertises none', async () => {
+    const texts = [await run('kv', '--help'), await run('kv', 'rm', '--help'), await run('completion', 'bash')].map(({ out }) => out);
+
+    expect(texts[0]).to.match(/^ {2}delete \[options\] <key>/m);
+    expect(texts[1]).to.match(/^Usage: quorate kv delete \[options\]/);
+    expect(texts[2])
+      .to.match(/""\) words="dev task agent status /)
+      .and.not.match(/words="[^"]* recover /);
+    expect((await run('recover', '--help')).out).to.contain('--data-dir');
   });
 
   it('ends a group without a command with 2 and its help', async () => {

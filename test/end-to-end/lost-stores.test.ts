@@ -141,7 +141,7 @@ describe('end to end: four voters that lose data', function () {
     expect(status.code).to.equal(4);
     expect(status.stdout).to.match(/node-1.*lost its store/);
     for (const told of [status.stdout, status.stderr, doctor.stdout, leader.stdout])
-      expect(told).to.contain(found).and.to.contain('quorate recover');
+      expect(told).to.contain(found).and.to.contain('quorate dr promote');
     expect(doctor.stdout).to.contain('tolerate 0 node failures');
     expect(leader.stdout).not.to.contain('an election is in progress');
     expect(ready?.['detail']).to.contain('this node lost its store');

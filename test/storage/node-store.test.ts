@@ -290,7 +290,7 @@ describe('storage: the store of a node @slow', function () {
     expect(isCertainLoss(opened.state.hardState.rejoining)).to.equal(true);
   });
 
-  it('is not replaced by a copy that `quorate recover` was reading when it ended', async () => {
+  it('is not replaced by a copy that `quorate dr promote` was reading when it ended', async () => {
     await live();
     await cutShort(/^MANIFEST/);
     const read = await openToRead({ directory: join(dataDir, 'store'), identity });
@@ -300,7 +300,7 @@ describe('storage: the store of a node @slow', function () {
     expect(left).to.have.members(['lock', 'started', 'store', 'store.copy']);
   });
 
-  it('is still missing after `quorate recover --dry-run` has looked for it', async () => {
+  it('is still missing after `quorate dr promote --dry-run` has looked for it', async () => {
     await live();
     await rm(join(dataDir, 'store'), { recursive: true });
 
@@ -573,13 +573,13 @@ describe('storage: the store of a node @slow', function () {
     }
   });
 
-  it('names `recover` for the only voter whose database is gone, before it advises to remove the snapshot', async () => {
+  it('names `dr promote` for the only voter whose database is gone, before it advises to remove the snapshot', async () => {
     await live(true);
     await rm(join(dataDir, 'store', 'db'), { recursive: true });
 
     const refusal = await openOnce(true).catch(String);
 
-    expect(refusal).to.match(/quorate recover --data-dir .* remove store/);
+    expect(refusal).to.match(/quorate dr promote --data-dir .* remove store/);
   });
 
   it('keeps a snapshot that is all that is left of the only voter, however often the start is refused', async () => {
@@ -592,7 +592,7 @@ describe('storage: the store of a node @slow', function () {
     const refusals = [await openOnce(true).catch(String), await openOnce(true).catch(String)];
 
     expect(await readdir(join(store, 'snapshots'))).to.deep.equal(['1-0']);
-    for (const refusal of refusals) expect(refusal).to.contain('quorate recover --data-dir');
+    for (const refusal of refusals) expect(refusal).to.contain('quorate dr promote --data-dir');
   });
 
   it('says that it was lost when it is gone', async () => {
@@ -637,7 +637,7 @@ describe('storage: the store of a node @slow', function () {
 
     for (const error of [damaged, ...gone]) expect(error).to.be.instanceOf(StorageError).and.include({ code: 'damaged' });
     // A learner may have everything.
-    for (const error of [damaged, ...gone]) expect(String(error)).to.match(/no other voter(?=.*learner)(?=.*--join).*`quorate recover/);
+    for (const error of [damaged, ...gone]) expect(String(error)).to.match(/no other voter(?=.*learner)(?=.*--join).*`quorate dr promote/);
     expect(await readdir(dataDir)).to.have.members(['lock', 'started']);
   });
 
@@ -728,7 +728,7 @@ describe('storage: the store of a node @slow', function () {
     expect(state.hardState.rejoining).to.be.greaterThan(100);
   });
 
-  it('is still known to be an older copy after `quorate recover --dry-run` has read it', async () => {
+  it('is still known to be an older copy after `quorate dr promote --dry-run` has read it', async () => {
     await live();
     await cp(join(dataDir, 'store'), join(dataDir, 'copy'), { recursive: true });
     await live();

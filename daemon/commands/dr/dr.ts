@@ -30,7 +30,7 @@ export function addRecoveryCommands(program: Command, context: Context): void {
   addVerify(dr, context);
   asPromote(
     program
-      .command('recover')
+      .command('recover', { hidden: true })
       .description('the old name of `dr promote`')
       .addHelpText('after', example('quorate recover --data-dir /var/lib/quorate --dry-run')),
     context,

@@ -379,7 +379,7 @@ describe('daemon: health of a cluster', () => {
     expect(exitCodeOf(checks)).to.equal(4);
     for (const { detail, next } of checks.filter(({ name }) => name === 'stores')) {
       expect(detail).to.equal('node-1 and node-2 lost their stores and have no vote; a majority of whole nodes is missing');
-      expect(next).to.contain('quorate recover');
+      expect(next).to.contain('quorate dr promote');
     }
     expect(checks.find(({ name }) => name === 'leader')?.next).not.to.contain('wait');
     expect(setupChecks(lost).at(-1)?.detail).to.equal('3 voters, 2 to be repaired, tolerate 0 failures');

@@ -403,7 +403,7 @@ describe('daemon: recover @slow', () => {
     const { code, err } = await run('start', '--data-dir', node.dataDir, '--http-port', '0');
 
     expect(code).to.equal(1);
-    expect(err).to.contain('was interrupted').and.contain(`quorate recover --data-dir ${node.dataDir}`);
+    expect(err).to.contain('was interrupted').and.contain(`quorate dr promote --data-dir ${node.dataDir}`);
     expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
   });
