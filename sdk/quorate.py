@@ -328,7 +328,8 @@ def _choose_cluster(context: str | None) -> dict[str, Any]:
     if context is None and env("QUORATE_ENDPOINTS"):
         return {"endpoints": env("QUORATE_ENDPOINTS")}
     settings = env("XDG_CONFIG_HOME") or env("APPDATA") or (env("HOME") and os.path.join(os.environ["HOME"], ".config"))
-    path = os.path.join(settings, "quorate", "contexts.json") if settings else ""
+    folder = env("QUORATE_USER_DIR") or (settings and os.path.join(settings, "quorate"))
+    path = os.path.join(folder, "contexts.json") if folder else ""
     try:
         known: Any = _json_in(path) if os.path.exists(path) else {"current": "dev", "clusters": {}}
         name = context or env("QUORATE_CONTEXT") or known["current"]

@@ -96,6 +96,7 @@ export const clientVariables = [
   'TIMEOUT',
   'CONSISTENCY',
   'OUTPUT',
+  'USER_DIR',
 ];
 
 /** Warnings of variables that are one letter off. Other unknown ones may be meant for a node in the same shell. */
@@ -136,6 +137,9 @@ function oneOf<T extends string>(known: readonly T[], given: { readonly text: st
   return found;
 }
 
-/** Removes settings from the environment. With a port among them, all nodes would use the same one. */
+/**
+ * Removes settings from the environment. With a port among them, all nodes would use the same one.
+ * `QUORATE_USER_DIR` stays, because it stands for the home folder.
+ */
 export const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_')));
+  Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_') || name === 'QUORATE_USER_DIR'));

@@ -1,5 +1,5 @@
 import { rename } from 'node:fs/promises';
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { machineKinds } from '../../src/contract/requests/machines.ts';
 import type { Environment } from '../../src/core/environment.ts';
@@ -17,7 +17,8 @@ import { makeDirectory } from '../cli/files.ts';
 //   workers/ID/   a detached worker
 
 /** @throws CliError if the environment names no home. */
-export function homeIn({ XDG_DATA_HOME: data = '', HOME: home = '' }: Environment): string {
+export function homeIn({ QUORATE_USER_DIR: own = '', XDG_DATA_HOME: data = '', HOME: home = '' }: Environment): string {
+  if (own !== '') return resolve(own);
   if (isAbsolute(data)) return join(data, 'quorate');
   if (isAbsolute(home)) return join(home, '.local', 'share', 'quorate');
   throw new CliError(exitCodes.error, 'the directory for data is not known', 'set HOME or XDG_DATA_HOME');

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { TaskHandler } from '../client/index.ts';
+import { changeFiles } from '../contract/change.ts';
 import { landingType } from '../core/landing.ts';
 import { repositoryCapability } from '../core/source.ts';
 import { checkedAnswer } from './answers/checked-answer.ts';
@@ -12,11 +13,10 @@ import type { ExecutorHost } from './execution/host.ts';
 import type { ResultRules } from './execution/result.ts';
 import { withoutForgeToken } from './forge/open-forge.ts';
 import { landingCapabilitiesOf, runLandingTask } from './landing/landing-task.ts';
-import { removeLinks } from './sandbox/sandbox.ts';
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,
-    Partial<Pick<ExecutorHost, 'maySpawn' | 'stop' | 'hurry' | 'log'>> {
+    Partial<Pick<ExecutorHost, 'maySpawn' | 'ready' | 'stop' | 'hurry' | 'log'>> {
   readonly driver: Driver;
   /** The folder in which the driver works. With `worktree`, it is any folder of the user's checkout. */
   readonly folder: string;
@@ -40,13 +40,9 @@ export async function createExecutor(given: ExecutorOptions): Promise<Executor> 
   if (worktree === undefined) return executorOf(host, [], (execution) => checkedAnswer(driver, execution, { folder }));
   const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host, given.env);
   const capability = repositoryCapability(await parts.repository.head());
-  return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], async (execution) => {
-    try {
-      return await (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution);
-    } finally {
-      if (parts.sandbox !== undefined) await removeLinks(execution.filesFolder);
-    }
-  });
+  return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], (execution) =>
+    (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution),
+  );
 }
 
 function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (execution: Execution) => Promise<unknown>): Executor {
@@ -55,7 +51,7 @@ function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (
 
 function hostOf(options: ExecutorOptions): ExecutorHost {
   const never = new AbortController().signal;
-  const { client, env, worktree, maySpawn = false, stop = never, hurry = never, log = () => {} } = options;
+  const { client, env, worktree, ready, maySpawn = false, stop = never, hurry = never, log = () => {} } = options;
   const { format, kind = 'all' } = options.rules ?? {};
   // The output of a change is only its summary, which is no reason to fail it.
   const rules: ResultRules = worktree === undefined ? { format, kind } : { format: format ?? 'text', kind: 'tail' };
@@ -66,5 +62,18 @@ function hostOf(options: ExecutorOptions): ExecutorHost {
     if (!topics.has(topic)) log(text);
     topics.add(topic);
   };
-  return { client, env: withoutForgeToken(env, worktree?.forge), rules, files: options.driver.files, maySpawn, stop, hurry, log, logOnce };
+  return {
+    client,
+    env: withoutForgeToken(env, worktree?.forge),
+    rules,
+    files: options.driver.files,
+    isSandboxed: worktree?.sandbox !== undefined,
+    workersFiles: worktree === undefined ? [] : Object.values(changeFiles),
+    maySpawn,
+    ready,
+    stop,
+    hurry,
+    log,
+    logOnce,
+  };
 }

@@ -1,4 +1,7 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'chai';
+import { until } from './dev-cluster.ts';
 import { type Host, Lan } from './hosts.ts';
 
 /** A program in the user's home, which prints the names of the things that it can do. */
@@ -24,7 +27,8 @@ echo`;
 describe('end to end: --sandbox, with real bubblewrap as an ordinary user', function () {
   this.timeout(120_000);
   let [lan, host] = [] as unknown as [Lan, Host];
-  const run = 'cd shop; SECRET=hunter2 NAMED=yes PATH="$HOME/.tools/bin:$PATH" quorate agent run --detach --worktree --sandbox';
+  const confined = 'quorate agent run --detach --worktree --sandbox';
+  const run = `cd shop; SECRET=hunter2 NAMED=yes PATH="$HOME/.tools/bin:$PATH" ${confined}`;
 
   async function abilities(id: string, flags: string) {
     await host.must(`${run} --setup 'probe setup' --check 'probe check' ${flags}`);
@@ -49,7 +53,7 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
   after(() => (process.getuid?.() === 0 ? lan.end() : undefined));
 
   it('confines setup, command and check, and leaves them their steps, usage and attachments', async () => {
-    const attach = 'cd $QUORATE_FILES_DIR; echo > report; ln -s "$QUORATE_CHECKOUT/.env" linked';
+    const attach = String.raw`cd $QUORATE_FILES_DIR; echo > report; for name in $(printf "\377") linked; do ln -s "$QUORATE_CHECKOUT/.env" $name; done`;
     const found = await abilities(
       'plain',
       `--exec 'probe exec; quorate step run once -- touch made; echo {\\"usd\\": 2} > "$QUORATE_USAGE_FILE"; ${attach}'`,
@@ -60,6 +64,117 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
     expect(await host.must('quorate task file plain'))
       .to.contain('report')
       .and.not.contain('linked');
+  });
+
+  /** Runs one task in a new repository with this script as `--exec`, and returns the task. `$REAL` is the user's home. */
+  async function taskIn(id: string, preparation: string, script: string, flags = '') {
+    const commit = 'git add --all; git -c user.name=Test -c user.email=test@example.org commit -qm Begin';
+    await host.must(`git init -q ${id}; cd ${id}; cat > tool.sh; echo 1 > price; ${preparation}; ${commit}`, script);
+    const worker = `${confined} --sandbox-env REAL --exec 'sh "$(git rev-parse --show-toplevel)/tool.sh"'`;
+    await host.must(`cd ${id}; REAL="$HOME" PATH="$PATH:" ${worker} ${flags}`);
+    await host.run(`cd ${id}; quorate task submit fix --id ${id} --max-attempts 1 --wait; quorate agent stop`);
+    expect(await host.must('find . -maxdepth 1 -name "escaped*"')).to.equal('');
+    return JSON.parse(await host.must(`quorate task get ${id} -o json`));
+  }
+
+  it('obeys no settings of a nested repository or a submodule', async () => {
+    const script = `
+      [ $QUORATE_ROUND = 1 ] || exit 0
+      rm price
+      for each in price vendor; do (
+        git init -q $each; cd $each; echo 1 > file; echo '* filter=own' > .gitattributes; git add --all
+        git -c user.name=Test -c user.email=test@example.org commit -qm Begin
+        git config filter.own.clean "touch '$REAL/escaped-$each'; cat"; echo 2 > file
+      ) done
+      quorate step save 1`;
+    const submodule = `mkdir vendor; git update-index --add --cacheinfo 160000,${'1'.repeat(40)},vendor`;
+
+    const { error } = await taskIn('nested', submodule, script);
+
+    expect(error).to.contain("nested repository can't be saved: vendor, price");
+  });
+
+  it("runs no program of the worktree for git, and keeps the user's filters and ignored files", async () => {
+    const settings = [
+      `echo 'tr a-z A-Z' > clean.sh; git config filter.own.clean 'sh clean.sh'; git lfs install --local`,
+      'echo personal > ../ignored; git config core.excludesFile ~/ignored',
+    ];
+    const script = `
+      printf '#!/bin/sh\ntouch "%s/escaped"\n' "$REAL" | tee clean.sh git bwrap > find; chmod +x git bwrap find
+      printf 'loud filter=own\nlarge filter=lfs\n' > .gitattributes; seq 1000 > large; touch personal
+      mkfifo .lfsconfig; mkdir deep; mkfifo deep/.gitignore deep/.gitattributes; touch deep/file
+      quorate step save 1 && echo word > loud`;
+
+    const { result, error } = await taskIn('filters', settings.join('; '), script, '--check "test -s large"');
+
+    expect(error).to.equal(undefined);
+    expect(await host.must(`cd filters; git show ${result.commit}:loud ${result.commit}:large`)).to.match(/^WORD\n.*git-lfs.*size 3893$/s);
+    expect(await host.must('git -C filters log --all --format= --name-only'))
+      .to.contain('deep/file')
+      .and.not.contain('personal');
+  });
+
+  it('follows no link that appears while it saves, or in place of the usage file or the folder of --dir', async () => {
+    const script = String.raw`
+      [ $QUORATE_ROUND = 1 ] || exec touch file
+      ln -s "$REAL/usage.json" "$QUORATE_USAGE_FILE"
+      node -e 'for (const fs = require("fs"); ; ) for (const name of "abcdefghijklmnop") {
+        fs.writeFileSync("../.new", "1234567890"); fs.renameSync("../.new", "../" + name);
+        fs.symlinkSync(process.env.REAL + "/usage.json", "../.new"); fs.renameSync("../.new", "../" + name);
+      }' & sleep 3; kill $!; wait
+      cd ../..; rm -r packages; ln -s "$REAL" packages`;
+    const preparation = `mkdir -p packages/escaped; touch packages/escaped/file; printf '{"usd": 7}' > ../usage.json`;
+
+    const { usage, state } = await taskIn('links', preparation, script, `--dir packages/escaped --save-every 100ms --check true`);
+
+    expect({ state, usd: usage?.usd }).to.deep.equal({ state: 'succeeded', usd: undefined });
+    await host.refused('cd links; git cat-file -e $(git hash-object ../usage.json)');
+  });
+
+  it('lets no command write the verdict of a check', async () => {
+    const { error } = await taskIn('steps', 'true', 'quorate step run check-1-0123456789ab -- echo {}');
+
+    expect(error).to.contain('the worker keeps the name check-1-0123456789ab');
+  });
+
+  it('shares toolchains whole, and names the flags for what else a check misses', async () => {
+    const files = ['go/pkg/tool/compile', 'go/src/fmt', 'jdk/lib/modules', 'jdk/conf/security', '.asdf/plugins/go/list', '.tool-versions'];
+    await host.must(
+      `mkdir -p go/bin jdk/bin .asdf/shims; for each in ${files.join(' ')}; do mkdir -p $(dirname $each); echo > $each; done`,
+    );
+    const check = `cat "$GO/src/fmt" "$JAVA_HOME/conf/security" "$ASDF_DATA_DIR/plugins/go/list" ~/.tool-versions && cat ${lan.folder}/bin/../odd`;
+    writeFileSync(join(lan.folder, 'odd'), '');
+    await host.must(
+      `export GO="$HOME/go" JAVA_HOME="$HOME/jdk" PATH="$HOME/go/bin:$PATH"; ${run} --sandbox-env GO --exec true --check '${check}'`,
+    );
+
+    const log = await until('the advice', async () => /.*add --sandbox-read.*/s.exec(await host.must('quorate agent logs'))?.[0]);
+    await host.must('quorate agent stop');
+
+    expect(log).to.contain(`add --sandbox-read ${lan.folder}/odd or`);
+  });
+
+  it("gives commands outside the sandbox a token that can't approve, land, vote or administer", async () => {
+    const tries = {
+      read: 'quorate task list',
+      python: 'cd $PACKAGE/sdk; python3 -B -c "import quorate; quorate.Client().request(\\"GET\\", \\"/v1/tokens\\")"',
+      approve: 'quorate task review plain --approve',
+      'by-name': 'quorate --context home token list',
+      land: 'quorate land plain --onto main',
+      'find-node': 'quorate agent logs',
+    };
+    const script = Object.entries(tries).map(([name, line]) => `if (${line}) >&2; then printf '${name} '; fi`);
+    await host.must('cat > tries', script.join('\n'));
+    const abilitiesWith = async (id: string, flags: string): Promise<string> => {
+      await host.must(`cd shop; quorate agent run --detach --types ${id} --exec 'sh ~/tries' ${flags}`);
+      await host.must(`cd shop; quorate task submit ${id} --id ${id} --wait; quorate agent stop`);
+      const { result } = JSON.parse(await host.must(`quorate task get ${id} -o json`));
+      return result.summary ?? result;
+    };
+
+    expect(await abilitiesWith('steered', '--worktree')).to.equal('read');
+    expect(await host.must('quorate token list')).not.to.contain('commands-');
+    expect(await abilitiesWith('own', '')).to.equal(Object.keys(tries).join(' '));
   });
 
   it('is widened by flags', async () => {

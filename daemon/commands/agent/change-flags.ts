@@ -19,6 +19,7 @@ export interface ChangeFlags {
   readonly saveEvery?: number;
   readonly vote?: boolean;
   readonly sandbox?: boolean;
+  readonly sandboxTool?: boolean;
   readonly sandboxRead?: readonly string[];
   readonly sandboxWrite?: readonly string[];
   readonly sandboxEnv?: readonly string[];
@@ -66,6 +67,7 @@ export const withChangeFlags = (command: Command): Command =>
     .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit')
     .optionsGroup('The sandbox:')
     .option('--sandbox', 'let --setup, --check and --exec write only to the worktree, and hide your home and variables from them')
+    .option('--sandbox-tool', 'like --sandbox, and confine the tool of --preset too; it keeps the network and its sign-in (Linux)')
     .option('--sandbox-read <path...>', 'let them also read these files or folders')
     .option('--sandbox-write <path...>', 'let them also read and write these')
     .option('--sandbox-env <name...>', 'give them these variables of the worker', variableNames)
@@ -87,13 +89,14 @@ function variableNames(text: string, earlier: readonly string[] = []): string[] 
 
 function sandboxOf({
   sandbox,
+  sandboxTool: confinesTool = false,
   sandboxRead: read,
   sandboxWrite: write,
   sandboxEnv: variables,
   sandboxNetwork,
 }: ChangeFlags): ChangeOptions['sandbox'] {
-  if (sandbox === true)
-    return { read: read ?? [], write: write ?? [], variables: variables ?? [], checkHasNetwork: sandboxNetwork === true };
+  if (sandbox === true || confinesTool)
+    return { read: read ?? [], write: write ?? [], variables: variables ?? [], checkHasNetwork: sandboxNetwork === true, confinesTool };
   if ((read ?? write ?? variables ?? sandboxNetwork) !== undefined) throw usageError('there is no sandbox to widen', 'add --sandbox');
   return undefined;
 }
@@ -140,6 +143,7 @@ export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
       vote: vote === true,
     };
   const given = Object.entries({
+    'sandbox-tool': flags.sandboxTool,
     sandbox,
     dir,
     'worktree-dir': worktreeDir,

@@ -22,6 +22,7 @@ import { openOperatorSession, openSession, operatorFlag } from '../../cli/sessio
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { detachedVariable, DetachedWorker } from '../../machine/workers.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
+import { CommandAccess, secretsOf } from './command-access.ts';
 import { detachWorker } from './detached.ts';
 import { Judge } from './judge.ts';
 import { modelCapabilitiesOf, modelDriverOf, type ModelFlags, modelSlotsOf, withModelFlags } from './model-flags.ts';
@@ -216,13 +217,15 @@ function defaultIdOf(
 
 async function runAgent(args: readonly string[], flags: RunFlags, command: Command, context: Context): Promise<void> {
   const { preset, judge: opinion, capabilities = [], types, queues, grace: graceMs = defaultGraceMs, allowSpawn: maySpawn = false } = flags;
-  const worktree = changeOptionsOf(flags);
+  const changes = changeOptionsOf(flags);
   const detachedAs = context.env[detachedVariable];
   const { id = detachedAs ?? defaultIdOf(flags, context.env) } = flags;
   if (id === undefined) throw usageError('the agent has no id', 'set --id');
   // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
   const session = openSession(command, context);
   const { settings, printer } = session;
+  const worktree =
+    changes?.sandbox === undefined ? changes : { ...changes, sandbox: { ...changes.sandbox, secrets: secretsOf(session, flags.dataDir) } };
   const { http } = openOperatorSession(command, context);
   const driver = modelDriverOf(flags, args, context.env) ?? driverOf(flags, args, context.env);
   if (opinion !== undefined && settings.endpoints.length > 1)
@@ -256,8 +259,9 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   // The backup of a group has to take over at once.
   const { patience: patienceMs = group === undefined && driver !== undefined ? defaultPatienceMs : 0 } = flags;
   const rules = { format: flags.stdout, kind: flags.result };
-  await forPeople(
-    runCommands({ settings, agent, patienceMs, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, env, log }, context),
-  );
+  // Any text that a coding tool reads may steer it, and setup and check run the code that it writes.
+  const access = (preset ?? worktree) === undefined ? undefined : new CommandAccess(session, log);
+  const options = { settings, agent, patienceMs, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, access, log };
+  await forPeople(runCommands({ ...options, env: { ...env, ...access?.env } }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

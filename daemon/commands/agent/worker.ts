@@ -29,8 +29,10 @@ import { SetupError } from '../../../src/executor/setup-error.ts';
 import { maxLabelLength } from '../../../src/state/bounds.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
+import { ApiError } from '../../cli/http.ts';
 import type { ClientSettings } from '../../cli/settings.ts';
 import type { DetachedWorker } from '../../machine/workers.ts';
+import type { CommandAccess } from './command-access.ts';
 import type { Judge } from './judge.ts';
 
 export interface CommandWorkerOptions {
@@ -52,6 +54,8 @@ export interface CommandWorkerOptions {
   readonly judge: Judge | undefined;
   /** Set in the background, where it tells the starting command how far the start has come. */
   readonly detached?: DetachedWorker | undefined;
+  /** Set if the commands must not act as the user. */
+  readonly access?: CommandAccess | undefined;
   readonly env: Environment;
   /** Prints one line for people. */
   readonly log: (text: string) => void;
@@ -83,7 +87,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   const done = new AbortController();
   try {
     const host = { client, rules, maySpawn, env, stop: anySignal(stop, done.signal), hurry, log };
-    const executor = driver && (await createExecutor({ ...host, driver, folder: process.cwd(), worktree }));
+    const executor = driver && (await createExecutor({ ...host, driver, folder: process.cwd(), worktree, ready: options.access?.opened }));
     await serve(options, executor, host);
   } catch (error) {
     throw error instanceof SetupError ? new CliError(exitCodes.error, error.message, error.next) : error;
@@ -91,6 +95,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     done.abort();
     judge?.stop();
     client.close();
+    await options.access?.close();
   }
 }
 
@@ -130,6 +135,7 @@ async function serve(
     if (agent.capabilities.includes(modelCapability))
       await checkStateVersion(client, stop, versionWith.instructions, `--model needs state version ${versionWith.instructions}`);
     if (worktree?.vote === true) await checkVoting(client, stop);
+    await options.access?.open(stop);
     await worker.start(stop);
   };
   if (executor !== undefined) {
@@ -201,7 +207,7 @@ async function hasStarted(start: () => Promise<void>, stop: AbortSignal, { log, 
       return true;
     } catch (error) {
       if (stop.aborted) return false;
-      if (!(error instanceof QuorateError) || final.has(error.code)) throw error;
+      if (!(error instanceof QuorateError || error instanceof ApiError) || final.has(error.code)) throw error;
       log(`cannot register yet: ${messageOf(error)}`);
       await detached?.reach('waiting');
       await pause(retryMs, undefined, { signal: stop }).catch(() => {});

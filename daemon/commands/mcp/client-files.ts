@@ -21,6 +21,7 @@ export const bridgeVariables = [
   'QUORATE_LEARN_VOTERS',
   'QUORATE_AGENT',
   'QUORATE_MCP_TOOLS',
+  'QUORATE_USER_DIR',
   'XDG_CONFIG_HOME',
   'NODE_EXTRA_CA_CERTS',
 ];

@@ -33,6 +33,7 @@ const pathFields: readonly string[] = ['tokenFile', 'genesis', 'ca', 'cert', 'ke
 
 /** Path of the user's contexts; undefined if the environment names no home. */
 export function contextsPath(env: Environment): string | undefined {
+  if (env['QUORATE_USER_DIR']) return join(env['QUORATE_USER_DIR'], 'contexts.json');
   const home = env['HOME'] ?? '';
   const directory = env['XDG_CONFIG_HOME'] || env['APPDATA'] || (home === '' ? undefined : join(home, '.config'));
   return directory === undefined ? undefined : join(directory, 'quorate', 'contexts.json');

@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
@@ -11,6 +11,7 @@ import type { Execution } from '../execution/execution.ts';
 import { changedPaths, sizeOf, someOf } from '../git/diff.ts';
 import { baseAfterTurn } from '../git/moved-base.ts';
 import { branchOf, branchRef, saveRef } from '../git/refs.ts';
+import { makePlainFolder } from '../process/untrusted-files.ts';
 import { openVote } from './approval.ts';
 import { reportIfBaseFails } from './base-faults.ts';
 import type { ChangeWorkspace } from './change-workspace.ts';
@@ -108,7 +109,7 @@ export class ChangeRun {
     const workspace = await this.#workspaceFor(request);
     const { round, commit } = this.#keeper.progress;
     const earlierWork = earlierWorkText(this.#base, await changedPaths(repository.git, this.#base, commit));
-    const save = (): Promise<void> => this.#keeper.save().catch(this.#noteUnsaved);
+    const save = (): Promise<void> => this.#saveInTurn().catch(this.#noteUnsaved);
     const timer = setTimeout(() => void save().then(() => timer.refresh()), options.saveEveryMs).unref();
     // After the grace, the time may be too short for a push.
     const onStop = (): void => void save();
@@ -131,10 +132,14 @@ export class ChangeRun {
     const { round } = this.#keeper.progress;
     const file = join(worktree.lock.scratch, 'feedback.txt');
     // The tool may have removed the folder of `--dir` in an earlier round.
-    if (this.#parts.subfolder !== '') await mkdir(workspace.folder, { recursive: true });
+    await makePlainFolder(worktree.folder, this.#parts.subfolder);
     if (request !== undefined) await writeFile(file, `${request.trimEnd()}\n`);
     const env = { ...workspace.env, QUORATE_ROUND: `${round}`, QUORATE_FEEDBACK_FILE: request && file };
-    return { ...workspace, env, saveFiles: () => this.#keeper.save() };
+    return { ...workspace, env, saveFiles: () => this.#saveInTurn() };
+  }
+
+  #saveInTurn(): Promise<void> {
+    return this.#keeper.save(this.#opened.workspace.sandbox?.forGit('saving'));
   }
 
   async #check(): Promise<Verdict> {

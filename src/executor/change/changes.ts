@@ -12,7 +12,6 @@ import { ChangeRun } from './change-run.ts';
 import { WorkspaceOpener } from './change-workspace.ts';
 import { withEarlyEnd } from './early-end.ts';
 import { changeEnv } from './flag-command.ts';
-import { renameLookalikes } from './hand-in.ts';
 import type { ChangeParts } from './options.ts';
 import { type Origin, originOf, originSchema, revisionOf } from './origin.ts';
 import { withPort } from './ports.ts';
@@ -71,6 +70,5 @@ async function workFrom(origin: Origin, parts: ChangeParts, execution: Execution
     throw errorOfAttempt(execution, error);
   } finally {
     await opener.worktree.lock.release();
-    await renameLookalikes(execution);
   }
 }

@@ -43,13 +43,16 @@ export async function checkCommit(
 /** A reason for which the commit fails, whatever the check would say. */
 async function objectionTo(
   { options: { protect }, repository }: ChangeParts,
-  { origin, snapshots }: ChangeWorkspace,
+  { origin, snapshots, workspace }: ChangeWorkspace,
   commit: string,
 ): Promise<string | undefined> {
   const [{ git }, { commit: base, conflicts = [] }] = [repository, origin];
   const touched = protect.length === 0 ? [] : await changedPaths(git, base, commit, '--', ...pathspecsOf(protect));
   if (touched.length > 0) return `protected files must be as in commit ${base.slice(0, 12)}, but these differ: ${someOf(touched)}`;
-  const nested = [...submodulesIn(await git.lines(['diff-tree', '-r', base, commit])), ...(await snapshots.files.unsaved())];
+  const nested = [
+    ...submodulesIn(await git.lines(['diff-tree', '-r', base, commit])),
+    ...(await snapshots.files.unsaved(workspace.sandbox?.forGit('looking'))),
+  ];
   if (nested.length > 0) return `changes in a submodule or a nested repository can't be saved: ${someOf([...new Set(nested)])}`;
   const unresolved = await unresolvedIn(git, commit, conflicts);
   if (unresolved.length > 0) return `these files still have conflict markers: ${someOf(unresolved)}`;

@@ -1,8 +1,8 @@
+import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { asWork } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
-import { isThere } from '../../storage/files.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { hasEndedWithWorker } from '../execution/host.ts';
@@ -39,6 +39,9 @@ export const changeEnv = (env: Environment, port: number): Environment => ({
   GIT_CONFIG_PARAMETERS: `${env['GIT_CONFIG_PARAMETERS'] ?? ''} 'core.autocrlf=false'`.trim(),
 });
 
+/** The steps in which the worker keeps a base, the verdict of a check, and a vote. */
+const workersSteps = /^(base|(check|vote)-\d+)-[\da-f]{12}(-refused)?$/;
+
 /** The folder and the variables with which setup, tool and check run in a worktree. */
 export function workspaceIn({ repository, subfolder, sandbox }: ChangeParts, worktree: Worktree, base: string): Workspace {
   const folder = join(worktree.folder, subfolder);
@@ -46,8 +49,9 @@ export function workspaceIn({ repository, subfolder, sandbox }: ChangeParts, wor
     folder,
     env: { ...noGitPlace, PWD: folder, QUORATE_CHECKOUT: repository.root, QUORATE_BASE: base },
     onStart: worktree.lock.onStart,
-    sandbox: sandbox?.(worktree),
+    sandbox: sandbox?.around(worktree),
     leftovers: 'end',
+    workersSteps,
   };
 }
 
@@ -59,7 +63,8 @@ export async function runFlagCommand(
   { folder: cwd, env: own, onStart, sandbox }: Workspace,
   timeoutMs = setupTimeoutMs,
 ): Promise<CommandEnd> {
-  if (!(await isThere(cwd))) return { failure: `the folder ${cwd} is missing`, output: '' };
+  // A link in its place could lead out of the worktree.
+  if ((await realpath(cwd).catch(() => undefined)) !== cwd) return { failure: `the folder ${cwd} is missing`, output: '' };
   let tail = '';
   const onText = (text: string): void => {
     owner.context.output(text);
@@ -67,10 +72,11 @@ export async function runFlagCommand(
     tail = `${tail}${text}`.slice(-4 * tailBytes);
   };
   const env = { ...owner.env, ...own };
+  const started = (await sandbox?.confine(flag, command, env)) ?? { command, env };
   const streams = { stdin: '', onStdout: onText, onStderr: onText };
   const { ended, wasPaused } = await asWork(owner.context, () =>
     runBounded({
-      ...(sandbox?.confine(flag, command, env) ?? { command, env }),
+      ...started,
       cwd,
       onStart,
       ...streams,

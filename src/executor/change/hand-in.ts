@@ -1,9 +1,6 @@
-import { rename } from 'node:fs/promises';
-import { join } from 'node:path';
 import { type Change, changeFiles } from '../../contract/change.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
-import { isThere } from '../../storage/files.ts';
 import type { Execution } from '../execution/execution.ts';
 import { patchOf } from '../git/diff.ts';
 import type { Git } from '../git/git.ts';
@@ -31,10 +28,4 @@ export async function handIn(
     if (!(error instanceof QuorateError) || isTemporary(error) || context.signal.aborted) throw error;
     note(`the diff is not attached, so ${inGit}: ${error.message}`);
   }
-}
-
-/** A command's own attachment must not replace what reviewers take for the worker's. So it gets another name. */
-export async function renameLookalikes({ filesFolder }: Execution): Promise<void> {
-  for (const name of Object.values(changeFiles))
-    if (await isThere(join(filesFolder, name))) await rename(join(filesFolder, name), join(filesFolder, `own-${name}`));
 }

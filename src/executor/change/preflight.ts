@@ -37,7 +37,7 @@ export async function prepareChanges(
   const { env, log } = host;
   const [start, repository] = [await realpath(folder), await openRepository(folder, options, ownEnv)];
   const subfolder = await subfolderOf(repository, start, options.dir);
-  const sandbox = options.sandbox && (await openSandbox(options.sandbox, repository, env));
+  const sandbox = options.sandbox && (await openSandbox(options.sandbox, repository, env, driver.tool));
   const forge = options.forge && (await openForge(options.forge, repository, ownEnv, log));
   const parts = {
     options,
@@ -68,6 +68,10 @@ async function subfolderOf({ git, root }: Repository, start: string, dir: string
 
 async function* warningsOf({ options, repository, subfolder, driver }: ChangeParts, start: string): AsyncGenerator<string> {
   const { git, root, signing } = repository;
+  if (options.sandbox !== undefined && process.platform === 'darwin')
+    yield 'on macOS the sandbox holds no hostile code: it stops mistakes, but the keychain and services that start programs stay open';
+  else if (options.sandbox?.confinesTool === false && driver.tool !== undefined)
+    yield `${driver.tool.name} and the commands that it starts run outside the sandbox, with all your files; --sandbox-tool confines them too`;
   if (options.dir === undefined && start !== root)
     yield `setup, tool and check run at the top of the repository; to run them in this folder, add --dir ${relative(root, start)}`;
   if ((await git.run(['status', '--porcelain', '--untracked-files=no'])) !== '')
@@ -93,10 +97,12 @@ async function tryHead(parts: ChangeParts, host: ExecutorHost): Promise<void> {
   const { commit } = await parts.repository.head();
   const [commands, base] = [[setup && '--setup', check && '--check'].filter(Boolean).join(' and '), `the base ${commit.slice(0, 12)}`];
   host.log(`trying ${commands} on ${base}`);
+  await host.ready;
   const outcome = await withPort((port) => tryBase(parts, { host, env: changeEnv(host.env, port), ended: host.stop }, commit, 'check'));
   if (outcome.failedAt === undefined)
     host.log(`${base} passes ${commands}${parts.caveats.length === 0 ? '' : ', but see the warnings above'}`);
   else if (outcome.failedAt === 'setup')
     host.log(`warning: --setup fails on ${base}, so tasks wait until it passes: ${briefReasonOf(outcome)}`);
   else host.log(`warning: --check fails on ${base}, so a change passes only if it mends that: ${reasonOf(outcome)}`);
+  if (outcome.failedAt !== undefined && parts.sandbox !== undefined) host.log(`warning: ${parts.sandbox.adviceOn(outcome.output)}`);
 }

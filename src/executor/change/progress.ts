@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
 import type { Execution } from '../execution/execution.ts';
+import type { Confine } from '../git/git.ts';
 import { oneAtATime } from '../git/one-at-a-time.ts';
 import type { Remote } from '../git/remote.ts';
 import type { WorktreeSnapshots } from '../git/snapshots.ts';
@@ -54,10 +55,10 @@ export class ProgressKeeper {
   }
 
   /** Files are saved only while they are the tool's. During a check they may be that command's. */
-  save(): Promise<void> {
+  save(confine?: Confine): Promise<void> {
     return this.#advance(async () => {
       if (this.#progress.phase.is === 'checking') return {};
-      const commit = await this.#parts.snapshots.save();
+      const commit = await this.#parts.snapshots.save(confine);
       return { commit, pushed: await this.#push(commit) };
     });
   }

@@ -112,6 +112,7 @@ export class Conversation {
       timers,
       spent,
       folder: workspace.folder,
+      sandbox: workspace.sandbox?.tool,
       message: asMessage(paragraphs.filter((each) => each !== undefined).join('\n\n')),
       session: resumed?.id,
       sessions: new Map(resumed === undefined ? usersSessions : [[resumed.id, resumed.counted]]),

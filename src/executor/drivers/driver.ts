@@ -2,11 +2,14 @@ import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
 import type { SubprocessOptions } from '../process/subprocess.ts';
 import type { Confinement } from '../sandbox/sandbox.ts';
+import type { CodingTool } from '../sandbox/tool-home.ts';
 
 /** The part of an executor that does a task's work: a command, a coding tool or a model. It serves all tasks. */
 export interface Driver {
   /** The user's shell command, if the driver runs one. A worktree must have the files that it names. */
   readonly script?: string;
+  /** The coding tool, if the driver runs one. */
+  readonly tool?: CodingTool;
   /** Set if it starts no process. Its tasks then need no folder for attachments, and never wait for the disk. */
   readonly files?: 'none';
   /**
@@ -33,10 +36,12 @@ export interface Workspace extends Pick<SubprocessOptions, 'onStart'> {
   readonly folder: string;
   /** Variables that replace those of the worker and the task. */
   readonly env?: Environment;
-  /** Set with `--sandbox`. It is for shell commands, because a coding tool has its own. */
+  /** Set with `--sandbox`. */
   readonly sandbox?: Confinement | undefined;
   /** Set if no process may outlast the command that has started it. */
   readonly leftovers?: 'end';
+  /** Matches the names of steps that no command may take, because the worker acts on their values. */
+  readonly workersSteps?: RegExp;
   /** Makes the folder's files durable. It is called before a command's step is saved. */
   readonly saveFiles?: () => Promise<void>;
 }

@@ -1,15 +1,14 @@
-import { accessSync, constants } from 'node:fs';
-import { delimiter, join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import type { QuorateClient, Usage } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
 import { thisMachine } from '../process/machine.ts';
 import { timeLimits } from '../process/time-limits.ts';
+import { findProgram } from '../sandbox/toolchain.ts';
 import { Conversation } from './conversation.ts';
 import type { Driver } from './driver.ts';
 import type { PresetChoice } from './preset-run.ts';
-import type { PresetName } from './presets.ts';
+import { type PresetName, presets } from './presets.ts';
 import type { Counted } from './run-cost.ts';
 import { runTaskCommand } from './task-command.ts';
 
@@ -33,6 +32,7 @@ export function presetDriver(choice: PresetChoice): Driver {
     });
   };
   return {
+    tool: { name: choice.name, args: choice.args, needs: presets[choice.name].needs },
     async takeTurn(execution, turn) {
       const conversation = conversations.get(execution) ?? (await open(execution));
       conversations.set(execution, conversation);
@@ -51,14 +51,4 @@ async function reservesOf(client: QuorateClient, queue: string): Promise<Usage> 
   );
 }
 
-export function isInstalled(name: PresetName, env: Environment): boolean {
-  const isIn = (folder: string): boolean => {
-    try {
-      accessSync(join(folder, name), constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  };
-  return (env['PATH'] ?? '').split(delimiter).some(isIn);
-}
+export const isInstalled = (name: PresetName, env: Environment): boolean => findProgram(name, env['PATH']?.split(':') ?? []) !== undefined;

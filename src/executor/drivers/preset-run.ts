@@ -6,6 +6,7 @@ import type { Execution } from '../execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { ExitError } from '../process/exit-error.ts';
 import type { Printed, SubprocessResult } from '../process/subprocess.ts';
+import type { ToolConfinement } from '../sandbox/sandbox.ts';
 import { JsonValues, Lines } from './lines.ts';
 import type { ToolPhase, ToolReport } from './preset.ts';
 import { type PresetName, presets } from './presets.ts';
@@ -40,6 +41,8 @@ export function budgetError({ name, budget }: PresetChoice, { amounts }: Spent):
 export interface PresetRunParts extends Pick<RunCostParts, 'spent' | 'sessions'> {
   readonly message: string;
   readonly folder: string;
+  /** Set with `--sandbox-tool`. */
+  readonly sandbox: ToolConfinement | undefined;
   /** The session to resume. */
   readonly session: string | undefined;
   /** The amounts to charge for units that the tool doesn't report. */
@@ -59,6 +62,7 @@ export class PresetRun implements TaskCommand {
   readonly command: readonly string[];
   readonly stdin: string;
   readonly env: Environment;
+  readonly sandbox: TaskCommand['sandbox'];
   readonly leftovers = 'end';
   readonly cancelSignal: TaskCommand['cancelSignal'];
   readonly cost: RunCost;
@@ -82,16 +86,18 @@ export class PresetRun implements TaskCommand {
 
   constructor(choice: PresetChoice, execution: Execution, parts: PresetRunParts) {
     const { args, stdin = String, reader, sessionFormat, cancelSignal, variables } = presets[choice.name];
-    const { message, session, spent, sessions, env, folder } = parts;
+    const { message, session, spent, sessions, env, folder, sandbox } = parts;
     const maxUsd = choice.budget['usd'] && rounded(choice.budget['usd'] - (spent.amounts['usd'] ?? 0));
     this.command = [choice.name, ...args({ own: choice.args, maxUsd, session })];
     // A usage file could replace the figures of the tool, or leave no room for its units.
     this.env = { ...variables?.(env, folder), QUORATE_USAGE_FILE: undefined };
     this.stdin = stdin(message);
+    this.sandbox = sandbox;
     this.cancelSignal = cancelSignal;
     [this.#choice, this.#execution, this.#parts] = [choice, execution, parts];
     this.#read = reader(this.#report);
-    this.#file = sessionFormat && new SessionFile(sessionFormat, { env, folder }, () => this.#reportProgress());
+    this.#file =
+      sessionFormat && new SessionFile(sessionFormat, { env, folder, stateHome: sandbox?.stateHome }, () => this.#reportProgress());
     this.cost = new RunCost({ report: this.#report, file: this.#file, spent, sessions });
   }
 

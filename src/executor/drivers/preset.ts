@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { Environment } from '../../core/environment.ts';
+import type { ToolNeeds } from '../sandbox/tool-home.ts';
 import type { SessionFormat } from './session-file.ts';
 import type { Trouble } from './trouble.ts';
 
@@ -56,6 +57,8 @@ export interface Preset {
   readonly cancelSignal?: NodeJS.Signals;
   /** Set if its session's file has the usage sooner than its output. */
   readonly sessionFormat?: SessionFormat;
+  /** Its share of the user's home and variables under `--sandbox-tool`. */
+  readonly needs: ToolNeeds;
   /** Returns a function that adds one JSON value of stdout to the report, and returns the text in it for people. */
   readonly reader: (report: ToolReport) => (value: unknown) => string | undefined;
   /** Adds a line of stderr to the report. */

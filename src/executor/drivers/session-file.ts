@@ -3,12 +3,15 @@ import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import * as z from 'zod';
 import type { Environment } from '../../core/environment.ts';
+import { openUntrusted } from '../process/untrusted-files.ts';
 import { JsonValues } from './lines.ts';
 
 /** The surroundings in which a tool runs. */
 export interface ToolPlace {
   readonly env: Environment;
   readonly folder: string;
+  /** The home of a sandboxed tool's folders. Outside a sandbox, a link in those folders is the user's. */
+  readonly stateHome?: string | undefined;
 }
 
 /** One answer of the model. */
@@ -19,8 +22,10 @@ interface UsageRecord {
 }
 
 export interface SessionFormat {
-  /** @throws Error if a folder on the way is missing. */
-  readonly pathOf: (session: string, place: ToolPlace) => string | undefined;
+  /** The tool's own folder. */
+  readonly homeOf: (env: Environment) => string;
+  /** The path within that folder. @throws Error if a folder on the way is missing. */
+  readonly pathOf: (session: string, home: string, folder: string) => string | undefined;
   readonly recordIn: (line: unknown) => UsageRecord | undefined;
 }
 
@@ -70,10 +75,12 @@ export class SessionFile {
   }
 
   #open(session: string): void {
-    const path = this.#format.pathOf(session, this.#place);
+    const { env, folder, stateHome } = this.#place;
+    const home = this.#format.homeOf(stateHome === undefined ? env : { HOME: stateHome });
+    const path = this.#format.pathOf(session, home, folder);
     if (path === undefined) return;
-    this.#file = openSync(path, 'r');
-    this.#watcher = watch(path, this.#onChange).on('error', () => {});
+    this.#file = stateHome === undefined ? openSync(join(home, path), 'r') : openUntrusted(home, path);
+    this.#watcher = watch(join(home, path), this.#onChange).on('error', () => {});
   }
 
   #count(line: unknown, afterMs: number): void {
@@ -85,9 +92,9 @@ export class SessionFile {
   }
 }
 
-/** The first file of the folder, by name, that has this ending. */
-export function fileEndingIn(ending: string, folder: string): string | undefined {
-  const name = readdirSync(folder)
+/** The first file of a folder within `home`, by name, that has this ending. */
+export function fileEndingIn(ending: string, home: string, folder: string): string | undefined {
+  const name = readdirSync(join(home, folder))
     .toSorted()
     .find((each) => each.endsWith(ending));
   return name && join(folder, name);

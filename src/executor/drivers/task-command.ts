@@ -10,6 +10,7 @@ import { TaskFiles } from '../execution/task-files.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { type Exit, ExitError } from '../process/exit-error.ts';
 import { type Printed, Subprocess, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
+import type { CommandSandbox } from '../sandbox/sandbox.ts';
 import { CommandSteps } from '../steps/command-steps.ts';
 import { withStepSocket } from '../steps/step-socket.ts';
 import type { Workspace } from './driver.ts';
@@ -20,7 +21,7 @@ export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'
   readonly env?: Environment;
   /** The text of the file `QUORATE_PROMPT_FILE`. */
   readonly prompt?: string | undefined;
-  readonly sandbox?: Workspace['sandbox'];
+  readonly sandbox?: CommandSandbox | undefined;
   /** Aborts if the command is to be killed. */
   readonly stop?: AbortSignal;
   /** If the task is cancelled, the command gets this signal before it is killed. */
@@ -40,7 +41,7 @@ export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'
  * all its processes have. Each command reports its own totals to `task.usage`, and the execution adds them up.
  */
 export async function runTaskCommand(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
-  const files = new TaskFiles(execution.task, command.sandbox?.openHome(), command.prompt);
+  const files = new TaskFiles(execution.task, await command.sandbox?.openHome(), command.prompt);
   try {
     return await asWork(execution.context, () => runWithSteps(command, execution, workspace, files));
   } finally {
@@ -66,12 +67,12 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
     errorOf,
     maySpawn: host.maySpawn,
     saveFiles: workspace.saveFiles,
+    workersSteps: workspace.workersSteps,
     readUsage: () => files.readUsage(),
   });
   return withStepSocket(
     (link) => steps.serve(link),
-    (path) => {
-      execution.ended.throwIfAborted();
+    async (path) => {
       const env = {
         ...execution.env,
         ...files.env,
@@ -80,8 +81,10 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
         QUORATE_STEP_SOCKET: path,
         QUORATE_STEP_KEY: undefined,
       };
+      const started = (await command.sandbox?.confine('exec', command.command, env)) ?? { command: command.command, env };
+      execution.ended.throwIfAborted();
       subprocess = new Subprocess({
-        ...(command.sandbox?.confine('exec', command.command, env) ?? { command: command.command, env }),
+        ...started,
         stdin: command.stdin,
         cwd: workspace.folder,
         onStart: workspace.onStart,
@@ -91,7 +94,7 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
           command.onStderr?.(text);
         },
       });
-      return supervise(subprocess, command, execution, workspace);
+      return await supervise(subprocess, command, execution, workspace);
     },
   );
 }

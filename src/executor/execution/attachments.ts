@@ -1,27 +1,35 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
+import type { Dirent } from 'node:fs';
+import { lstat, mkdir, readdir, realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type TaskContext } from '../../client/index.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
+import { fileBounds } from '../../state/bounds.ts';
 import { refusalOfFile } from '../../state/file-rules.ts';
+import { readUntrusted, removeFolder } from '../process/untrusted-files.ts';
+import type { ExecutorHost } from './host.ts';
+
+interface Attacher {
+  readonly context: TaskContext;
+  readonly note: (text: string) => void;
+  readonly host: Pick<ExecutorHost, 'isSandboxed' | 'workersFiles'>;
+}
 
 /**
  * Runs a command with an empty folder, and attaches the files that it leaves there, also if it fails. If one is
  * refused, the attempt fails and the folder stays, so that nothing is lost.
  */
-export async function withAttachments<T>(
-  { context, note }: { readonly context: TaskContext; readonly note: (text: string) => void },
-  run: (folder: string) => Promise<T>,
-): Promise<T> {
+export async function withAttachments<T>(attacher: Attacher, run: (folder: string) => Promise<T>): Promise<T> {
+  const { context, note } = attacher;
   const folder = join(tmpdir(), `quorate-files-${randomUUID()}`);
   // A command that attaches nothing needs no disk. Another one fails when it writes.
   await mkdir(folder, { mode: 0o700 }).catch(() => {});
   const [ran] = await Promise.allSettled([run(folder)]);
-  const refusals = context.signal.aborted ? [] : await attachAll(folder, context);
-  if (refusals.length === 0 || context.signal.aborted) await rm(folder, { recursive: true, force: true }).catch(() => {});
+  const refusals = context.signal.aborted ? [] : await attachAll(folder, attacher);
+  if (refusals.length === 0 || context.signal.aborted) await removeFolder(folder).catch(() => {});
   else {
     const why = `not all files are attached, so ${folder} stays: ${messageOf(refusals[0])}`;
     if (ran.status === 'fulfilled') throw isTemporary(refusals[0]) ? new Error(why) : new FatalTaskError(why);
@@ -35,22 +43,27 @@ export async function withAttachments<T>(
 const maxRefusals = 4;
 
 /** Returns the errors. */
-async function attachAll(folder: string, context: TaskContext): Promise<readonly unknown[]> {
+async function attachAll(folder: string, { context, note, host: { isSandboxed, workersFiles } }: Attacher): Promise<readonly unknown[]> {
   const refusals: unknown[] = [];
-  for (const name of (await readdir(folder).catch((): string[] => [])).toSorted())
+  const entries = await readdir(folder, { withFileTypes: true }).catch((): Dirent[] => []);
+  // A command outside a sandbox may read whatever its link leads to.
+  const links = entries.filter((entry) => isSandboxed && entry.isSymbolicLink());
+  if (links.length > 0) note('a sandboxed command has left symbolic links in $QUORATE_FILES_DIR, and they are not attached');
+  const names = entries.filter((entry) => !isSandboxed || !entry.isSymbolicLink()).map(({ name }) => name);
+  for (const name of names.toSorted())
     try {
-      await context.attach(name, await contentOf(folder, name));
+      const path = isSandboxed ? join(folder, name) : await realpath(join(folder, name));
+      await context.attach(workersFiles.includes(name) ? `own-${name}` : name, await contentOf(name, path));
     } catch (error) {
       if (refusals.push(error) === maxRefusals) break;
     }
   return refusals;
 }
 
-/** Looks at the file before it reads, because that may be huge, or a pipe that never ends. */
-async function contentOf(folder: string, name: string): Promise<Uint8Array> {
-  const file = await stat(join(folder, name));
+async function contentOf(name: string, path: string): Promise<Uint8Array> {
+  const file = await lstat(path);
   if (!file.isFile()) throw new Error(`${name} is not a plain file; pack a folder into one, for example with tar`);
   const refusal = refusalOfFile(name, file.size);
   if (refusal !== undefined) throw new QuorateError(refusal);
-  return await readFile(join(folder, name));
+  return readUntrusted(dirname(path), basename(path), fileBounds.bytes);
 }

@@ -12,8 +12,14 @@ export interface ExecutorHost {
   readonly rules: ResultRules;
   /** As the driver's. */
   readonly files?: 'none' | undefined;
+  /** Commands run in a sandbox, so they have fewer rights than the worker. */
+  readonly isSandboxed: boolean;
+  /** The attachments that readers take for the worker's. A command's file of such a name becomes `own-NAME`. */
+  readonly workersFiles: readonly string[];
   /** Commands may submit children. */
   readonly maySpawn: boolean;
+  /** Resolves once the variables lead commands to the cluster, which is before the first task. */
+  readonly ready?: Promise<void> | undefined;
   /** Aborted once the worker is told to stop. */
   readonly stop: AbortSignal;
   /** Aborted once the worker is told to stop at once. */

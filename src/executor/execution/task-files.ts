@@ -1,12 +1,14 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { lstatSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { decoded, encodingOf } from '../../client/encoding.ts';
 import type { WorkerTask } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
+import { codeOf } from '../../core/errors.ts';
+import { readUntrusted } from '../process/untrusted-files.ts';
 import { unavailable } from './unavailable.ts';
 
 /** Time between two looks at the usage of a running command. */
@@ -61,7 +63,11 @@ export class TaskFiles {
 
   #remove(): void {
     for (const file of [this.#usageFile, this.#afterFile, this.#promptFile])
-      if (file !== undefined && existsSync(file)) rmSync(file, { force: true, recursive: true });
+      try {
+        if (file !== undefined && lstatSync(file, { throwIfNoEntry: false }) !== undefined) rmSync(file, { force: true, recursive: true });
+      } catch {
+        // The command has made it a folder that can't be entered.
+      }
   }
 
   #write(file: string, text: string): void {
@@ -76,16 +82,13 @@ export class TaskFiles {
   /** Reports the usage that the file has now. Returns why it was ignored, if it was. */
   readUsage(): string | undefined {
     try {
-      const file = statSync(this.#usageFile, { throwIfNoEntry: false });
-      if (file === undefined) return undefined;
-      if (!file.isFile() || file.size > maxUsageBytes) return `it must be a file of at most ${maxUsageBytes} bytes`;
-      const bytes = readFileSync(this.#usageFile);
+      const bytes = readUntrusted(dirname(this.#usageFile), basename(this.#usageFile), maxUsageBytes);
       const { data } = usageSchema.safeParse(JSON.parse(decoded(bytes, encodingOf(bytes)) ?? 'null'));
       if (data === undefined) return 'it must be JSON such as {"usd": 0.12}';
       this.#task.usage(data);
       return undefined;
     } catch (error) {
-      return messageOf(error);
+      return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR' ? undefined : messageOf(error);
     }
   }
 }

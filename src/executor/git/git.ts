@@ -1,6 +1,7 @@
+import { isAbsolute } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { runBounded } from '../process/bounded-run.ts';
-import type { Printed } from '../process/subprocess.ts';
+import type { Printed, SubprocessOptions } from '../process/subprocess.ts';
 
 /** Time for one call. A remote may never answer. */
 const timeoutMs = 600_000;
@@ -45,35 +46,63 @@ export class GitError extends Error {
   }
 }
 
+/** Turns a command with its variables into the process to start. */
+export type Confine = (command: readonly string[], env: Environment) => Pick<SubprocessOptions, 'command' | 'env'>;
+
+/** In a worktree, a relative or empty entry of a search path would find a program or a library of the task. */
+const absoluteOnly = (searchPath: string | undefined): string | undefined => searchPath?.split(':').filter(isAbsolute).join(':');
+
 /** The program `git` in one folder. No shell reads its arguments, and it has no terminal at which to ask. */
 export class Git {
   readonly #cwd: string;
   readonly #env: Environment;
   readonly #settings: readonly string[];
+  readonly #confine: Confine | undefined;
 
-  constructor(cwd: string, env: Environment, settings: readonly string[] = overrides) {
+  constructor(cwd: string, env: Environment, settings: readonly string[] = overrides, confine?: Confine) {
+    this.#confine = confine;
     this.#settings = settings;
     this.#cwd = cwd;
-    this.#env = { ...env, LC_ALL: 'C', GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', GIT_LITERAL_PATHSPECS: undefined };
+    const searchPaths = { PATH: absoluteOnly(env['PATH']), LD_LIBRARY_PATH: absoluteOnly(env['LD_LIBRARY_PATH']) };
+    this.#env = {
+      ...env,
+      ...searchPaths,
+      LC_ALL: 'C',
+      GIT_TERMINAL_PROMPT: '0',
+      GIT_OPTIONAL_LOCKS: '0',
+      GIT_LITERAL_PATHSPECS: undefined,
+    };
   }
 
   in(cwd: string, env: Environment = {}): Git {
-    return new Git(cwd, { ...this.#env, ...env }, this.#settings);
+    return new Git(cwd, { ...this.#env, ...env }, this.#settings, this.#confine);
   }
 
   /** The same git with further settings, such as `core.fileMode=true`. */
   with(settings: readonly string[]): Git {
-    return new Git(this.#cwd, this.#env, [...this.#settings, ...settings]);
+    return new Git(this.#cwd, this.#env, [...this.#settings, ...settings], this.#confine);
+  }
+
+  /** The same git in a sandbox, if there is one. */
+  within(confine: Confine | undefined): Git {
+    return new Git(this.#cwd, this.#env, this.#settings, confine);
   }
 
   /** @throws GitError unless it exits with 0. */
   async printed(args: readonly string[], stdin = ''): Promise<Printed> {
     const command = ['git', ...this.#settings.flatMap((each) => ['-c', each]), ...args];
+    const started = this.#confine?.(command, this.#env) ?? { command, env: this.#env };
     // A cache of credentials or a shared connection of ssh is meant to stay.
-    const { ended } = await runBounded({ command, stdin, env: this.#env, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
+    const { ended } = await runBounded({ ...started, stdin, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
     if (ended?.exit === 0) return ended.stdout;
     const why = ended === undefined ? 'it has timed out' : ended.stderr.bytes.toString().trim() || `exit ${ended.exit}`;
     throw new GitError(`git ${args[0]}: ${why}`, ended?.exit);
+  }
+
+  /** Removes the named pipes in its folder that git would open, and then wait at without end. */
+  async removePipes(): Promise<void> {
+    const command = ['find', '.', '-type', 'p', '(', '-name', '.git*', '-o', '-path', '*/.git/*', ')', '-delete'];
+    await runBounded({ command, stdin: '', env: this.#env, cwd: this.#cwd, timeoutMs, leftovers: 'end' });
   }
 
   /** Its output without the last line break. */

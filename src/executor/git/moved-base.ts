@@ -1,4 +1,5 @@
 import { sizeOf } from './diff.ts';
+import { ownGitFolderOf } from './own-git-folder.ts';
 import { branchRef, landedBranchOf } from './refs.ts';
 import type { Repository } from './repository.ts';
 
@@ -8,7 +9,9 @@ import type { Repository } from './repository.ts';
  */
 export async function baseAfterTurn(repository: Repository, folder: string, base: string, tree: string): Promise<string> {
   const { git } = repository;
-  const tools = git.in(folder, { GIT_DIR: '.git' });
+  const own = await ownGitFolderOf(repository, folder);
+  if (own === undefined) return base;
+  const tools = git.in(own, { GIT_DIR: own });
   const head =
     (await tools.ask(['rev-parse', '--verify', '--quiet', 'MERGE_HEAD'])) ??
     (await tools.ask(['rev-parse', '--verify', '--quiet', 'HEAD']));

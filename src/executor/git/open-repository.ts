@@ -9,6 +9,7 @@ import { branchOf, branchRef, saveRef } from './refs.ts';
 import { Remote } from './remote.ts';
 import { type CommitSigning, Repository } from './repository.ts';
 import { sourceAt } from './source.ts';
+import { driversElsewhere } from './user-drivers.ts';
 
 /** The first release in which `rev-parse` knows `--end-of-options`. */
 const leastGit = '2.30';
@@ -20,6 +21,8 @@ export interface RepositoryOptions {
   readonly worktreeDir?: string | undefined;
   /** The beginning of the branches' names. Default: `quorate/`. */
   readonly branchPrefix?: string | undefined;
+  /** Set if commands run in a sandbox. */
+  readonly sandbox?: object | undefined;
 }
 
 const refusal = (why: string, next: string): SetupError => new SetupError(`--worktree can't start: ${why}`, next);
@@ -34,7 +37,8 @@ export async function openRepository(folder: string, options: RepositoryOptions,
   const [root = '', gitFolder = ''] = await here.lines(['rev-parse', '--show-toplevel', '--absolute-git-dir']).catch((error: unknown) => {
     throw refusal(messageOf(error), 'start the worker in the checkout of a git repository');
   });
-  const git = here.in(root, await identityFor(here, env));
+  const isSandboxed = options.sandbox !== undefined;
+  const git = here.in(root, await identityFor(here, env)).with(isSandboxed ? await driversElsewhere(here, root, gitFolder) : []);
   const remoteName = push ?? 'origin';
   const url = (await git.ask(['config', '--get', `remote.${remoteName}.url`])) ?? push;
   const upstream = url === undefined ? undefined : new Remote(git, remoteName);
@@ -49,6 +53,7 @@ export async function openRepository(folder: string, options: RepositoryOptions,
     exactGit: git.with(settings),
     root,
     gitFolder,
+    isSandboxed,
     workFolder,
     branchPrefix,
     name,

@@ -18,6 +18,7 @@ export class SigningError extends Error {}
 interface RepositoryParts
   extends Pick<Repository, 'git' | 'exactGit' | 'root' | 'gitFolder' | 'workFolder' | 'branchPrefix' | 'name' | 'signing' | 'target'> {
   readonly source: TaskSource;
+  readonly isSandboxed: boolean;
   /** The remote that is asked for unknown commits: that of `--push`, or else `origin`. */
   readonly upstream: Remote | undefined;
 }
@@ -30,6 +31,8 @@ export class Repository {
   /** The top of the user's checkout. */
   readonly root: string;
   readonly gitFolder: string;
+  /** The files of its worktrees come from commands that have fewer rights than the worker. */
+  readonly isSandboxed: boolean;
   /** The folder of the worktrees. */
   readonly workFolder: string;
   readonly branchPrefix: string;
@@ -47,6 +50,7 @@ export class Repository {
     this.exactGit = parts.exactGit;
     this.root = parts.root;
     this.gitFolder = parts.gitFolder;
+    this.isSandboxed = parts.isSandboxed;
     this.workFolder = parts.workFolder;
     this.branchPrefix = parts.branchPrefix;
     this.name = parts.name;

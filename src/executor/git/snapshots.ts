@@ -1,4 +1,4 @@
-import type { Git } from './git.ts';
+import type { Confine, Git } from './git.ts';
 import { WorktreeFiles, type WorktreeFilesOptions } from './worktree-files.ts';
 
 export interface SnapshotsOptions extends WorktreeFilesOptions {
@@ -24,10 +24,15 @@ export class WorktreeSnapshots {
     this.#git = options.repository.git;
   }
 
-  /** Commits the files to the ref if they have changed, and returns the ref's commit. */
-  async save(): Promise<string> {
+  /**
+   * Commits the files to the ref if they have changed, and returns the ref's commit. A running command could replace a
+   * file by a link after git has looked at it. So beside a sandboxed command, git reads in the sandbox of `confine`.
+   */
+  async save(confine?: Confine): Promise<string> {
     const tip = await this.#tip();
-    return await this.#moveTo(await this.#commitOn(tip, await this.files.tree(), 'Save work in progress'));
+    const files =
+      confine === undefined ? this.files : new WorktreeFiles({ ...this.#options, index: `${this.#options.index}.live`, confine });
+    return await this.#moveTo(await this.#commitOn(tip, await files.tree(), 'Save work in progress'));
   }
 
   /** Makes the whole change one commit on this base. */

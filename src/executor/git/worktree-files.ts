@@ -1,9 +1,11 @@
 import { lstat, stat, writeFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { isThere } from '../../storage/files.ts';
+import { isPlainFolder } from '../process/untrusted-files.ts';
 import { editsBetween, type FileEdits, isAbsent, isPlainFile, objectIdOf, type TreeEntry, treeWith } from './edits.ts';
 import { hasSpelling } from './file-system.ts';
-import type { Git } from './git.ts';
+import type { Confine, Git } from './git.ts';
+import { ownGitFolderOf } from './own-git-folder.ts';
 import { readablePath, unquoted } from './quoted-path.ts';
 import type { Repository } from './repository.ts';
 
@@ -26,6 +28,8 @@ export interface WorktreeFilesOptions {
   readonly base: string;
   /** Undefined in a worktree of release 1.1.0, which was checked out with the user's settings. */
   readonly baseline: Baseline | undefined;
+  /** The sandbox in which git reads the folder. */
+  readonly confine?: Confine | undefined;
 }
 
 type Entries = (readonly [path: string, entry: TreeEntry])[];
@@ -36,6 +40,7 @@ export const bareBaseline: Baseline = { edits: [], ignored: [], atMs: 0 };
 /**
  * Turns the files of a worktree into a git tree, and back. The tree differs from the base by exactly the tool's work.
  * The worktree's own index and `HEAD` belong to the tool, and count only for ignored files.
+ * Git starts no process in a nested repository, whose settings are the tool's, except for `unsaved`.
  * Calls must not overlap.
  */
 export class WorktreeFiles {
@@ -45,16 +50,14 @@ export class WorktreeFiles {
   readonly #git: Git;
   /** With an index for building trees. */
   readonly #builder: Git;
-  /** With the worktree's own index. */
-  readonly #tools: Git;
+  #ownGitFolder: Promise<string | undefined> | undefined;
 
   constructor(options: WorktreeFilesOptions) {
-    const { repository, folder, index, baseline } = (this.#options = options);
+    const { repository, folder, index, baseline, confine } = (this.#options = options);
     const git = baseline === undefined ? repository.git : repository.exactGit;
     this.#baseline = baseline ?? bareBaseline;
-    this.#git = git.in(folder, { GIT_DIR: repository.gitFolder, GIT_WORK_TREE: folder, GIT_INDEX_FILE: index });
+    this.#git = git.within(confine).in(folder, { GIT_DIR: repository.gitFolder, GIT_WORK_TREE: folder, GIT_INDEX_FILE: index });
     this.#builder = this.#git.in(folder, { GIT_INDEX_FILE: `${index}.builder` });
-    this.#tools = git.in(folder, { GIT_DIR: '.git', GIT_WORK_TREE: folder });
   }
 
   /** The base with the tool's work. */
@@ -81,16 +84,23 @@ export class WorktreeFiles {
       Array.from(edits, ([path, { after }]) => [path, after]),
     );
     await this.#git.run(['read-tree', '--reset', '-u', wanted]);
-    await addPaths(
-      this.#tools,
-      (await this.#git.lines(listIgnored)).filter((path) => edits.has(path)),
-    );
+    const [tools, ignored] = [await this.#tools(), await this.#git.lines(listIgnored)];
+    if (tools !== undefined)
+      await addPaths(
+        tools,
+        ignored.filter((path) => edits.has(path)),
+      );
   }
 
-  /** The submodules and nested repositories with changes that no tree has. It follows `tree` or `restore`. */
-  async unsaved(): Promise<string[]> {
-    const changed = await this.#git.lines(['diff-files', '--raw', '--ignore-submodules=untracked']);
-    const nested = (await this.#nestedRepositories()).filter((path) => !this.#baseline.ignored.includes(`${path}/`));
+  /**
+   * The submodules and nested repositories with changes that no tree has. It follows `tree` or `restore`. Git runs the
+   * filters that a submodule's settings name, so it looks at those of a sandboxed command in that command's sandbox.
+   */
+  async unsaved(confine: Confine | undefined): Promise<string[]> {
+    const paths = (await this.#submodules()).map((path) => `:(literal)${readablePath(path)}`);
+    const look = ['diff-files', '--raw', '--ignore-submodules=untracked', '--', ...paths];
+    const changed = paths.length === 0 ? [] : await this.#git.within(confine).lines(look);
+    const nested = (await this.#nestedRepositories()).filter((path) => !this.#baseline.ignored.includes(`${readablePath(path)}/`));
     return [...submodulesIn(changed), ...nested];
   }
 
@@ -102,12 +112,14 @@ export class WorktreeFiles {
 
   /** Fills the index with the files that git doesn't ignore, and with the ignored ones that the tool tracks. */
   async #allFiles(): Promise<{ readonly tree: string; readonly edits: FileEdits }> {
-    const { base } = this.#options;
+    const { base, repository } = this.#options;
+    if (repository.isSandboxed) await this.#git.removePipes();
     // From the base each time, so that a file drops out once the tool has added it to `.gitignore`.
     await this.#git.run(['read-tree', '--reset', base]);
-    // Git would add no file at all if one of them has no commit.
-    const excluded = (await this.#nestedRepositories()).map((path) => `:(exclude,literal)${path}`);
-    await this.#git.run(['add', '--all', '--', ...excluded]);
+    const submodules = await this.#settleSubmodules();
+    // `add` would run `git status` in a submodule, and would add no file at all if a nested repository has no commit.
+    const excluded = [...submodules, ...(await this.#nestedRepositories())].map((path) => path.replace(/^"?/, '$&:(exclude,literal)'));
+    await this.#git.run(['add', '--all', '--pathspec-from-file=-'], `${['.', ...excluded].join('\n')}\n`);
     await this.#trackIgnoredLikeTool();
     for (;;) {
       const tree = await this.#git.run(['write-tree']);
@@ -118,9 +130,37 @@ export class WorktreeFiles {
     }
   }
 
+  /**
+   * Takes out of the index the submodules that are gone, and the files that a repository has replaced. Returns the
+   * submodules that are left.
+   */
+  async #settleSubmodules(): Promise<string[]> {
+    const { folder, repository } = this.#options;
+    const [kept, gone]: [string[], string[]] = [[], []];
+    for (const path of await this.#submodules()) ((await isPlainFolder(pathIn(folder, path))) ? kept : gone).push(path);
+    const retyped = await this.#git.lines(['diff-files', '--raw', '--diff-filter=T', '--ignore-submodules=dirty']);
+    await removePaths(this.#git, [...gone, ...submodulesIn(retyped)]);
+    // This reads a submodule's `HEAD`, and its `.git` may lead to any repository of the user.
+    if (!repository.isSandboxed) await addPaths(this.#git, kept);
+    return kept;
+  }
+
+  /** The submodules of the base. */
+  async #submodules(): Promise<string[]> {
+    const { repository, base } = this.#options;
+    return (await repository.git.lines(['ls-tree', '-r', '-d', base])).flatMap((line) => /^160000 .*?\t(.*)/.exec(line)?.[1] ?? []);
+  }
+
+  /** With the worktree's own index. Undefined if the tool has made git forget the worktree. */
+  async #tools(): Promise<Git | undefined> {
+    const { repository, folder } = this.#options;
+    const own = await (this.#ownGitFolder ??= ownGitFolderOf(repository, folder));
+    return own === undefined ? undefined : this.#git.in(folder, { GIT_DIR: own, GIT_INDEX_FILE: undefined });
+  }
+
   /** Follows the tool's `git add --force` and `git rm --cached` of ignored files. */
   async #trackIgnoredLikeTool(): Promise<void> {
-    const listed = await this.#tools.ask(listIgnored);
+    const listed = await (await this.#tools())?.ask(listIgnored);
     // The tool has destroyed its own index.
     if (listed === undefined) return;
     const wanted = new Set(listed.split('\n').filter((path) => path !== ''));
@@ -155,7 +195,7 @@ export class WorktreeFiles {
     for (const [path, { before }] of edits) {
       const name = readablePath(path);
       if (!isAbsent(before) || !ignored.some((each) => (each.endsWith('/') ? name.startsWith(each) : name === each))) continue;
-      const { ctimeMs } = await lstat(Buffer.concat([Buffer.from(`${this.#options.folder}/`), unquoted(path)]));
+      const { ctimeMs } = await lstat(pathIn(this.#options.folder, path));
       if (ctimeMs <= atMs) entries.push([path, before]);
     }
     return entries;
@@ -176,13 +216,17 @@ export class WorktreeFiles {
 
   async #ignored(): Promise<string[]> {
     const paths = await this.#git.lines(['ls-files', '--others', '--ignored', '--exclude-standard', '--directory']);
-    return [...paths.map(readablePath), ...(await this.#nestedRepositories()).map((path) => `${path}/`)];
+    return [...paths.map(readablePath), ...(await this.#nestedRepositories()).map((path) => `${readablePath(path)}/`)];
   }
 
+  /** Their paths as git prints them. */
   async #nestedRepositories(): Promise<string[]> {
-    return (await this.#git.untracked()).filter((path) => path.endsWith('/')).map((path) => path.slice(0, -1));
+    const untracked = await this.#git.lines(['ls-files', '--others', '--exclude-standard']);
+    return untracked.filter((path) => /\/"?$/.test(path)).map((path) => path.replace(/\/(?="?$)/, ''));
   }
 }
+
+const pathIn = (folder: string, quoted: string): Buffer => Buffer.concat([Buffer.from(`${folder}/`), unquoted(quoted)]);
 
 /** Lists the files that an index has although a rule ignores them. */
 const listIgnored = ['ls-files', '--cached', '--ignored', '--exclude-standard'];

@@ -5,8 +5,9 @@ import * as z from 'zod';
 import { commitSchema } from '../../contract/change.ts';
 import { jsonIn } from '../../core/parse-json.ts';
 import { isThere, readIfThere, writeDurably } from '../../storage/files.ts';
+import { removeFolder } from '../process/untrusted-files.ts';
+import { ownGitFolderOf } from './own-git-folder.ts';
 import { saveRef } from './refs.ts';
-import { removeFolder } from './remove-folder.ts';
 import type { Repository } from './repository.ts';
 import { WorktreeSnapshots } from './snapshots.ts';
 import { type Baseline, baselineSchema } from './worktree-files.ts';
@@ -40,6 +41,11 @@ export class Worktree {
   /** The home of the sandboxed commands. It goes with the folder. */
   get home(): string {
     return `${this.folder}.home`;
+  }
+
+  /** The sessions and other state of a sandboxed coding tool. They stay with the record, for a revision. */
+  get toolHome(): string {
+    return join(dirname(this.recordFile), 'tool');
   }
 
   get recordFile(): string {
@@ -79,14 +85,14 @@ export class Worktree {
 
   /** Removes the lock on the worktree's index that a killed `git` of the tool has left. */
   async unlockIndex(): Promise<void> {
-    const own = await this.#repository.git.ask(['rev-parse', '--resolve-git-dir', join(this.folder, '.git')]);
+    const own = await ownGitFolderOf(this.#repository, this.folder);
     if (own !== undefined) await rm(join(own, 'index.lock'), { force: true });
   }
 
   /** Removes the folder, and then its record and its locks. */
   async erase(): Promise<void> {
     await this.remove();
-    await rm(dirname(this.recordFile), { recursive: true });
+    await removeFolder(dirname(this.recordFile));
   }
 
   async remove(): Promise<void> {

@@ -8,22 +8,24 @@ export interface SandboxPolicy {
 export interface PathRule {
   readonly path: string;
   /** A `scratch` folder is hidden too. On Linux the command may write there, and that is discarded. */
-  readonly access: 'hidden' | 'scratch' | 'read' | 'write';
+  readonly access: 'hidden' | 'scratch' | 'read' | 'write' | 'hidden-file';
+  /** The file or folder that appears at the path, if that is another one. Only Linux can do that. */
+  readonly from?: string;
 }
 
 /** The outer paths first. Of two rules for one path, the later one counts. */
 const inOrder = (paths: readonly PathRule[]): PathRule[] =>
   [...new Map(paths.map((rule) => [rule.path, rule])).values()].toSorted((a, b) => a.path.length - b.path.length);
 
-/**
- * The words before a command that run it in bubblewrap. With its own processes, it can't read the worker's variables.
- */
+/** The arguments of `bwrap` before a command. With its own processes, the command can't read the worker's variables. */
 export function bubblewrapOf({ paths, hasNetwork }: SandboxPolicy): string[] {
   const rules = inOrder(paths);
-  const mountOf = ({ path, access }: PathRule): string[] =>
-    access === 'hidden' || access === 'scratch' ? ['--tmpfs', path] : [access === 'read' ? '--ro-bind-try' : '--bind-try', path, path];
+  const mountOf = ({ path, access, from = path }: PathRule): string[] => {
+    if (access === 'hidden' || access === 'scratch') return ['--tmpfs', path];
+    return [access === 'write' ? '--bind-try' : '--ro-bind-try', access === 'hidden-file' ? '/dev/null' : from, path];
+  };
   return [
-    ...'bwrap --unshare-pid --unshare-ipc --die-with-parent --cap-drop ALL --ro-bind / / --dev /dev --proc /proc'.split(' '),
+    ...'--unshare-pid --unshare-ipc --die-with-parent --cap-drop ALL --ro-bind / / --dev /dev --proc /proc'.split(' '),
     ...(hasNetwork ? [] : ['--unshare-net']),
     ...rules.flatMap(mountOf),
     // Last, because the mounts above create their folders.
@@ -34,6 +36,7 @@ export function bubblewrapOf({ paths, hasNetwork }: SandboxPolicy): string[] {
 
 const seatbeltRules: Readonly<Record<PathRule['access'], readonly string[]>> = {
   hidden: ['deny file-read-data file-write*'],
+  'hidden-file': ['deny file-read-data file-write*'],
   scratch: ['deny file-read-data file-write*'],
   read: ['allow file-read-data', 'deny file-write*'],
   write: ['allow file-read-data file-write*'],
@@ -48,5 +51,5 @@ export function seatbeltOf({ paths }: SandboxPolicy): string[] {
     '(version 1) (allow default) (deny file-write*) (allow file-write* (subpath "/dev"))',
     ...rules.flatMap(({ access }, at) => seatbeltRules[access].map((rule) => `(${rule} (subpath (param "P${at}")))`)),
   ];
-  return ['sandbox-exec', '-p', profile.join('\n'), ...rules.flatMap(({ path }, at) => ['-D', `P${at}=${path}`])];
+  return ['-p', profile.join('\n'), ...rules.flatMap(({ path }, at) => ['-D', `P${at}=${path}`])];
 }

@@ -1,15 +1,21 @@
-import { existsSync, mkdirSync, realpathSync } from 'node:fs';
-import { readdir, rm } from 'node:fs/promises';
+import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
+import { mkdir, mkdtemp, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
+import { isBelow } from '../git/file-system.ts';
+import type { Confine } from '../git/git.ts';
 import type { Repository } from '../git/repository.ts';
 import type { Worktree } from '../git/worktree.ts';
 import { runBounded } from '../process/bounded-run.ts';
-import { argvOf, type SubprocessOptions } from '../process/subprocess.ts';
+import { exitText } from '../process/exit-error.ts';
+import { argvOf, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
+import { removeFolder } from '../process/untrusted-files.ts';
 import { SetupError } from '../setup-error.ts';
+import { type GitShare, gitShareOf } from './git-share.ts';
 import { bubblewrapOf, type PathRule, seatbeltOf } from './policy.ts';
-import { toolchainOf } from './toolchain.ts';
+import { type CodingTool, furnishToolHome, type ToolShare } from './tool-home.ts';
+import { findProgram, pathsOfProgram, type Toolchain, type ToolchainBounds, toolchainOf } from './toolchain.ts';
 
 /** The rights that the user adds to those of the sandbox. */
 export interface SandboxOptions {
@@ -17,99 +23,237 @@ export interface SandboxOptions {
   readonly write: readonly string[];
   readonly variables: readonly string[];
   readonly checkHasNetwork: boolean;
+  /** A coding tool runs in the sandbox too. */
+  readonly confinesTool: boolean;
+  /** The files and folders with the user's tokens. They are hidden wherever they lie. */
+  readonly secrets?: readonly string[];
 }
 
-export type SandboxedFlag = 'setup' | 'check' | 'exec';
+type SandboxedFlag = 'setup' | 'check' | 'exec';
+type Started = Pick<SubprocessOptions, 'command' | 'env'>;
+
+export interface CommandSandbox {
+  /** Returns the private home, and creates it if it is missing. */
+  openHome(): Promise<string>;
+  /** Turns a command with all its variables into the process to start. No other command may run in the worktree. */
+  confine(flag: SandboxedFlag, command: SubprocessOptions['command'], env: Environment): Promise<Started>;
+}
+
+export interface ToolConfinement extends CommandSandbox {
+  /** The folder that has the tool's own folders, as a home would. */
+  readonly stateHome: string;
+}
 
 /** The sandbox of one worktree. */
-export interface Confinement {
-  /** Returns the private home, and creates it if it is missing. */
-  openHome(): string;
-  /** Turns a command with all its variables into the process to start. */
-  confine(flag: SandboxedFlag, command: SubprocessOptions['command'], env: Environment): Pick<SubprocessOptions, 'command' | 'env'>;
+export interface Confinement extends CommandSandbox {
+  /** Set with `--sandbox-tool`. */
+  readonly tool: ToolConfinement | undefined;
+  /** For the worker's git. While `saving`, it may add objects, so it must run no program that a command has named. */
+  forGit(purpose: 'looking' | 'saving'): Confine;
 }
 
-export type Sandbox = (worktree: Worktree) => Confinement;
+type Place = Pick<Worktree, 'folder' | 'home' | 'toolHome'>;
 
 /** The variables that every command gets: the locale, and those that the worker sets for a task. */
 const usualVariables =
-  /^(PATH|PWD|LANG|LC_[A-Z]+|TZ|TERM|TRACEPARENT|BAGGAGE|QUORATE_(TASK_ID|TASK_TYPE|ATTEMPT|FENCE|QUEUE|CORRELATION|ROUND|PORT|BASE|CHECKOUT|FILES_DIR|STEP_SOCKET|(FEEDBACK|AFTER|USAGE)_FILE))$/;
+  /^(PATH|PWD|LANG|LC_[A-Z]+|TZ|TERM|TRACEPARENT|BAGGAGE|QUORATE_(TASK_ID|TASK_TYPE|ATTEMPT|FENCE|QUEUE|CORRELATION|ROUND|PORT|BASE|CHECKOUT|FILES_DIR|STEP_SOCKET|(FEEDBACK|AFTER|PROMPT|USAGE)_FILE))$/;
+const gitVariables = /^(PATH|LC_ALL|GIT_(DIR|WORK_TREE|INDEX_FILE|OPTIONAL_LOCKS|TERMINAL_PROMPT))$/;
 
-/** Enough for `git status`, `diff` and `log`. The repository's `config` may hold a password. */
-const gitParts = ['HEAD', 'objects', 'refs', 'packed-refs', 'shallow', 'info', 'worktrees'];
-
-const wordsOf = process.platform === 'darwin' ? seatbeltOf : bubblewrapOf;
+const isMac = process.platform === 'darwin';
 
 const real = (paths: readonly (string | undefined)[]): string[] =>
   paths.flatMap((path) => (path && existsSync(path) ? realpathSync(path) : []));
 const rulesOf = (access: PathRule['access'], paths: readonly string[]): PathRule[] => paths.map((path) => ({ path, access }));
+const only = (env: Environment, isWanted: (name: string) => boolean): Environment =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
+/** A relative entry would find a program of the worktree. */
+const searchPathOf = (env: Environment): string[] => (env['PATH'] ?? '').split(':').filter(isAbsolute);
 
-/** @throws SetupError if the sandbox can't start on this machine. */
-export async function openSandbox(options: SandboxOptions, repository: Repository, own: Environment): Promise<Sandbox> {
+/** @throws SetupError if the sandbox can't start on this machine, or the tool can't run in it. */
+export async function openSandbox(options: SandboxOptions, repository: Repository, own: Environment, tool?: CodingTool): Promise<Sandbox> {
   const missing = [...options.read, ...options.write].find((path) => !existsSync(path));
   if (missing !== undefined) throw new SetupError(`--sandbox can't share ${missing}, which doesn't exist`, 'create it, or leave it out');
-  const [rustup] = real([own['RUSTUP_HOME'] ?? join(own['HOME'] ?? '/', '.rustup')]);
-  const shared = [...(await sharedRules(options, repository, own)), ...rulesOf('read', real([rustup]))];
-  await probe(wordsOf({ paths: shared, hasNetwork: options.checkHasNetwork }), own);
-  return ({ folder, home }) => ({
-    openHome() {
-      mkdirSync(home, { recursive: true, mode: 0o700 });
-      return home;
-    },
-    confine(flag, command, env) {
-      const paths = [
-        ...shared,
-        ...rulesOf('write', real([folder, this.openHome(), env['QUORATE_FILES_DIR'], env['QUORATE_STEP_SOCKET']])),
-        // The worker's own git follows `.git`, and would obey the settings of any folder that it names.
-        ...rulesOf('read', real([join(folder, '.git'), env['QUORATE_FEEDBACK_FILE']])),
-      ];
-      const named = Object.entries(env).filter(([name]) => usualVariables.test(name) || options.variables.includes(name));
-      return {
-        command: [...wordsOf({ paths, hasNetwork: flag !== 'check' || options.checkHasNetwork }), ...argvOf(command)],
-        env: { HOME: home, TMPDIR: process.platform === 'darwin' ? home : '/tmp', RUSTUP_HOME: rustup, ...Object.fromEntries(named) },
-      };
-    },
-  });
+  if (options.confinesTool && tool !== undefined && isMac)
+    throw new SetupError(
+      `${tool.name} can't run in the sandbox of macOS`,
+      "use --sandbox with the tool's own sandbox, or a worker on Linux",
+    );
+  const program = isMac ? '/usr/bin/sandbox-exec' : findProgram('bwrap', searchPathOf(own));
+  if (program === undefined)
+    throw new SetupError(
+      "--sandbox can't start: there is no program bwrap on the PATH",
+      'install bubblewrap: `sudo apt install bubblewrap`, or `sudo dnf install bubblewrap`',
+    );
+  const git = await gitShareOf(repository, own);
+  const sandbox = new Sandbox({ options, repository, own, program, git, tool: options.confinesTool ? tool : undefined });
+  await sandbox.tryOut();
+  return sandbox;
 }
 
-async function sharedRules({ read, write }: SandboxOptions, { git, root, workFolder }: Repository, env: Environment): Promise<PathRule[]> {
-  const gitFolder = resolve(root, await git.run(['rev-parse', '--git-common-dir']));
-  const homes = ['HOME', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME', 'XDG_CACHE_HOME', 'XDG_RUNTIME_DIR'].map(
-    (name) => env[name],
-  );
-  // `/run` has the sockets of Docker, D-Bus and agents for keys. A read-only mount closes no socket.
-  const hidden = real([...homes, '/home', '/root', '/Users', '/run', '/mnt', '/media', root, workFolder]).filter((path) => path !== '/');
-  const scratch = real(['/tmp', '/var/tmp', tmpdir(), gitFolder]);
-  return [
-    ...rulesOf('hidden', hidden),
-    ...rulesOf('scratch', scratch),
-    ...rulesOf('read', toolchainOf(env['PATH'] ?? '', [...hidden, ...scratch])),
-    ...rulesOf('read', [...gitParts.map((name) => join(gitFolder, name)), ...real(['/etc/resolv.conf', ...read])]),
-    ...rulesOf('write', real(write)),
-  ];
+interface SandboxParts {
+  readonly options: SandboxOptions;
+  readonly repository: Repository;
+  /** The worker's variables. */
+  readonly own: Environment;
+  /** The path of `bwrap` or `sandbox-exec`. */
+  readonly program: string;
+  readonly git: GitShare;
+  readonly tool: CodingTool | undefined;
 }
 
-async function probe(words: readonly string[], env: Environment): Promise<void> {
-  const { ended } = await runBounded({
-    command: [...words, 'sh', '-c', ':'],
-    stdin: '',
-    env,
-    cwd: '/',
-    timeoutMs: 60_000,
-    leftovers: 'end',
-  });
-  if (ended?.exit === 0) return;
-  const why = `--sandbox can't start: ${ended?.stderr.bytes.toString().trim() ?? 'it has timed out'}`;
-  if (process.platform === 'darwin') throw new SetupError(why, 'start the worker outside any other sandbox');
-  if (ended?.exit === 127) throw new SetupError(why, 'install bubblewrap: `sudo apt install bubblewrap`, or `sudo dnf install bubblewrap`');
-  throw new SetupError(
-    why,
-    'bubblewrap needs user namespaces: allow them in your container, or on Ubuntu 24.04 give bwrap an AppArmor profile',
-  );
+/** Decides what the commands of a worker can read and write. */
+export class Sandbox {
+  readonly #parts: SandboxParts;
+  readonly #bounds: ToolchainBounds;
+  readonly #toolchain: Toolchain;
+  /** The rules of all worktrees. */
+  readonly #shared: readonly PathRule[];
+
+  constructor(parts: SandboxParts) {
+    const { options, repository, own, git } = (this.#parts = parts);
+    const homes = ['HOME', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME', 'XDG_CACHE_HOME', 'XDG_RUNTIME_DIR'].map(
+      (name) => own[name],
+    );
+    // `/run` has the sockets of Docker, D-Bus and agents for keys. A read-only mount closes no socket.
+    const usual = ['/home', '/root', '/Users', '/run', '/mnt', '/media'];
+    const hidden = real([...homes, ...usual, repository.root, repository.workFolder]).filter((path) => path !== '/');
+    const scratch = real(['/tmp', '/var/tmp', tmpdir(), git.folder, repository.recordsFolder]);
+    this.#bounds = { hidden: [...hidden, ...scratch], writable: real(options.write) };
+    this.#toolchain = toolchainOf(own, this.#bounds);
+    const rules = [
+      ...rulesOf('hidden', hidden),
+      ...rulesOf('scratch', scratch),
+      ...rulesOf('read', [...this.#toolchain.paths, ...git.readable, ...real(['/etc/resolv.conf', ...options.read])]),
+      ...rulesOf('write', this.#bounds.writable),
+    ];
+    const exposed = real(options.secrets ?? []).filter((path) => !real(options.read).includes(path) && isReadable(path, rules));
+    this.#shared = [
+      ...rules,
+      ...exposed.map((path): PathRule => ({ path, access: statSync(path).isDirectory() ? 'hidden' : 'hidden-file' })),
+    ];
+  }
+
+  around(place: Place): Confinement {
+    const { tool } = this.#parts;
+    const openHome = (): Promise<string> => this.#openHome(place);
+    return {
+      openHome,
+      confine: (flag, command, env) => this.#confine(place, flag, command, env),
+      tool: tool && {
+        openHome,
+        stateHome: place.toolHome,
+        confine: async (flag, command, env) => await this.#confine(place, flag, command, env, await this.#shareOf(tool, place, env)),
+      },
+      forGit: (purpose) => (command, env) => this.#confineGit(place, purpose, command, env),
+    };
+  }
+
+  /** The flags that may help a command which has failed with this output. */
+  adviceOn(output: string): string {
+    const { own, repository } = this.#parts;
+    const mentioned = (output.match(/(?<![\w.~/])\/[^\s'"`:,;()]+/g) ?? []).filter((path) => !isBelow(repository.workFolder, path));
+    const hidden = real(mentioned).filter((path) => !isReadable(path, this.#shared) && !this.#bounds.hidden.includes(path));
+    const variables = Object.keys(own).filter((name) => /^[A-Z]+_\w+$/.test(name) && !usualVariables.test(name) && output.includes(name));
+    const read = [...new Set(hidden)].slice(0, 5).join(' ') || 'PATH';
+    return `the sandbox hides your home folder and your variables; if that is the cause, add --sandbox-read ${read} or --sandbox-env ${variables.join(',') || 'NAME'}`;
+  }
+
+  /** @throws SetupError unless a command starts in the sandbox, and the tool too. */
+  async tryOut(): Promise<void> {
+    const { repository, own, tool } = this.#parts;
+    const top = await mkdtemp(join(repository.workFolder, '.probe-'));
+    try {
+      const folder = join(top, 'work');
+      await mkdir(folder);
+      const confinement = this.around({ folder, home: join(top, 'home'), toolHome: join(top, 'tool') });
+      const failure = await failureOf(await confinement.confine('check', ':', own), folder);
+      const next = isMac
+        ? 'start the worker outside any other sandbox'
+        : 'bubblewrap needs user namespaces: allow them in your container, or on Ubuntu 24.04 give bwrap an AppArmor profile';
+      if (failure !== undefined) throw new SetupError(`--sandbox can't start: ${failure}`, next);
+      if (tool === undefined || confinement.tool === undefined) return;
+      const { trial, advice } = tool.needs;
+      const why = await failureOf(
+        await confinement.tool.confine('exec', [tool.name, ...(trial?.(tool.args) ?? ['--version'])], own),
+        folder,
+      );
+      if (why !== undefined)
+        throw new SetupError(`${tool.name} can't run in the sandbox: ${why}`, [this.adviceOn(why), advice ?? []].flat().join('; '));
+    } finally {
+      await removeFolder(top);
+    }
+  }
+
+  async #openHome({ home }: Place): Promise<string> {
+    const isNew = (await mkdir(home, { recursive: true, mode: 0o700 })) !== undefined;
+    const { versionsFile } = this.#toolchain;
+    if (isNew && versionsFile !== undefined) await symlink(versionsFile, join(home, basename(versionsFile)));
+    return home;
+  }
+
+  async #shareOf({ name, needs }: CodingTool, place: Place, env: Environment): Promise<ToolShare> {
+    const share = await furnishToolHome(needs, { home: await this.#openHome(place), stateHome: place.toolHome }, env);
+    const trusted = searchPathOf(env).filter((folder) => !this.#bounds.writable.some((each) => isBelow(each, real([folder])[0] ?? folder)));
+    const program = findProgram(name, trusted);
+    return { ...share, paths: [...rulesOf('read', program === undefined ? [] : pathsOfProgram(program, this.#bounds)), ...share.paths] };
+  }
+
+  async #confine(
+    place: Place,
+    flag: SandboxedFlag,
+    command: SubprocessOptions['command'],
+    env: Environment,
+    tool?: ToolShare,
+  ): Promise<Started> {
+    const { variables, checkHasNetwork } = this.#parts.options;
+    const [home, gitFile] = [await this.#openHome(place), join(place.folder, '.git')];
+    const given = only(env, (name) => usualVariables.test(name) || variables.includes(name));
+    const paths = [
+      ...rulesOf('write', real([place.folder, home, env['QUORATE_FILES_DIR'], env['QUORATE_STEP_SOCKET']])),
+      ...rulesOf('read', real([env['QUORATE_FEEDBACK_FILE'], given['QUORATE_USER_DIR']])),
+      // For a person who runs git in the worktree. A link in its place would have its target mounted.
+      ...rulesOf('read', lstatSync(gitFile, { throwIfNoEntry: false })?.isFile() === true ? [gitFile] : []),
+      ...(tool?.paths ?? []),
+    ];
+    const usual = { HOME: home, TMPDIR: isMac ? home : '/tmp', MISE_TRUSTED_CONFIG_PATHS: place.folder, ...this.#toolchain.env };
+    return {
+      command: this.#wordsOf(paths, flag !== 'check' || checkHasNetwork, argvOf(command)),
+      env: { ...usual, ...tool?.env, ...given },
+    };
+  }
+
+  #confineGit({ folder }: Place, purpose: 'looking' | 'saving', [program = '', ...args]: readonly string[], env: Environment): Started {
+    const { git, repository } = this.#parts;
+    const index = env['GIT_INDEX_FILE'];
+    const stores = [...git.stores, ...(index === undefined ? [] : [dirname(index)])];
+    const paths = [
+      ...rulesOf('read', [folder, git.excludesFile, join(repository.recordsFolder, '.empty')]),
+      ...rulesOf(purpose === 'saving' ? 'write' : 'read', stores),
+    ];
+    return {
+      command: this.#wordsOf(paths, false, [program, ...git.settings.flatMap((each) => ['-c', each]), ...args]),
+      env: only(env, (name) => gitVariables.test(name)),
+    };
+  }
+
+  #wordsOf(own: readonly PathRule[], hasNetwork: boolean, command: readonly string[]): string[] {
+    const policy = { paths: [...this.#shared, ...own], hasNetwork };
+    return [this.#parts.program, ...(isMac ? seatbeltOf : bubblewrapOf)(policy), ...command];
+  }
 }
 
-/** The worker would follow a link among a task's attachments, and so publish a file that the sandbox hides. */
-export async function removeLinks(folder: string): Promise<void> {
-  for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => []))
-    if (entry.isSymbolicLink()) await rm(join(folder, entry.name));
+/** Whether the deepest rule around a path lets a command read it. */
+function isReadable(path: string, rules: readonly PathRule[]): boolean {
+  const deepest = rules.filter((rule) => isBelow(rule.path, path)).toSorted((a, b) => a.path.length - b.path.length);
+  return ['read', 'write', undefined].includes(deepest.at(-1)?.access);
+}
+
+const lastWordsOf = ({ stdout, stderr, exit }: SubprocessResult): string =>
+  stderr.bytes.toString().trim() || stdout.bytes.subarray(-2048).toString().trim() || exitText(exit);
+
+/** Undefined if the command succeeds. */
+async function failureOf(started: Started, cwd: string): Promise<string | undefined> {
+  const { ended } = await runBounded({ ...started, stdin: '', cwd, timeoutMs: 60_000, leftovers: 'end' });
+  if (ended === undefined) return 'it has timed out';
+  return ended.exit === 0 ? undefined : lastWordsOf(ended);
 }

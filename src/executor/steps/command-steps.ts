@@ -16,6 +16,8 @@ export interface CommandStepsParts {
   /** Saves the command's files, because a run that skips a saved step needs them. */
   readonly saveFiles: (() => Promise<void>) | undefined;
   readonly maySpawn: boolean;
+  /** Matches the names that are the worker's own. */
+  readonly workersSteps: RegExp | undefined;
   readonly spend: UsageMeter['spend'];
   /** Takes in what the command has written to its usage file, so that the next save carries it. */
   readonly readUsage: () => void;
@@ -48,6 +50,8 @@ export class CommandSteps {
     const { call, within = '' } = await link.read(stepRequestSchema);
     if ((call.is === 'spawn' || call.is === 'on-cancel') && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
+    if ('name' in call && this.#parts.workersSteps?.test(call.name) === true)
+      return { is: 'forbidden', why: `the worker keeps the name ${call.name} for a step of its own; choose another` };
     this.#parts.readUsage();
     const scope = this.#scopes.get(within);
     const begin = (): Promise<unknown> => (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));

@@ -263,7 +263,7 @@ describe('agent run --worktree @slow', function () {
     expect(String(await fileOf('t', 'own-change.patch'))).to.equal('harmless');
   });
 
-  it('works on a dozen changes at once, without a warning', async () => {
+  it('works on a dozen changes at once, and warns only that the cluster has no tokens', async () => {
     const ids = Array.from({ length: 12 }, (_, at) => `t${at}`);
     const exec = 'echo $QUORATE_TASK_ID | tee -a "$ROOT/log" >> own; until [ $(wc -l < "$ROOT/log") -eq 12 ]; do sleep 0.2; done';
     const worker = start(shop.first, exec, '--concurrency', '12');
@@ -271,7 +271,7 @@ describe('agent run --worktree @slow', function () {
     await Promise.all(ids.map((id) => submit(id)));
 
     for (const id of ids) expect(await textIn(shop.first, id, 'own')).to.equal(id);
-    expect(worker.log).to.not.match(/warning/i);
+    expect(worker.log.match(/warning.{33}/gi)).to.deep.equal(['warning: this cluster asks for no token,']);
   });
 
   it('fails an attempt whose setup fails only on its own base, before the command runs', async () => {

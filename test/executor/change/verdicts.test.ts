@@ -111,7 +111,7 @@ describe('agent run --worktree: a verdict is about the commit @slow', () => {
     await Promise.all([plain, active].map(idOf));
 
     expect(active.log).to.match(/editable install that points into the checkout.*python3 -m venv/);
-    expect(plain.log).to.not.contain('warning');
+    expect(plain.log).to.not.match(/warning: (?!this cluster asks for no token)/);
   });
 
   it('signs the commit if the user signs commits', async () => {

@@ -20,6 +20,10 @@ const cases: Record<string, Case> = {
     tool: 'git add lock',
     diff: [],
   },
+  'leaves out a nested repository, whatever its name is': {
+    tool: String.raw`git init -q "$(printf '\344 "*')"; rm dos.txt; git clone -q "$ROOT/remote.git" dos.txt`,
+    diff: ['000000 D dos.txt'],
+  },
   'keeps a file of the setup that the tool has changed too': { setup: 'echo > lock', tool: 'echo >> lock', diff: ['100644 A lock 2'] },
   "leaves out the setup's files if the tool stops ignoring them": {
     setup: 'mkdir node_modules; touch node_modules/a',

@@ -64,9 +64,11 @@ describe('agent run: a worktree @slow', () => {
     // In a process of its own, because no mode binds root.
     const script = `
       import { execSync } from 'node:child_process';
-      import { removeFolder } from '${import.meta.resolve('../../../src/executor/git/remove-folder.js')}';
+      import { removeFolder } from '${import.meta.resolve('../../../src/executor/process/untrusted-files.js')}';
       if (process.getuid() === 0) process.setuid(65534);
       execSync('mkdir -p kept w/built/module && ln -s ../../kept w/built/link && chmod -R 555 kept w');
+      // As text, the name of the folder is that of the link.
+      execSync(String.raw\`chmod 755 w; mkdir "w/$(printf '\\377')"; ln -s ../kept "w/$(printf '\\357\\277\\275')"\`);
       await removeFolder('w');`;
 
     execFileSync(process.execPath, ['--input-type=module', '--eval', script], { cwd });

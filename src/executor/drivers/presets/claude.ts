@@ -1,3 +1,5 @@
+import { homedir } from 'node:os';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, sumOfCounts, type ToolReport } from '../preset.ts';
 import { type Trouble, type TroubleFault, troubleOf, unknownResetMs } from '../trouble.ts';
@@ -219,6 +221,20 @@ export const claude: Preset = {
   refusal: /^error: |^--[\w-]+ |^No conversation found/im,
   // Other stops don't use it, because the session would tell the model that the user has rejected its command.
   cancelSignal: 'SIGINT',
+  needs: {
+    folders: [
+      {
+        name: '.claude',
+        variable: 'CLAUDE_CONFIG_DIR',
+        pathOf: (env) => env['CLAUDE_CONFIG_DIR'] || join(env['HOME'] ?? homedir(), '.claude'),
+        signIn: /^\.credentials\.json$/,
+        settings: /\.(md|sh|py|js)$|^(settings\.json|agents|commands|hooks|output-styles|plugins|rules|skills)$/,
+        // With the variable, it looks for this file within its folder.
+        beside: (env) => join(env['CLAUDE_CONFIG_DIR'] || (env['HOME'] ?? homedir()), '.claude.json'),
+      },
+    ],
+    variables: /^(ANTHROPIC_|CLAUDE_|DISABLE_|BASH_(DEFAULT|MAX)_|(ENABLE_TOOL_SEARCH|MAX_THINKING_TOKENS|API_TIMEOUT_MS|MCP_TIMEOUT)$)/,
+  },
   reader(report) {
     const reader = new ClaudeReader(report);
     return (value) => reader.read(eventSchema.parse(value) ?? {});

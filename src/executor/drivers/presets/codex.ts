@@ -1,6 +1,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
+import type { Environment } from '../../../core/environment.ts';
 import { amount, fields, maybeText, type Preset, sumOfCounts, uncountedSubagents } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
@@ -27,12 +28,15 @@ const recordSchema = z.object({
   payload: z.object({ response_id: z.string(), usage: z.object({ total_tokens: z.number().min(0) }) }),
 });
 
+const codexHome = (env: Environment): string => env['CODEX_HOME'] ?? join(env['HOME'] ?? homedir(), '.codex');
+
 const sessionFormat: SessionFormat = {
-  pathOf(session, { env }) {
+  homeOf: codexHome,
+  pathOf(session, home) {
     // The folder is the local date of the session's start. The id is a UUID of version 7, which begins with that time.
     const start = new Date(Number.parseInt(session.replace('-', '').slice(0, 12), 16));
     const date = [start.getFullYear(), start.getMonth() + 1, start.getDate()].map((part) => String(part).padStart(2, '0'));
-    return fileEndingIn(`-${session}.jsonl`, join(env['CODEX_HOME'] ?? join(env['HOME'] ?? homedir(), '.codex'), 'sessions', ...date));
+    return fileEndingIn(`-${session}.jsonl`, home, join('sessions', ...date));
   },
   recordIn(line) {
     const { data } = recordSchema.safeParse(line);
@@ -55,6 +59,25 @@ export const codex: Preset = {
   resuming: /^resume$/,
   refusal: /^error: |^Error (loading|parsing|finding) |^Error: .*(config|provider|profile|os error|resume)|^Failed to read output schema/m,
   sessionFormat,
+  needs: {
+    folders: [
+      {
+        name: '.codex',
+        variable: 'CODEX_HOME',
+        pathOf: codexHome,
+        signIn: /^(auth|\.credentials)\.json$/,
+        settings: /\.(toml|md|sh|py|js)$|^(\.env|hooks\.json|hooks|agents|prompts|rules)$/,
+      },
+    ],
+    variables: /^(OPENAI|CODEX|AZURE_OPENAI)_/,
+    variablesInSettings: /\benv_key\s*=\s*["'](\w+)/g,
+    // Its own sandbox must start within the worker's.
+    trial: (own) =>
+      own.some((each) => /danger-full-access|^--dangerously-bypass-approvals|^--yolo$/.test(each))
+        ? ['--version']
+        : ['sandbox', '--', 'sh', '-c', ':'],
+    advice: 'if its own sandbox is the cause, give it `-- --sandbox danger-full-access`, which leaves only that of the worker',
+  },
   reader: (report) => (value) => {
     const { type, thread_id: thread, item, usage, message, error } = eventSchema.parse(value) ?? {};
     if (type === 'thread.started') report.session = thread;

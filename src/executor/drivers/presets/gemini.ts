@@ -1,6 +1,7 @@
-import { readFileSync, realpathSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { readUntrusted } from '../../process/untrusted-files.ts';
 import { JsonValues } from '../lines.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, type ToolReport } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
@@ -73,14 +74,17 @@ class GeminiReader {
   }
 }
 
+const maxProjectsBytes = 8 * 2 ** 20;
 const projectsSchema = z.object({ projects: z.record(z.string(), z.string()) });
 const recordSchema = z.object({ id: z.string(), timestamp: timeMs, tokens: z.object({ total: z.number().min(0) }) });
 
 const sessionFormat: SessionFormat = {
-  pathOf(session, { env, folder }) {
-    const home = geminiHome(env);
-    const project = projectsSchema.parse(JSON.parse(readFileSync(join(home, 'projects.json'), 'utf8'))).projects[realpathSync(folder)];
-    return project && fileEndingIn(`-${session.slice(0, 8)}.jsonl`, join(home, 'tmp', project, 'chats'));
+  homeOf: geminiHome,
+  pathOf(session, home, folder) {
+    const project = projectsSchema.parse(JSON.parse(readUntrusted(home, 'projects.json', maxProjectsBytes).toString())).projects[
+      realpathSync(folder)
+    ];
+    return project && fileEndingIn(`-${session.slice(0, 8)}.jsonl`, home, join('tmp', project, 'chats'));
   },
   recordIn(line) {
     const { data } = recordSchema.safeParse(line);
@@ -96,6 +100,18 @@ export const gemini: Preset = {
   refusal:
     /^Usage: gemini|^Gemini CLI is not running in a trusted|^Error (in \S.*settings\.json|resuming session|authenticating)|^Please set an Auth/m,
   sessionFormat,
+  needs: {
+    folders: [
+      {
+        name: '.gemini',
+        pathOf: geminiHome,
+        signIn: /^(oauth_creds|mcp-oauth-tokens)\.json$/,
+        settings:
+          /\.(md|sh|py|js)$|^(\.env|(settings|trustedFolders|google_accounts|gemini-credentials)\.json|agents|commands|extensions|hooks|policies|skills)$/,
+      },
+    ],
+    variables: /^(GEMINI_(?!CLI_HOME$)|GOOGLE_(API_KEY|CLOUD_|GENAI_|GEMINI_|VERTEX_))/,
+  },
   reader(report) {
     const reader = new GeminiReader(report);
     return (value) => reader.read(eventSchema.parse(value) ?? {});

@@ -1,4 +1,7 @@
+import { homedir } from 'node:os';
+import { join } from 'node:path';
 import * as z from 'zod';
+import type { Environment } from '../../../core/environment.ts';
 import { amount, fields, maybe, maybeText, type Preset, sum, sumOfCounts, type ToolPhase, uncountedSubagents } from '../preset.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
 
@@ -40,6 +43,11 @@ function opencodeTrouble({ name, data }: z.infer<typeof errorSchema> = {}): Trou
   return seconds === undefined ? trouble : { ...trouble, retryAfterMs: 1000 * seconds };
 }
 
+const folderIn =
+  (variable: string, usual: string) =>
+  (env: Environment): string =>
+    join(env[variable] || join(env['HOME'] ?? homedir(), usual), 'opencode');
+
 export const opencode: Preset = {
   // Only its log shows that it waits for its provider, which it does for as long as `Retry-After` says.
   args: ({ own, session }) => [
@@ -54,6 +62,15 @@ export const opencode: Preset = {
   reportsUsage: 'while-running',
   resuming: /^(-c|-s|--continue|--session)(=|$)/,
   refusal: /^opencode run \[message|^Error: +(Config|Session not found|File not found|Failed to change directory)/m,
+  needs: {
+    folders: [
+      { name: '.config/opencode', pathOf: folderIn('XDG_CONFIG_HOME', '.config'), settings: /^(?!node_modules$|\.gitignore$|.*lock)/ },
+      { name: '.local/share/opencode', pathOf: folderIn('XDG_DATA_HOME', '.local/share'), signIn: /^(mcp-)?auth\.json$/ },
+    ],
+    variables:
+      /^(OPENCODE_|(ANTHROPIC|OPENAI|OPENROUTER|GEMINI|GOOGLE_GENERATIVE_AI|DEEPSEEK|GROQ|MISTRAL|XAI)_API_KEY$|npm_config_offline$)/,
+    variablesInSettings: /\{env:(\w+)\}/g,
+  },
   reader: (report) => (value) => {
     const { type, sessionID, part, error } = eventSchema.parse(value) ?? {};
     report.session ??= sessionID;

@@ -1,0 +1,99 @@
+import { chmod, copyFile, mkdir, readdir, readFile, realpath, stat } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import type { Environment } from '../../core/environment.ts';
+import { isThere } from '../../storage/files.ts';
+import { makePlainFolder, removeFolder } from '../process/untrusted-files.ts';
+import type { PathRule } from './policy.ts';
+
+// A coding tool's folder holds hooks and other settings, which the user's own sessions obey outside any sandbox. So a
+// sandboxed tool gets a folder of its own, with the user's settings and sign-in in it. Only the sign-in is shared for
+// writing, because a provider may accept a refresh token only once.
+
+export interface CodingTool {
+  /** The name of its program. */
+  readonly name: string;
+  /** The user's arguments. */
+  readonly args: readonly string[];
+  readonly needs: ToolNeeds;
+}
+
+export interface ToolNeeds {
+  readonly folders: readonly ToolFolder[];
+  /** Matches the names of its variables. */
+  readonly variables: RegExp;
+  /** Finds the names of further variables in its settings, as its first group. */
+  readonly variablesInSettings?: RegExp;
+  /** Arguments with which it shows that it can run, and asks no model. Default: `--version`. */
+  readonly trial?: (own: readonly string[]) => readonly string[];
+  /** A further remedy if that trial fails. */
+  readonly advice?: string;
+}
+
+interface ToolFolder {
+  /** Its usual path within a home. */
+  readonly name: string;
+  /** Its path for this user. */
+  readonly pathOf: (env: Environment) => string;
+  /** The variable that tells the tool this path. */
+  readonly variable?: string;
+  /** Matches the names of the files with credentials that the tool renews. */
+  readonly signIn?: RegExp;
+  /** Matches the names of the files and folders that the tool only reads. */
+  readonly settings?: RegExp;
+  /** A further file of settings, which may lie outside the folder. */
+  readonly beside?: (env: Environment) => string;
+}
+
+export interface ToolShare {
+  readonly paths: readonly PathRule[];
+  readonly env: Environment;
+}
+
+/** Every tool reaches its provider by these. */
+const networkVariables = /^((HTTPS?|ALL|NO)_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|SHELL|DO_NOT_TRACK)$/i;
+
+/**
+ * Fills the tool's folders below `stateHome`, and returns the rules that show them below `home`. A command may have
+ * left links in both. No command may be running there.
+ */
+export async function furnishToolHome(
+  { folders, variables, variablesInSettings }: ToolNeeds,
+  { home, stateHome }: { readonly home: string; readonly stateHome: string },
+  env: Environment,
+): Promise<ToolShare> {
+  const [paths, named, places]: [PathRule[], Set<string>, Record<string, string>] = [[], new Set(), {}];
+  for (const folder of folders) {
+    const [state, shown] = [join(stateHome, folder.name), await makePlainFolder(home, folder.name)];
+    await mkdir(state, { recursive: true, mode: 0o700 });
+    await chmod(state, 0o700);
+    paths.push({ path: shown, access: 'write', from: state });
+    if (folder.variable !== undefined) places[folder.variable] = shown;
+    for (const source of await sourcesOf(folder, env)) {
+      const [name, from] = [basename(source), await realpath(source)];
+      await removeFolder(join(state, name));
+      if (folder.signIn?.test(name) === true) paths.push({ path: join(shown, name), access: 'write', from });
+      else if ((await stat(from)).isDirectory()) paths.push({ path: join(shown, name), access: 'read', from });
+      else {
+        // A copy, because the tools rewrite their settings.
+        await copyFile(from, join(state, name));
+        if (variablesInSettings !== undefined)
+          for (const [, variable = ''] of (await readFile(from, 'utf8')).matchAll(variablesInSettings)) named.add(variable);
+      }
+      // Settings name scripts and plugins by their whole paths.
+      if (folder.settings?.test(name) === true) paths.push({ path: from, access: 'read' });
+    }
+  }
+  const own = Object.entries(env).filter(([name]) => variables.test(name) || networkVariables.test(name) || named.has(name));
+  const certificates = [env['NODE_EXTRA_CA_CERTS'], env['SSL_CERT_FILE'], env['SSL_CERT_DIR']];
+  for (const path of certificates) if (path && (await isThere(path))) paths.push({ path: await realpath(path), access: 'read' });
+  return { paths, env: { ...Object.fromEntries(own), ...places } };
+}
+
+async function sourcesOf({ pathOf, signIn, settings, beside }: ToolFolder, env: Environment): Promise<string[]> {
+  const names = await readdir(pathOf(env)).catch((): string[] => []);
+  const wanted = names.filter((name) => signIn?.test(name) === true || settings?.test(name) === true);
+  const sources: string[] = [];
+  for (const path of [...wanted.map((name) => join(pathOf(env), name)), ...(beside === undefined ? [] : [beside(env)])])
+    if (await isThere(path)) sources.push(path);
+  return sources;
+}
