@@ -114,21 +114,26 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
       .and.not.contain('personal');
   });
 
-  it('follows no link that appears while it saves, or in place of the usage file or the folder of --dir', async () => {
-    const script = String.raw`
+  it('follows no link in place of the usage file or the folder of --dir', async () => {
+    const script = `
       [ $QUORATE_ROUND = 1 ] || exec touch file
       ln -s "$REAL/usage.json" "$QUORATE_USAGE_FILE"
-      node -e 'for (const fs = require("fs"); ; ) for (const name of "abcdefghijklmnop") {
-        fs.writeFileSync("../.new", "1234567890"); fs.renameSync("../.new", "../" + name);
-        fs.symlinkSync(process.env.REAL + "/usage.json", "../.new"); fs.renameSync("../.new", "../" + name);
-      }' & sleep 3; kill $!; wait
       cd ../..; rm -r packages; ln -s "$REAL" packages`;
     const preparation = `mkdir -p packages/escaped; touch packages/escaped/file; printf '{"usd": 7}' > ../usage.json`;
 
-    const { usage, state } = await taskIn('links', preparation, script, `--dir packages/escaped --save-every 100ms --check true`);
+    const { usage, state } = await taskIn('links', preparation, script, '--dir packages/escaped --check true');
 
     expect({ state, usd: usage?.usd }).to.deep.equal({ state: 'succeeded', usd: undefined });
-    await host.refused('cd links; git cat-file -e $(git hash-object ../usage.json)');
+  });
+
+  it('has git read in a sandbox while the command runs, which could swap a file for a link', async () => {
+    const filter = `git config filter.where.clean "cat > /dev/null; test -e '$HOME/notes' && echo outside || echo inside"`;
+
+    await taskIn('saves', filter, `echo 'place filter=where' > .gitattributes; echo > place; quorate step save 1; rm place`);
+
+    expect(await host.must('git -C saves log --all --full-history --patch --format= -- place'))
+      .to.contain('+inside')
+      .and.not.contain('outside');
   });
 
   it('lets no command write the verdict of a check', async () => {
