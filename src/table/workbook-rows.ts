@@ -3,6 +3,7 @@ import { ListError, type Remark } from './list-error.ts';
 import { layoutAmong, type LayoutFlags, type LineCells, sampledRows } from './table-layout.ts';
 import { type ListRows, namedColumns, tableRows } from './table-rows.ts';
 import { headLength } from './text-file.ts';
+import type { WorkbookPart } from './workbook/archive.ts';
 import { WorkbookFlaw } from './workbook/flaws.ts';
 import { mergedCellsOf, withMergedCells } from './workbook/merged-cells.ts';
 import { SheetSurvey } from './workbook/sheet-survey.ts';
@@ -87,7 +88,9 @@ async function chosenSheet(file: string, { sheets }: Workbook, wanted: string | 
     return named;
   }
   const filled: Worksheet[] = [];
-  for (const sheet of sheets) if (!sheet.isHidden && (await hasContent(sheet))) filled.push(sheet);
+  // All parts count against the file's limit before the first is unpacked.
+  const visible = sheets.filter(({ isHidden }) => !isHidden).map((sheet) => ({ sheet, part: sheet.part() }));
+  for (const { sheet, part } of visible) if (await hasContent(part)) filled.push(sheet);
   if (filled.length > 1) throw choice('is ambiguous: it has the sheets', filled);
   if (filled[0] !== undefined) return filled[0];
   if (sheets.some(({ isHidden }) => isHidden)) throw choice('has no visible sheet with rows; its sheets are', sheets);
@@ -96,8 +99,8 @@ async function chosenSheet(file: string, { sheets }: Workbook, wanted: string | 
 
 const loosely = (name: string): string => name.normalize().trim().toLowerCase();
 
-async function hasContent(sheet: Worksheet): Promise<boolean> {
-  const rows = storedRows(sheet.part());
+async function hasContent(part: WorkbookPart): Promise<boolean> {
+  const rows = storedRows(part);
   const { done } = await rows.next();
   await rows.return(undefined);
   return done !== true;

@@ -86,6 +86,19 @@ describe('the rows of a workbook', () => {
     expect(await refusalOf(await zipOf({ 'a.csv': 'a' }))).to.contain('a ZIP archive, but no workbook');
   });
 
+  it('are refused if many sheets name one large part', async () => {
+    const bytes = await zipOf(
+      {
+        'xl/workbook.xml': `<workbook><sheets>${'<sheet name="S" r:id="1"/>'.repeat(5000)}</sheets></workbook>`,
+        'xl/_rels/workbook.xml.rels': '<Relationships><Relationship Id="1" Type="/worksheet" Target="s.xml"/></Relationships>',
+        'xl/s.xml': `<worksheet>${'<a/>'.repeat(2 ** 17)}</worksheet>`,
+      },
+      6,
+    );
+
+    expect(await refusalOf(bytes)).to.contain('unpacked, the whole file has 33 MiB; the limit is 32 MiB');
+  });
+
   it('are refused if the archive is a bomb, whatever size it declares @slow', async () => {
     const bomb = await workbookWith(' '.repeat(17 * 2 ** 20), '', 6);
     const declaring = (size: number): Promise<string> => {

@@ -46,12 +46,13 @@ export async function loadCheck(schema: Readonly<Record<string, unknown>>): Prom
 /** A command's output arrives parsed if it is JSON, and a model's answer always as text. */
 function readAnswer(answer: unknown, check: SchemaCheck): { readonly value?: unknown; readonly flaw: string | undefined } {
   if (typeof answer !== 'string') return { value: answer, flaw: check(answer) };
+  let value: unknown;
   try {
-    const value = parseJson(withoutFence(answer).trim());
-    return { value, flaw: check(value) };
+    value = parseJson(withoutFence(answer).trim());
   } catch (error) {
     return { value: answer, flaw: check(answer) && `it is not valid JSON: ${messageOf(error)}` };
   }
+  return { value, flaw: check(value) };
 }
 
 /** The content of the only code block. With several blocks, any choice would be a guess. */

@@ -1,12 +1,21 @@
 import { Ajv, type ErrorObject, type Options } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
+import { FatalTaskError } from '../../client/index.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
+import { linearPattern } from './linear-pattern.ts';
+import { withinTime } from './time-limit.ts';
 
-/** Returns what is wrong with a value, in words from which a model can correct it. */
+/**
+ * Returns what is wrong with a value, in words from which a model can correct it.
+ *
+ * @throws FatalTaskError if the check takes too long.
+ */
 export type SchemaCheck = (value: unknown) => string | undefined;
 
 const maxNamedFlaws = 8;
+/** Processor time for one check, during which the worker does nothing else. */
+const maxCheckMs = 250;
 /** By the schema's text. Compiling takes tens of milliseconds, and all rows of a batch have one schema. */
 const checks = new BoundedMap<string, SchemaCheck>(64);
 
@@ -25,7 +34,14 @@ function compiled({ $schema: draft, $async: _async, ...schema }: Readonly<Record
   const ajv = typeof draft === 'string' && draft.includes('draft-0') ? new Ajv(options) : new Ajv2020(options);
   formats.default(ajv);
   const validate = ajv.compile(schema);
-  return (value) => (validate(value) ? undefined : (validate.errors ?? []).slice(0, maxNamedFlaws).map(flawText).join('; '));
+  return (answer) => {
+    const isValid = withinTime(maxCheckMs, () => validate(answer));
+    if (isValid === undefined)
+      throw new FatalTaskError(
+        `the check of the answer takes over ${maxCheckMs} ms; simplify the schema, such as a pattern with a lookahead or a back reference`,
+      );
+    return isValid.value ? undefined : (validate.errors ?? []).slice(0, maxNamedFlaws).map(flawText).join('; ');
+  };
 }
 
 /** A mistyped keyword would check nothing. Extensions, and the annotations of common generators, are no mistakes. */
@@ -36,6 +52,8 @@ function refuseUnknownKeyword(warning: unknown): void {
 
 const options: Options = {
   allErrors: true,
+  // Ajv reads `code` only when it writes a validator to a file.
+  code: { regExp: Object.assign((source: string) => linearPattern(source), { code: 'linearPattern' }) },
   ownProperties: true,
   multipleOfPrecision: 9,
   strictSchema: 'log',

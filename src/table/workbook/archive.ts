@@ -33,6 +33,8 @@ class BytesReader extends Reader<ArchiveBytes> {
 export class WorkbookArchive {
   readonly #reader: BytesReader;
   readonly #parts = new Map<string, FileEntry>();
+  /** The unpacked bytes of all parts that were asked for. Many sheets may name one part, so each request counts. */
+  #requestedBytes = 0;
 
   private constructor(bytes: ArchiveBytes) {
     this.#reader = new BytesReader(bytes);
@@ -58,7 +60,7 @@ export class WorkbookArchive {
     return this.#parts.has(keyOf(path));
   }
 
-  /** A part with its unpacked size, and its text in pieces. @throws WorkbookFlaw if it is missing or too large. */
+  /** A part with its unpacked size, and its text in pieces. @throws WorkbookFlaw if it is missing or exceeds a limit. */
   part(path: string, maxBytes = workbookBounds.otherBytes): WorkbookPart {
     const entry = this.#parts.get(keyOf(path));
     if (entry === undefined) throw new WorkbookFlaw('damaged', `its part ${path} is missing`);
@@ -66,6 +68,9 @@ export class WorkbookArchive {
     limitBytes(size, maxBytes, `unpacked, its part ${path}`);
     if (size > workbookBounds.otherBytes)
       limitCount(size / compressedSize, workbookBounds.ratio, `unpacked bytes for each packed byte of ${path}`);
+    const { totalBytes, spareBytes, ratio } = workbookBounds;
+    this.#requestedBytes += size;
+    limitBytes(this.#requestedBytes, Math.min(totalBytes, spareBytes + ratio * this.#reader.size), 'unpacked, the whole file');
     return { path, size, texts: () => this.#textsOf(entry) };
   }
 

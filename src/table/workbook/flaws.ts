@@ -13,6 +13,9 @@ export const workbookBounds = {
   otherBytes: 16 * mebibyte,
   /** How far a larger part may be compressed. Tables shrink about tenfold, and a ZIP bomb a thousandfold. */
   ratio: 200,
+  /** Unpacked bytes of all parts that are read. A smaller file gets `ratio` times its size, and `spareBytes`. */
+  totalBytes: 1024 * mebibyte,
+  spareBytes: 32 * mebibyte,
   /** Characters of a row, and of one tag or text of the XML. */
   rowLength: mebibyte,
   depth: 64,
@@ -43,5 +46,5 @@ export function limitCount(count: number, most: number, what: string): void {
 /** @throws WorkbookFlaw if `what` is too large. */
 export function limitBytes(bytes: number, most: number, what: string): void {
   if (bytes > most)
-    throw new WorkbookFlaw('oversized', `${what} has ${Math.ceil(bytes / mebibyte)} MiB; the limit is ${most / mebibyte} MiB`);
+    throw new WorkbookFlaw('oversized', `${what} has ${Math.ceil(bytes / mebibyte)} MiB; the limit is ${Math.floor(most / mebibyte)} MiB`);
 }

@@ -40,10 +40,11 @@ export async function openWorkbook(bytes: ArchiveBytes): Promise<Workbook> {
       const link = links.find((each) => each.id === id);
       if (link === undefined && state === 'visible') throw new WorkbookFlaw('damaged', `its sheet ${JSON.stringify(title)} is missing`);
       if (link?.type !== 'worksheet') return;
+      let part: WorkbookPart | undefined;
       sheets.push({
         name: withoutCellEscapes(title),
         isHidden: state !== 'visible',
-        part: () => archive.part(link.path, workbookBounds.sheetBytes),
+        part: () => (part ??= archive.part(link.path, workbookBounds.sheetBytes)),
       });
       limitCount(sheets.length, workbookBounds.parts, 'sheets');
     },

@@ -12,7 +12,7 @@ describe('the table of a batch', () => {
   it('has no formula as CSV, and keeps negative numbers', () => {
     const cells = ['=1', '+49', '-1+2', '@a', ' =1', 'a;=1', '-5', { a: 1 }, null];
 
-    expect(printed('csv', ['=a'], cells)).to.equal(`'=a\n'=1,'+49,'-1+2,'@a,' =1,"a;=1",-5,"{""a"":1}",\n`);
+    expect(printed('csv', ['=a'], cells)).to.equal(`'=a\n'=1,'+49,'-1+2,'@a,' =1,"a;'=1",-5,"{""a"":1}",\n`);
   });
 
   it('needs no apostrophe as CSV for a negative amount or percentage', () => {
