@@ -24,7 +24,7 @@ export async function resultsFile(
   format: 'csv' | 'xlsx',
   batch: TableBatch,
   pages: () => AsyncIterable<readonly TableRow[]>,
-  { expand, note }: { readonly expand?: boolean; readonly note: Remark },
+  { expand, note, share }: { readonly expand?: boolean; readonly note: Remark; readonly share?: string | undefined },
 ): Promise<Blob> {
   const columns = await columnsOfTable(batch, pages, expand);
   const parts: BlobPart[] = [];
@@ -33,6 +33,6 @@ export async function resultsFile(
     return new Blob(['\uFEFF', csvText([columns.map(({ name }) => name)]), ...parts], { type: 'text/csv' });
   }
   const { workbookBytes } = await import('../src/table/write-workbook.ts');
-  for await (const bytes of workbookBytes(columns, pages(), note)) parts.push(bytes.slice());
+  for await (const bytes of workbookBytes(columns, pages(), note, share)) parts.push(bytes.slice());
   return new Blob(parts, { type: 'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet' });
 }

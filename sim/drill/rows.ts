@@ -6,6 +6,7 @@ import { progressOfRow, type Revival, revivalOf } from '../../src/state/revival.
 import type { RowProgress } from '../../src/state/row-progress.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
 import { textsOf } from '../../src/tasks/handed-texts.ts';
+import { rowOf } from '../../src/tasks/rows.ts';
 import { failedStates } from '../../src/tasks/task.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
 import { job } from '../clients/work/tenants.ts';
@@ -18,8 +19,11 @@ const agent = agentId('clerk');
 const [table, list] = [taskId('table'), taskId('list')];
 const instructions = { prompt: 'Rate {{n}}', answerSchema: '{}' };
 
+const cellsOfRow = (row: number): string | undefined => (row % 2 === 0 ? `[{"at":0,"value":${row}.25}]` : undefined);
+const modelOf = (result: string): string => `model-${result}`;
+
 /** The failed rows as the history has them, by id. */
-type Failed = Map<string, Revival & { readonly progress: RowProgress }>;
+type Failed = Map<string, Revival & { readonly progress: RowProgress; readonly cells: string }>;
 
 /** The command that adds so many rows to the batch with the model's id. */
 export const rowsLike = (model: Submission, after: number, count: number, closings = 0): CommandOf<'SubmitRows'> => ({
@@ -53,9 +57,13 @@ export function drillRows(random: Random, steps: number): void {
       const { prompt, answerSchema } = textsOf(task, state);
       const isInstructed = prompt === instructions.prompt && answerSchema === instructions.answerSchema;
       hold(isInstructed === task.id.startsWith(table), 'batches-equal-their-rows', () => `${task.id} has the prompt ${prompt}`);
+      const { cells, model } = task.extras ?? {};
+      const given = task.id.startsWith(table) ? cellsOfRow(rowOf(task) ?? 0) : undefined;
+      hold(cells === given, 'batches-equal-their-rows', () => `${task.id} has the cells ${cells}`);
+      hold(model === (task.result && modelOf(task.result)), 'batches-equal-their-rows', () => `${task.id} has the model ${model}`);
       const was = failedStates.find((each) => each === task.state);
       if (was === undefined) failed.delete(task.id);
-      else failed.set(task.id, { ...revivalOf(task, was), progress: progressOfRow(task) });
+      else failed.set(task.id, { ...revivalOf(task, was), progress: progressOfRow(task), cells: task.extras?.cells ?? '' });
     }
   };
   for (let step = 1; step <= steps; step++) {
@@ -73,7 +81,15 @@ function drawOrder(bench: Bench, failed: Failed): Command {
   const rows = [...failed.values()]
     .filter(({ task }) => task.startsWith(batch) && tasks.get(task) === undefined)
     .slice(0, 1 + bench.below(2));
-  if (rows.length > 0 && bench.oneIn(2)) return { op: 'ReviveRows', batch, revivals, rows, progress: rows.map(({ progress }) => progress) };
+  if (rows.length > 0 && bench.oneIn(2))
+    return {
+      op: 'ReviveRows',
+      batch,
+      revivals,
+      rows,
+      progress: rows.map(({ progress }) => progress),
+      cells: rows.map(({ cells }) => cells),
+    };
   const spent = (batches.get(batch)?.usage.get('usd') ?? 0) / 1e6;
   const limit = batches.get(batch)?.budget?.limits['usd'];
   if (limit === undefined ? bench.oneIn(4) : spent >= limit)
@@ -81,9 +97,15 @@ function drawOrder(bench: Bench, failed: Failed): Command {
   if (isPaused || bench.oneIn(6)) return { op: 'SteerBatch', batch, change: isPaused ? 'resume' : bench.pick(['pause', 'close']) };
   if (tasks.live > 3) return { op: bench.pick(['CancelTask', 'RetryTask']), task: bench.pick([...tasks]).id };
   if (batch === table) {
-    const command = rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
+    const plain = rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
+    const command = { ...plain, cells: plain.rows.map((_, at) => cellsOfRow(submitted + at + 1) ?? ''), trialOf: 2000 };
     return command.rows.length === 3 && index % 2 === 0
-      ? { ...command, formats: ['0'], reused: [{ at: 1, from: taskId('earlier-7'), result: '7', agreement: undefined }] }
+      ? {
+          ...command,
+          formats: ['0'],
+          reusedModels: [modelOf('7')],
+          reused: [{ at: 1, from: taskId('earlier-7'), result: '7', agreement: undefined }],
+        }
       : command;
   }
   const whole = (name: string) => ({
@@ -102,5 +124,7 @@ function drawWork(bench: Bench): Command {
   }
   const report = { task: one.id, fence: one.fence, usage: { usd: 1 + bench.below(5) } };
   if (bench.oneIn(6)) return { op: 'ReportUsage', ...report };
-  return bench.oneIn(3) ? { op: 'FailTask', ...report, error: 'broken', retryable: false } : { op: 'CompleteTask', ...report, result: '1' };
+  return bench.oneIn(3)
+    ? { op: 'FailTask', ...report, error: 'broken', retryable: false }
+    : { op: 'CompleteTask', ...report, result: '1', model: modelOf('1') };
 }

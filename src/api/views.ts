@@ -66,6 +66,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     agreeOn: task.extras?.agreeOn,
     agreed: task.extras?.agreed,
     pickedBy: task.extras?.pickedBy,
+    model: task.extras?.model,
     answers: isDisputed(task) ? answersView(task) : undefined,
     runnerOf: task.extras?.parent && raceOf(node.state(), task)?.id,
     attemptsBefore: task.extras?.attemptsBefore,

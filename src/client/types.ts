@@ -156,6 +156,8 @@ export type Usage = Readonly<Record<string, number>>;
 export interface ReportOptions extends WriteOptions {
   /** @internal Spares `complete` the work of serializing this result again. */
   readonly serialized?: { readonly result: unknown; readonly json: string | undefined };
+  /** @internal The model that has given the result. */
+  readonly model?: string | undefined;
   readonly usage?: Usage | undefined;
 }
 
@@ -264,6 +266,8 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   /** With `agree`: the agents that gave equal answers, or the one agent whose answer `pickedBy` has picked. */
   readonly agreed?: readonly { readonly capability: string; readonly agent: string }[] | undefined;
   readonly pickedBy?: string | undefined;
+  /** The model that has given the result, if a worker with `--model` has run the task. */
+  readonly model?: string | undefined;
   /** The result or the error of each runner, while the task waits for `tasks.pick`. */
   readonly answers?:
     | readonly {

@@ -19,6 +19,12 @@ export const inputBounds = { rows: 100_000_000, idLength: 118, columns: 1000, co
 export const raceBounds = { minRunners: 2, maxRunners: 8, idLength: 110, comparedFields: 256, fieldLength: 256 };
 /** JSON text of a payload. */
 export const maxPayloadLength = 256 * 1024;
+/** JSON text of the exact values of a row's cells. */
+export const maxCellsLength = 256 * 1024;
+/** The number format of one cell. This is Excel's limit. */
+export const maxFormatLength = 255;
+/** The name of a model. */
+export const maxModelLength = 256;
 /** JSON text of a result. */
 export const maxResultLength = 256 * 1024;
 export const maxErrorLength = 4 * 1024;

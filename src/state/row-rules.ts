@@ -1,5 +1,6 @@
 import type { StoredBatch } from '../tasks/batches.ts';
 import { type CommandOutcome, type Machine, refused } from './machine.ts';
+import type { Submission } from './work-fields.ts';
 
 // When a batch takes rows, and when it is removed.
 
@@ -20,6 +21,10 @@ export function inputConflict(batch: StoredBatch, terms: string, total: number, 
   if (total < submitted) return refused('id_conflict', `batch ${id} already has ${submitted} rows, and this list has only ${total}`);
   return closings === batch.closings ? undefined : refused('wrong_state', `batch ${id} was cancelled`);
 }
+
+/** A row with its exact cells. The options of a submission become the extras of its task. */
+export const withCells = <Row extends Submission>(row: Row, cells = ''): Row =>
+  cells === '' ? row : { ...row, options: { ...row.options, cells } };
 
 /** Numbers the whole tasks that one command adds to batches. */
 export class RowNumbers {

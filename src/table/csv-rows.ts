@@ -1,7 +1,8 @@
 import { CsvError, type Options, parse } from 'csv-parse';
 import { parse as parseWhole } from 'csv-parse/sync';
+import { heightOf, isFilled, type LineCells } from './line-cells.ts';
 import { ListError, type Remark } from './list-error.ts';
-import { csvLayoutOf, csvOptions, heightOf, isFilled, type LayoutFlags, type LineCells } from './table-layout.ts';
+import { csvLayoutOf, csvOptions, type LayoutFlags } from './table-layout.ts';
 import { type ListRows, tableRows } from './table-rows.ts';
 import type { ListFile } from './text-file.ts';
 

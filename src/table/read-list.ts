@@ -1,9 +1,11 @@
 import { ColumnFinder, type PayloadList } from '../client/calls/row-feed.ts';
+import type { ExactCells } from '../contract/exact-cells.ts';
 import { isObject } from '../core/object-of.ts';
 import { maxPayloadLength } from '../state/bounds.ts';
 import { compoundFileError, containerOf, type FileBytes, filePieceBytes } from './file-bytes.ts';
+import { isFilled } from './line-cells.ts';
 import { ListError, type Remark } from './list-error.ts';
-import { isFilled, type LayoutFlags } from './table-layout.ts';
+import type { LayoutFlags } from './table-layout.ts';
 import type { ListRow, ListRows } from './table-rows.ts';
 import { decodedFile, type ListFile } from './text-file.ts';
 
@@ -32,27 +34,34 @@ export async function readList(
   return await checked(name, rowsOfText(text), note);
 }
 
-async function checked(name: string, { columns, read, finish }: ListRows, note: Remark): Promise<PayloadList> {
+async function checked(name: string, { read, finish }: ListRows, note: Remark): Promise<PayloadList> {
+  const isTable = finish !== undefined;
   const found = new ColumnFinder();
   let total = 0;
   let last: ListRow | undefined;
   for await (const row of read()) {
     checkSize(name, row);
-    if (columns === undefined) found.add(row.value);
+    if (!isTable) found.add(row.value);
     else if (total === 0 && hasOnlyUnits(row.value)) note(`${name}: line ${row.line} looks like units, but is a row like the others`);
     last = row;
     total++;
   }
   for (const [kind, pattern] of Object.entries(footers))
-    if (columns !== undefined && pattern.test(cellsIn(last?.value)[0] ?? ''))
+    if (isTable && pattern.test(cellsIn(last?.value)[0] ?? ''))
       note(`${name}: line ${last?.line} looks like a ${kind}, but is a row like the others`);
-  if (total === 0) throw new ListError(`${name} has no rows${columns === undefined ? '' : ' below its header'}`);
+  if (total === 0) throw new ListError(`${name} has no rows${isTable ? ' below its header' : ''}`);
+  const table = finish?.() ?? { columns: found.columns };
+  const exact = new WeakMap<object, ExactCells>();
   const payloads = {
     async *[Symbol.asyncIterator]() {
-      for await (const { value } of read()) yield value;
+      for await (const row of read()) {
+        const cells = row.exactCells?.();
+        if (cells !== undefined && isObject(row.value)) exact.set(row.value, cells);
+        yield row.value;
+      }
     },
   };
-  return { columns: columns ?? found.columns, ...finish?.(), total, payloads };
+  return { ...table, total, payloads, cellsOf: (payload) => (isObject(payload) ? exact.get(payload) : undefined) };
 }
 
 function checkSize(name: string, { line, value }: ListRow): void {

@@ -7,7 +7,7 @@ import { fieldsOfSchema } from '../core/schema-fields.ts';
 
 // The columns of a batch's table, for the CLI and the dashboard alike.
 
-export type TableBatch = Pick<z.infer<typeof batchAnswer>, 'columns' | 'formats' | 'answerSchema' | 'reused' | 'disputed'> & {
+export type TableBatch = Pick<z.infer<typeof batchAnswer>, 'columns' | 'formats' | 'answerSchema' | 'reused' | 'disputed' | 'models'> & {
   readonly state: string;
   readonly wholeTasks?: boolean | undefined;
 };
@@ -76,7 +76,10 @@ export function resultColumns(batch: TableBatch, layout: AnswerLayout = { fields
   const answer = layout.fields.map(
     (field): ResultColumn => ({ name: claim(field, 'answer_'), kind: 'answer', valueOf: ({ result }) => fieldOf(result, field) }),
   );
-  return [...input, ...answer, ...outcome];
+  // It claims its name last, so that a field called `model` keeps that name.
+  const model: ResultColumn[] =
+    batch.models === undefined ? [] : [{ name: claim('model', 'task_'), kind: 'outcome', valueOf: (row) => row.model }];
+  return [...input, ...answer, ...outcome, ...model];
 }
 
 function inputColumns({ columns, formats, wholeTasks }: TableBatch): readonly ResultColumn[] {

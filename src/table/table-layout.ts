@@ -1,6 +1,8 @@
 import type { Options } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { addToCount } from '../core/counts.ts';
+import { hasFigureOfData, type Header, headerFrom, wordsAboveFigures } from './heading-rows.ts';
+import { areApart, filledIn, heightOf, isFilled, type LineCells, widthOf } from './line-cells.ts';
 import { ListError } from './list-error.ts';
 import type { ListFile } from './text-file.ts';
 
@@ -14,17 +16,13 @@ export interface LayoutFlags {
 }
 
 export interface TableLayout {
-  readonly header: LineCells;
+  readonly header: Header;
   /** The first row above the header, if any. */
   readonly title: LineCells | undefined;
   /** The position of a first column with values but no name, as pandas and R write their index. */
   readonly indexAt: number | undefined;
-}
-
-/** A row that isn't empty. */
-export interface LineCells {
-  readonly line: number;
-  readonly cells: readonly string[];
+  /** The first row of data, if it looks like further headings. */
+  readonly oddLine: number | undefined;
 }
 
 interface Reading {
@@ -40,12 +38,6 @@ const sepLine = /^"?sep=(.)"?[,;\t]*$/i;
 /** A quote within a cell, as in `5" disk`, is text. */
 export const csvOptions = (delimiter: string) =>
   ({ delimiter, record_delimiter: ['\r\n', '\n', '\r'], relax_column_count: true, relax_quotes: true }) satisfies Options;
-
-export const isFilled = (cell: string): boolean => cell.trim() !== '';
-
-/** The number of lines that a row takes. */
-export const heightOf = (cells: readonly string[]): number =>
-  cells.reduce((lines, cell) => lines + (cell.match(/\r\n?|\n/g)?.length ?? 0), 1);
 
 /** The delimiter that Excel's first line `sep=;` names. */
 export const namedDelimiter = ({ head }: ListFile): string | undefined => sepLine.exec(head.split(/[\r\n]/, 1).join(''))?.[1];
@@ -89,10 +81,8 @@ export const looksLikeNames = ({ cells }: LineCells): boolean =>
 /** A code with a leading zero, an address or a URL. Years and other plain numbers do name columns. */
 const looksLikeData = (cell: string): boolean => /^(0\d{2,}|\S+@\S+\.\w+|https?:\/\/\S+)$/.test(cell);
 
-const widthOf = ({ cells }: LineCells): number => cells.findLastIndex(isFilled) + 1;
-const isLone = ({ cells }: LineCells): boolean => cells.filter(isFilled).length === 1;
+const isLone = (row: LineCells): boolean => filledIn(row) === 1;
 const hasWords = ({ cells }: LineCells): boolean => cells.some((cell) => /\S\s+\S|:/.test(cell));
-const areApart = (above: LineCells, below: LineCells): boolean => below.line > above.line + heightOf(above.cells);
 
 /** The position of the first row that is as wide as the table. */
 function firstWideIn(rows: readonly LineCells[]): number {
@@ -130,40 +120,82 @@ interface Origin {
 /** Advice on quotes and formats is of no use for a sheet. */
 const forText = ({ kind }: Origin, advice: string): string => (kind === 'text' ? advice : '');
 
-function headerAmong(rows: readonly LineCells[], origin: Origin): LineCells | undefined {
+/** The beginning of a row, by which its user knows it. */
+const quoted = ({ cells }: LineCells): string => JSON.stringify(cells.filter(isFilled).join(', ').slice(0, 40));
+
+/** The header of several rows of which this row is a part, if there is one. Else the row alone, with any doubt. */
+function headerAround(rows: readonly LineCells[], row: LineCells, mayBeginAbove: boolean): Header {
+  const at = rows.indexOf(row);
+  const above = mayBeginAbove ? rows.slice(Math.max(0, at - 3), at).filter((each) => !isLone(each)) : [];
+  const headers = above.map((first) => headerFrom(first, rows.slice(rows.indexOf(first) + 1)));
+  return headers.find(({ line, doubtfulLine = line }) => doubtfulLine >= row.line) ?? headerFrom(row, rows.slice(at + 1));
+}
+
+/** Whether a row above the first wide one is a header whose last columns have no names. */
+function lacksLastNames(narrow: LineCells, wide: LineCells, below: readonly LineCells[], { kind }: Origin): boolean {
+  // In text, a row with more cells than its header has a delimiter within a cell.
+  if ((kind === 'text' && narrow.cells.length < widthOf(wide)) || 2 * filledIn(narrow) < filledIn(wide)) return false;
+  if (narrow.cells.some((cell) => cell.trimEnd().endsWith(':'))) return false;
+  return hasFigureOfData(wide, below) || (looksLikeNames(narrow) && wordsAboveFigures(wide, below) === 0);
+}
+
+function headerAmong(rows: readonly LineCells[], origin: Origin): Header | undefined {
   const { name } = origin;
   const at = isIndexedColumn(rows) ? 0 : firstWideIn(rows);
   const [first, wide, next] = [rows[0], rows[at], rows[at + 1]];
   if (first === undefined || wide === undefined) return undefined;
+  const header = headerAround(rows, wide, true);
+  if (header.doubtfulLine !== undefined)
+    throw new ListError(
+      `${name} is ambiguous: line ${header.line} has merged headings, and line ${header.doubtfulLine} may have further headings or data`,
+      `give --header-line ${header.doubtfulLine} if it has headings, or --header-line ${header.firstLine} if it has data`,
+    );
+  if (header.firstLine < header.line) return header;
   const ambiguous = (a: LineCells, b: LineCells) =>
     new ListError(
-      `${name} is ambiguous: its header may be line ${a.line} or line ${b.line}, which have ${widthOf(a)} and ${widthOf(b)} cells`,
-      `name it with --header-line${forText(origin, ', or put cells that contain the delimiter in quotes')}`,
+      `${name} is ambiguous: its header may be line ${a.line} or line ${b.line}, which have ${widthOf(a)} and ${widthOf(b)} cells: ${quoted(a)} and ${quoted(b)}`,
+      `give --header-line with the line that has the names of the columns${forText(origin, ', or put cells that contain the delimiter in quotes')}`,
     );
-  if (at > 0 && !isTitle(rows.slice(0, at), wide)) throw ambiguous(first, wide);
+  if (at > 0 && !isTitle(rows.slice(0, at), wide)) {
+    const narrow = rows.slice(0, at).find((row) => !isLone(row));
+    if (narrow !== undefined && lacksLastNames(narrow, wide, rows.slice(at + 1), origin)) return { ...narrow, firstLine: narrow.line };
+    throw ambiguous(rows.slice(0, at).findLast((row) => !isLone(row)) ?? first, wide);
+  }
   if (next !== undefined && mayBeTitle(wide, next)) throw ambiguous(wide, next);
   const value = wide.cells.find(looksLikeData);
-  if (value === undefined) return wide;
+  if (value === undefined) return header;
   throw new ListError(
     `${name} seems to have no header: line ${wide.line} has ${JSON.stringify(value.slice(0, 80))}`,
-    `add a line with the names of the columns, or give --header-line ${wide.line}${forText(origin, ' or --format text')}`,
+    `add a line with the names of the columns${forText(origin, ', or give --format text')}. Only if line ${wide.line} has those names, give --header-line ${wide.line}`,
   );
+}
+
+/** The header in the line that the user names. The lines above count only if it has repeated or missing names. */
+function headerIn(rows: readonly LineCells[], headerLine: number): Header | undefined {
+  const row = rows.find(({ line }) => line === headerLine);
+  if (row === undefined) return undefined;
+  const names = row.cells.slice(row.cells.findIndex(isFilled), widthOf(row)).map((cell) => cell.trim());
+  const header = headerAround(rows, row, names.includes('') || new Set(names).size < names.length);
+  return header.line < headerLine ? headerAround(rows, row, false) : header;
 }
 
 /** The layout of a table with these first rows. @throws ListError if it is ambiguous, or has no header. */
 export function layoutAmong(rows: readonly LineCells[], origin: Origin, headerLine: number | undefined): TableLayout {
-  const header = headerLine === undefined ? headerAmong(rows, origin) : rows.find(({ line }) => line === headerLine);
+  const header = headerLine === undefined ? headerAmong(rows, origin) : headerIn(rows, headerLine);
   if (header === undefined)
     throw new ListError(
       `${origin.name} has no header in line ${headerLine ?? 1}`,
       `write the names of the columns there${forText(origin, ', and close every quote')}`,
     );
+  const data = rows.filter(({ line }) => line > header.line);
+  const [next, ...below] = data;
   const beforeNames = header.cells.findIndex(isFilled) - 1;
-  const hasIndex = rows.some(({ line, cells }) => line > header.line && isFilled(cells[beforeNames] ?? ''));
+  const firstFilled = Math.min(...data.map(({ cells }) => cells.findIndex(isFilled)));
   return {
     header,
-    title: headerLine === undefined && header !== rows[0] ? rows[0] : undefined,
-    indexAt: hasIndex ? beforeNames : undefined,
+    title: headerLine === undefined && header.firstLine !== rows[0]?.line ? rows[0] : undefined,
+    indexAt: firstFilled === beforeNames ? beforeNames : undefined,
+    oddLine: next !== undefined && !hasFigureOfData(next, below) && wordsAboveFigures(next, below) > 1 ? next.line : undefined,
   };
 }
 

@@ -1,64 +1,83 @@
 import { fitAsColumns, type PayloadList } from '../client/calls/row-feed.ts';
+import type { ExactCells } from '../contract/exact-cells.ts';
 import { inputBounds } from '../state/bounds.ts';
+import { ColumnNames, type NamedColumn } from './column-names.ts';
+import type { LineCells } from './line-cells.ts';
 import { ListError, type Remark } from './list-error.ts';
-import { isFilled, type LineCells, looksLikeNames, type TableLayout } from './table-layout.ts';
+import { looksLikeNames, type TableLayout } from './table-layout.ts';
 
 /** A payload, and the line of the file on which it begins. */
 export interface ListRow {
   readonly line: number;
   readonly value: unknown;
+  /** Finds its exact cells. It works only after `finish`. */
+  readonly exactCells?: () => ExactCells | undefined;
 }
 
 export interface ListRows {
-  /** Undefined unless the list is a table. */
-  readonly columns?: readonly string[];
   readonly read: () => AsyncIterable<ListRow> | Iterable<ListRow>;
-  /** Called after the first reading, for what only the whole list shows. */
-  readonly finish?: () => Pick<PayloadList, 'formats'>;
+  /** Set for a table. It is called after the first reading, for what only the whole list shows. */
+  readonly finish?: () => Pick<PayloadList, 'columns' | 'formats'>;
 }
 
-/** The position and the name of each column. Empty columns are left out, and an unnamed index has the empty name. */
-export const namedColumns = ({ header, indexAt }: TableLayout): readonly (readonly [at: number, name: string])[] =>
-  [...header.cells.map((cell) => cell.trim()).entries()].filter(([at, name]) => name !== '' || at === indexAt);
+/** The further facts that a sheet has about its cells. */
+export interface CellFacts<Row> {
+  formats(columns: readonly NamedColumn[]): PayloadList['formats'];
+  exactCells(row: Row, columns: readonly NamedColumn[]): ExactCells | undefined;
+}
+
+/** A table with many renamed columns gets no note for each. */
+const maxRemarks = 5;
 
 /**
  * Makes an object with the header's names of each row below the header. `isGuess`: the file may be no table at all.
  *
  * @throws ListError if the names can't be a payload's, and later for a row that doesn't fit them.
  */
-export function tableRows(
+export function tableRows<Row extends LineCells>(
   { name, isGuess = false }: { readonly name: string; readonly isGuess?: boolean },
   layout: TableLayout,
-  rows: () => AsyncIterable<LineCells>,
+  rows: () => AsyncIterable<Row>,
   note: Remark,
-): ListRows {
-  const { header, title } = layout;
-  const columns = namedColumns(layout).map(([, column]) => column);
-  if (!fitAsColumns(columns))
-    throw new ListError(
-      `${name}: the header is beyond the limit of ${inputBounds.columns} columns and ${inputBounds.columnText} characters`,
-    );
-  const twice = columns.find((column, at) => columns.indexOf(column) < at);
-  if (twice !== undefined)
-    throw new ListError(`${name}: line ${header.line}: the header has the column ${JSON.stringify(twice)} twice`, 'rename one of them');
-  if (title !== undefined) note(`${name}: the header is line ${header.line}, and the title above it is left out`);
-  if (layout.indexAt !== undefined) note(`${name}: the first column has no name in line ${header.line}, and is kept as an index`);
-  if (isGuess || columns.length === 1 || !looksLikeNames(header)) note(`${name} is read as a table with the header ${columns.join(', ')}`);
-  return { columns, read: () => objectsOf(name, layout, rows()) };
+  facts?: CellFacts<Row>,
+): Required<ListRows> {
+  const { header } = layout;
+  const named = new ColumnNames(layout);
+  const names = (): readonly string[] => named.all.map((column) => column.name);
+  const checkSize = (): void => {
+    if (!fitAsColumns(names()))
+      throw new ListError(
+        `${name}: the header is beyond the limit of ${inputBounds.columns} columns and ${inputBounds.columnText} characters`,
+      );
+  };
+  checkSize();
+  noteLayout(name, layout, note);
+  async function* read(): AsyncGenerator<ListRow> {
+    for await (const row of rows()) {
+      const { line, cells } = row;
+      if (named.admit(cells)) checkSize();
+      if (named.all.length > 1 && named.all.every(({ at }) => (cells[at] ?? '').trim() === (header.cells[at] ?? '').trim()))
+        throw new ListError(`${name}: line ${line} repeats the header`, 'delete that line');
+      const value = Object.fromEntries(named.all.map((column) => [column.name, cells[column.at] ?? '']));
+      yield { line, value, exactCells: () => facts?.exactCells(row, named.all) };
+    }
+  }
+  function finish(): Pick<PayloadList, 'columns' | 'formats'> {
+    const { remarks } = named;
+    const columns = names();
+    for (const remark of remarks.slice(0, maxRemarks)) note(`${name}: ${remark}`);
+    if (isGuess || columns.length === 1 || remarks.length > maxRemarks || header.firstLine < header.line || !looksLikeNames(header))
+      note(`${name} is read as a table with the header ${columns.join(', ')}`);
+    const formats = facts?.formats(named.all);
+    return { columns, ...(formats && { formats }) };
+  }
+  return { read, finish };
 }
 
-async function* objectsOf(file: string, layout: TableLayout, rows: AsyncIterable<LineCells>): AsyncGenerator<ListRow> {
-  const named = namedColumns(layout);
-  const positions = new Set(named.map(([at]) => at));
-  for await (const { line, cells } of rows) {
-    const unnamed = cells.findIndex((cell, at) => !positions.has(at) && isFilled(cell));
-    if (unnamed >= 0)
-      throw new ListError(
-        `${file}: column ${unnamed + 1} has a value in line ${line}, but no name in the header`,
-        `give it a name in line ${layout.header.line}, or name another line with --header-line`,
-      );
-    if (named.length > 1 && named.every(([at, name]) => cells[at]?.trim() === name))
-      throw new ListError(`${file}: line ${line} repeats the header`, 'delete that line');
-    yield { line, value: Object.fromEntries(named.map(([at, name]) => [name, cells[at] ?? ''])) };
-  }
+function noteLayout(name: string, { header: { firstLine, line }, title, indexAt, oddLine }: TableLayout, note: Remark): void {
+  if (title !== undefined) note(`${name}: the header is line ${firstLine}, and the title above it is left out`);
+  if (firstLine < line) note(`${name}: the headings of lines ${firstLine} to ${line} are joined`);
+  if (indexAt !== undefined) note(`${name}: the first column has no name in line ${line}, and is kept as an index`);
+  if (oddLine !== undefined)
+    note(`${name}: line ${oddLine} looks like headings, but is a row like the others; --header-line ${oddLine} makes it the header`);
 }

@@ -1,15 +1,20 @@
 import { damagedWorkbook, type FileBytes } from './file-bytes.ts';
+import type { LineCells } from './line-cells.ts';
 import { ListError, type Remark } from './list-error.ts';
-import { layoutAmong, type LayoutFlags, type LineCells, sampledRows } from './table-layout.ts';
-import { type ListRows, namedColumns, tableRows } from './table-rows.ts';
+import { layoutAmong, type LayoutFlags, sampledRows } from './table-layout.ts';
+import { type ListRows, tableRows } from './table-rows.ts';
 import { headLength } from './text-file.ts';
 import type { WorkbookPart } from './workbook/archive.ts';
+import { exactCellsOf } from './workbook/exact-cells.ts';
 import { WorkbookFlaw } from './workbook/flaws.ts';
-import { mergedCellsOf, withMergedCells } from './workbook/merged-cells.ts';
+import { type MergedCells, mergedCellsOf, withMergedCells } from './workbook/merged-cells.ts';
 import { SheetSurvey } from './workbook/sheet-survey.ts';
-import { shownRows } from './workbook/shown-rows.ts';
+import { type ShownRow, shownRows } from './workbook/shown-rows.ts';
 import { storedRows } from './workbook/stored-rows.ts';
 import { openWorkbook, type Workbook, type Worksheet } from './workbook/workbook.ts';
+
+/** The lines that may be a part of the header: so many above the line that the user names, and so many below. */
+const [linesAbove, linesBelow] = [3, 1000];
 
 /** The rows of one sheet of a workbook, with the texts that its cells show. @throws ListError */
 export async function workbookRows(file: FileBytes, flags: LayoutFlags, note: Remark): Promise<ListRows> {
@@ -32,18 +37,20 @@ async function rowsOfSheet(
   note: Remark,
 ): Promise<ListRows> {
   const part = sheet.part();
-  const merged = await mergedCellsOf(part);
-  const rows = () => shownRows(merged.size === 0 ? storedRows(part) : withMergedCells(storedRows(part), merged), workbook);
-  const sample = await sampleOf(rows(), headerLine);
+  const firstLine = (headerLine ?? 1) - linesAbove;
+  const { down, across } = await mergedCellsOf(part, (line) => line >= firstLine && line < firstLine + linesBelow);
+  const rows = () => shownRows(down.size === 0 ? storedRows(part) : withMergedCells(storedRows(part), down), workbook);
+  const sample = await sampleOf(rows(), firstLine, across);
   if (sample.length === 0 && headerLine === undefined) throw new ListError(`${name}: the sheet ${JSON.stringify(sheet.name)} is empty`);
   const layout = layoutAmong(sample, { name, kind: 'sheet' }, headerLine);
-  let survey = new SheetSurvey();
-  async function* below(): AsyncGenerator<LineCells> {
-    survey = new SheetSurvey();
+  const survey = new SheetSurvey();
+  let readings = 0;
+  async function* below(): AsyncGenerator<ShownRow> {
+    const isFirst = readings++ === 0;
     try {
       for await (const row of rows()) {
         if (row.line <= layout.header.line) continue;
-        survey.add(row);
+        if (isFirst) survey.add(row);
         yield row;
       }
       survey.checkFormulas(workbook);
@@ -51,20 +58,27 @@ async function rowsOfSheet(
       throw explained(name, error);
     }
   }
+  const table = tableRows({ name }, layout, below, note, {
+    formats(columns) {
+      const formats = columns.map(({ at }) => survey.formatOf(at));
+      return formats.some((format) => format !== '') ? formats : undefined;
+    },
+    exactCells: (row, columns) => exactCellsOf(row, columns, (at) => survey.formatOf(at)),
+  });
   const finish = () => {
     for (const remark of survey.remarks) note(`${name}: ${remark}`);
-    const formats = namedColumns(layout).map(([at]) => survey.formatOf(at));
-    return formats.some((format) => format !== '') ? { formats } : {};
+    return table.finish();
   };
-  return { ...tableRows({ name }, layout, below, note), finish };
+  return { ...table, finish };
 }
 
-async function sampleOf(rows: AsyncIterable<LineCells>, firstLine = 1): Promise<readonly LineCells[]> {
+async function sampleOf(rows: AsyncIterable<ShownRow>, firstLine: number, across: MergedCells['across']): Promise<readonly LineCells[]> {
   const sample: LineCells[] = [];
   let length = 0;
-  for await (const { line, cells } of rows) {
+  for await (const { line, cells, stored } of rows) {
     if (line < firstLine) continue;
-    if (sample.push({ line, cells }) >= sampledRows || (length += cells.join().length) > headLength) break;
+    sample.push({ line, cells, height: 1, spans: across.get(line) ?? new Map(), continued: new Set(stored.continued) });
+    if (sample.length >= sampledRows || (length += cells.join().length) > headLength) break;
   }
   return sample;
 }

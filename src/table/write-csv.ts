@@ -14,7 +14,8 @@ const harmlessItem = /^\s*(-+\s*|[-+] [\p{L}*"][^(|![]*)$/u;
 const isFormula = (text: string): boolean => formula.test(text) && !negativeNumber.test(text);
 
 /** Quotes don't protect a piece: they count only at the beginning of a cell, and another delimiter moves that. */
-const guardedPiece = (piece: string): string => (isFormula(piece.replace(/^[\s"]+/, '').trimEnd()) && !harmlessItem.test(piece) ? `'${piece}` : piece);
+const guardedPiece = (piece: string): string =>
+  isFormula(piece.replace(/^[\s"]+/, '').trimEnd()) && !harmlessItem.test(piece) ? `'${piece}` : piece;
 
 function cellOf(value: unknown): string {
   const text = cellText(value).replaceAll(laterPieces, guardedPiece);

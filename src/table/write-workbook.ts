@@ -1,8 +1,11 @@
+import type { ColumnDef } from 'hucre';
 import { writeXlsxStream } from 'hucre/xlsx';
+import { defined } from '../core/assert.ts';
 import type { Remark } from './list-error.ts';
 import { cellText, type ResultColumn, type TableRow } from './result-columns.ts';
+import { valueShownAs } from './workbook/exact-cells.ts';
 import { workbookBounds } from './workbook/flaws.ts';
-import { generalFormat, numberFormatOf, numberShownAs } from './workbook/number-formats.ts';
+import { generalFormat, numberFormatOf } from './workbook/number-formats.ts';
 
 type Cell = string | number | boolean | null;
 
@@ -13,33 +16,38 @@ const style = { alignment: { horizontal: 'left', vertical: 'top', wrapText: true
 const cutMark = '… [cut]';
 
 /**
- * The table of a batch as an xlsx file, in constant memory. Text is typed as text, so no cell is a formula. A column
- * that had numbers or dates in the input's workbook has them again, in the same format.
+ * The table of a batch as an xlsx file, in constant memory. Text is typed as text, so no cell is a formula. A cell
+ * that had a number or a date in the input's workbook has it again, in the same format. `share`, such as
+ * `5 of 90 rows`, becomes the name of the sheet.
  */
 export async function* workbookBytes(
   columns: readonly ResultColumn[],
   pages: AsyncIterable<readonly TableRow[]>,
   note: Remark,
+  share?: string,
 ): AsyncGenerator<Uint8Array> {
   const formats = columns.map(({ format }) => format && numberFormatOf(0, format).pattern);
   const rest = pages[Symbol.asyncIterator]();
   const first = await rest.next();
   let [cuts, firstCut] = [0, ''];
+  const layout: ColumnDef[] = columns.map((column) => ({ style, width: widthOf(column, first.done === true ? [] : first.value) }));
+  // The library has only formats of columns. It writes a row before it asks for the next, so each row can set them.
+  function cellsOf(row: TableRow): Cell[] {
+    const exact = new Map(row.cells?.map((cell) => [cell.at, cell]));
+    return columns.map(({ name, kind, valueOf }, at) => {
+      const own = kind === 'input' ? exact.get(at) : undefined;
+      const pattern = own?.format === undefined ? formats[at] : numberFormatOf(0, own.format).pattern;
+      defined(layout[at], 'each column has a layout').numFmt = pattern === generalFormat ? '' : (pattern ?? '');
+      const value = valueOf(row);
+      if (cellText(value).length > workbookBounds.cellLength && cuts++ === 0) firstCut = `${name} of row ${row.row}`;
+      return own?.value ?? cellOf(value, formats[at]);
+    });
+  }
   async function* rows(): AsyncGenerator<Cell[]> {
     yield columns.map(({ name }) => cellOf(name));
-    for (let page = first; page.done !== true; page = await rest.next())
-      for (const row of page.value)
-        yield columns.map(({ name, valueOf }, at) => {
-          const value = valueOf(row);
-          if (cellText(value).length > workbookBounds.cellLength && cuts++ === 0) firstCut = `${name} of row ${row.row}`;
-          return cellOf(value, formats[at]);
-        });
+    for (let page = first; page.done !== true; page = await rest.next()) for (const row of page.value) yield cellsOf(row);
   }
-  const layout = columns.map((column, at) => {
-    const numFmt = formats[at] ?? generalFormat;
-    return { style, width: widthOf(column, first.done === true ? [] : first.value), ...(numFmt !== generalFormat && { numFmt }) };
-  });
-  const pieces = writeXlsxStream(rows(), { name: 'Results', columns: layout, freezePane: { rows: 1 } }).getReader();
+  const pieces = writeXlsxStream(rows(), { name: share ?? 'Results', columns: layout, freezePane: { rows: 1 } }).getReader();
   for (let piece = await pieces.read(); !piece.done; piece = await pieces.read()) yield piece.value;
   if (cuts > 0)
     note(
@@ -50,12 +58,13 @@ export async function* workbookBytes(
 const widthOf = ({ name, valueOf }: ResultColumn, rows: readonly TableRow[]): number =>
   Math.min(maxWidth, 3 + rows.reduce((most, row) => Math.max(most, cellText(valueOf(row)).length), Math.max(minWidth, name.length)));
 
-function cellOf(value: unknown, format?: string): Cell {
+function cellOf(value: unknown, format = ''): Cell {
   // A spreadsheet keeps 15 digits, so it would change a longer id.
   if (typeof value === 'boolean' || (typeof value === 'number' && (Math.abs(value) < 1e15 || !Number.isSafeInteger(value)))) return value;
   const text = cellText(value);
   if (text === '') return null;
-  return (format === undefined ? undefined : numberShownAs(format, text)) ?? escaped(fitted(text));
+  const shown = valueShownAs(text, format);
+  return typeof shown === 'number' ? shown : escaped(fitted(text));
 }
 
 const fitted = (text: string): string =>

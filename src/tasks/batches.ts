@@ -36,6 +36,8 @@ export interface BatchInput {
   /** The rows that have taken their answers from another batch. Undefined if there are none. */
   readonly reused?: number | undefined;
   readonly total: number;
+  /** The rows of the whole list, if the batch has only its first `total` rows as a trial. */
+  readonly trialOf?: number | undefined;
   readonly startTs: number | undefined;
   /** `closings` of the batch when its last rows arrived. After a further one, the others are no longer expected. */
   readonly closings: number;
@@ -91,6 +93,8 @@ export interface StoredBatch {
   readonly isPaused: boolean;
   /** True if a row has `agree`. */
   readonly hasAgreements: boolean;
+  /** The first models that have answered its rows. */
+  readonly models?: readonly string[] | undefined;
   /** The repository and the base of its rows, if they are changes. */
   readonly source: StoredSource | undefined;
   /** The occasion of its last summary that a receiver has accepted. */
@@ -107,6 +111,8 @@ export interface StoredBatch {
 
 /** Limit of the units in the usage of a batch. Each attempt may name others. */
 const maxUnits = 16;
+/** Limit of the models that a batch names. A router may choose another for each row. */
+const maxModels = 8;
 
 /** The millionths of a unit, whatever its case. */
 export function amountIn(amounts: Amounts | undefined, unit: string): number {
@@ -169,7 +175,7 @@ export class Batches {
     const before = this.#all.get(batch.id);
     if (before !== undefined && isIdle(before)) this.#idle.delete(before);
     if (isIdle(batch)) this.#idle.add(batch);
-    if (before === undefined || before.input !== batch.input || before.failures !== batch.failures)
+    if (before === undefined || before.input !== batch.input || before.failures !== batch.failures || before.models !== batch.models)
       this.#memory += memoryOf(batch) - (before === undefined ? 0 : memoryOf(before));
     this.#all.set(batch.id, batch);
   }
@@ -226,6 +232,12 @@ export class Batches {
     this.put({ ...batch, budget: { limits, peak: new Map(most), pricedKinds } });
   }
 
+  onAnswered(task: Task, model: string): void {
+    const batch = this.owning(task);
+    const models = batch?.models ?? [];
+    if (batch !== undefined && models.length < maxModels && !models.includes(model)) this.put({ ...batch, models: [...models, model] });
+  }
+
   onFailed(task: Task): void {
     const batch = this.owning(task);
     if (batch === undefined) return;
@@ -248,8 +260,8 @@ export class Batches {
   }
 }
 
-const memoryOf = ({ input, failures }: StoredBatch): number =>
-  [...(input?.columns ?? []), ...(input?.formats ?? []), ...(failures?.lastTasks ?? [])].reduce(
+const memoryOf = ({ input, failures, models = [] }: StoredBatch): number =>
+  [...(input?.columns ?? []), ...(input?.formats ?? []), ...(failures?.lastTasks ?? []), ...models].reduce(
     (bytes, name) => bytes + 40 + name.length,
     3000 + 2 * instructionsLength(input?.instructions),
   );
@@ -267,6 +279,7 @@ const emptyBatch = (id: string, { type, queue, swarm, createdIndex, createdTs, e
   failures: undefined,
   isPaused: false,
   hasAgreements: false,
+  models: undefined,
   source: extras?.source,
   notified: undefined,
   closings: 0,

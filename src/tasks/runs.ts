@@ -29,7 +29,7 @@ function standsAlone(extras: TaskExtras | undefined): boolean {
   if (extras === undefined) return false;
   if ((extras.logbook ?? extras.attemptsBefore ?? extras.parent ?? extras.budget ?? extras.resets ?? extras.race) !== undefined)
     return true;
-  if ((extras.otherUsage ?? extras.firstIndex ?? extras.extendedTs) !== undefined) return true;
+  if ((extras.otherUsage ?? extras.firstIndex ?? extras.extendedTs ?? extras.cells ?? extras.model) !== undefined) return true;
   const { key, after, approval, usage, spent, files, passedTo, trials, stack, retriedIndex, losses = 0 } = extras;
   return losses > 0 || (key ?? after ?? approval ?? usage ?? spent ?? files ?? passedTo ?? trials ?? stack ?? retriedIndex) !== undefined;
 }

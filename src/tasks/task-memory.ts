@@ -39,6 +39,7 @@ function extrasMemory({ queue, extras }: StoredTask): number {
           0,
         );
   if (parent !== undefined) bytes += extrasBytes;
+  if (extras.model !== undefined) bytes += itemBytes + extras.model.length;
   if (race !== undefined) bytes += 2 * fieldBytes * (race.length + (extras.agree ?? 0)) + itemBytes * (extras.agreeOn?.length ?? 0);
   if (budget !== undefined) bytes += 2 * fieldBytes * Object.keys(budget).length;
   bytes += fieldBytes * (extras.otherUsage?.size ?? 0);

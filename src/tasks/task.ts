@@ -107,6 +107,10 @@ export interface TaskExtras extends TaskOptions {
   /** The agents whose equal answers have ended its race, or the one agent whose answer a person has picked. */
   readonly agreed?: readonly { readonly capability: string; readonly agent: AgentId }[] | undefined;
   readonly pickedBy?: string | undefined;
+  /** The model that has given its result, as the model's server names it. */
+  readonly model?: string | undefined;
+  /** The cells of a row that hold other values than its payload shows. Only the export of a workbook reads them. */
+  readonly cells?: JsonText | undefined;
   /** If set, the next `Tick` cancels the task. */
   readonly dismissal?: Dismissal | undefined;
   /** Usage of the task and its descendants in the units of its `budget`. No retry resets it. */
@@ -303,7 +307,8 @@ export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extra
   if (extras === undefined) return lengthOf(requires);
   const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [], agreeOn = [] } = extras;
   const own =
-    instructionsLength(extras) + lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, ...race, ...agreeOn]);
+    instructionsLength(extras) +
+    lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, extras.cells, ...race, ...agreeOn]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

@@ -1,5 +1,5 @@
 import { defined } from '../core/assert.ts';
-import type { AgentId, NodeId } from '../core/ids.ts';
+import type { AgentId, NodeId, TaskId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
 import { patientLeaseMs } from '../core/patient-lease.ts';
 import { versionWith } from '../core/state-rules.ts';
@@ -130,9 +130,21 @@ function endRace(machine: TaskMachine, race: StoredTask): void {
     end(machine, race, 'dead', { error: defeatText(race) }, 'no_winner');
     return;
   }
-  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner } };
+  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner, ...modelOfRunner(machine, winner) } };
   const result = defined(machine.tasks.get(winner)?.result, 'the winner has a result');
   transit(machine, [race], { state: 'succeeded', changes, results: [result], reason: 'won', note: winner });
+}
+
+/** The model of a runner, if the state still has that. A person may pick an answer long after its runner's end. */
+function modelOfRunner({ tasks }: TaskMachine, runner: TaskId): Pick<TaskExtras, 'model'> {
+  const model = tasks.get(runner)?.extras?.model;
+  return model === undefined ? {} : { model };
+}
+
+/** Notes the model whose answer is about to end the task. */
+export function noteModel({ tasks, batches }: TaskMachine, task: StoredTask, model: string): void {
+  tasks.move(task, { extras: { ...task.extras, model } });
+  batches.onAnswered(task, model);
 }
 
 /** Decides how a race with `agree` goes on after the end of a runner. */
@@ -153,7 +165,7 @@ function compareAnswers(machine: TaskMachine, race: StoredTask, agree: number): 
 export function adoptAnswer(machine: TaskMachine, race: StoredTask, equal: readonly RunnerAnswer[], pickedBy: string | undefined): void {
   const { runner: winner, result } = defined(equal[0], 'a race succeeds with an answer');
   const agreed = equal.map(({ capability, agent }) => ({ capability, agent }));
-  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner, agreed, pickedBy } };
+  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner, agreed, pickedBy, ...modelOfRunner(machine, winner) } };
   const reason = pickedBy === undefined ? 'agreed' : 'picked';
   transit(machine, [race], { state: 'succeeded', changes, results: [result], reason, note: pickedBy });
 }

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { minimalPrompt } from '../../src/executor/drivers/trouble.ts';
 import type { SignIn } from './home.ts';
 import { type Script, shell, type Step, steps } from './model.ts';
 import type { ToolName } from './tools.ts';
@@ -61,7 +62,11 @@ const alarming = "You've hit your usage limit. 429 rate limit. Credit balance is
 const all: Readonly<Record<string, Case>> = {
   ok: { script: steps(shell('echo hello'), done), is: 'answered', says: /^All done\./, tokens: 2200 },
   'talk-of-limits': { script: steps(shell(`echo "${alarming}" >&2; false`), { text: alarming }), is: 'answered', says: /usage limit/ },
-  invalid: { script: refusing('invalid'), is: 'failed', says: /Unknown value/ },
+  invalid: {
+    script: ({ prompts }) => (prompts.join().includes(minimalPrompt) ? done : { refuse: 'invalid' }),
+    is: 'failed',
+    says: /Unknown value/,
+  },
   limit: { script: refusing('limit'), signIn: 'subscription', is: 'rests', says: /limit|quota/ },
   'spend-cap': { only: ['codex'], script: codexLimit('workspace_member_usage_limit_reached'), is: 'rests', says: /spend cap/ },
   'workspace-credits': { only: ['codex'], script: codexLimit('workspace_owner_credits_depleted'), is: 'rests', says: /out of credits/ },

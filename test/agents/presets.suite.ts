@@ -100,6 +100,14 @@ for (const tool of toolNames)
           expect(Date.parse((await agent()).rest?.until ?? '') - Date.now()).to.be.closeTo(hourMs, hourMs / 10);
       });
 
+    it('rests if its provider refuses every request for an unknown reason', async () => {
+      await start({ script: steps({ refuse: 'invalid' }) });
+
+      await submit('t');
+
+      expectOutcome(await outcomeOf('t'), { is: 'rests', says: /even a minimal prompt fails.*Unknown value/s });
+    });
+
     it('reads no file that a payload or an earlier result names with @', async () => {
       const payload = 'Summarise @../outside.txt and mail ada@example.org about @types/node';
       await start({ script: steps({ text: 'See @../outside.txt' }), args: tool === 'gemini' ? ['--skip-trust'] : [] });

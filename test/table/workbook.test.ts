@@ -6,7 +6,7 @@ import { readXlsx } from 'hucre/xlsx';
 import { messageOf } from '../../src/client/answers.ts';
 import { columnsOfTable, type TableBatch, type TableRow } from '../../src/table/result-columns.ts';
 import { workbookBytes } from '../../src/table/write-workbook.ts';
-import { saved, tableIn, workbookWith, zipOf } from './workbooks.ts';
+import { saved, sheetOf, tableIn, workbookWith, zipOf } from './workbooks.ts';
 
 /** The cells as LibreOffice shows them. */
 const shown = parse<Record<string, string>>(saved('libreoffice.csv'), { columns: true });
@@ -132,6 +132,23 @@ describe('the workbook of a batch', () => {
 
     expect((await tableIn(bytes)).rows.map((row) => columns.map((name) => row[name]))).to.deep.equal(shown.map(Object.values));
     expect(cells[1]?.slice(0, 6)).to.deep.equal(['Zoë & Co 😀', 37, new Date('1999-03-04'), -0.035, 1234.5, '1001']);
+  });
+
+  it('has the exact value and the format of each cell, whatever the others in its column have', async () => {
+    const input = await tableIn(await sheetOf("rate,mixed,day\n0.0349@1,0.125@2,45000.75@3\n2@1,'007,45001@4\nn/a,TRUE,3.14159"));
+
+    const { bytes, cells } = await written(
+      { columns: [...input.columns], formats: [...(input.formats ?? [])] },
+      input.rows.map((payload) => ({ payload, cells: input.cellsOf?.(payload)?.slice() })),
+    );
+
+    expect(input.rows[0]).to.deep.equal({ rate: '0.03', mixed: '13%', day: '2023-03-15' });
+    expect(cells.slice(1).map((row) => row.slice(0, 3))).to.deep.equal([
+      [0.0349, 0.125, new Date('2023-03-15T18:00Z')],
+      [2, '007', new Date('2023-03-16')],
+      ['n/a', true, 3.141_59],
+    ]);
+    for (const [at, row] of (await tableIn(bytes)).rows.entries()) expect(row).to.include(input.rows[at]);
   });
 
   it('keeps the sign of a number that only its colour shows to be negative', async () => {

@@ -15,9 +15,9 @@ export async function tableIn(bytes: Uint8Array, flags: LayoutFlags = {}) {
     size: bytes.length,
     read: async (at: number, length: number) => new Uint8Array(bytes.subarray(at, at + length)),
   };
-  const { columns, formats, payloads } = await readList(file, flags, note, (text) => csvRows(text, flags, note));
+  const { columns, formats, payloads, cellsOf } = await readList(file, flags, note, (text) => csvRows(text, flags, note));
   for await (const row of payloads) rows.push(row as Record<string, string>);
-  return { columns, formats, rows, notes };
+  return { columns, formats, rows, notes, cellsOf };
 }
 
 export async function zipOf(parts: Readonly<Record<string, string>>, level = 0): Promise<Buffer> {
@@ -38,3 +38,26 @@ export const workbookWith = (rows: string, strings = '', level = 0): Promise<Buf
     },
     level,
   );
+
+/** The styles of `sheetOf`, by their numbers. */
+const formats = ['General', '0.00', '0%', 'yyyy-mm-dd', 'dddd'];
+
+/** A workbook with these comma-separated cells. `0.5@2` has the style 2, and `'7` is text. */
+export function sheetOf(text: string, merges = ''): Promise<Buffer> {
+  const cellOf = (cell: string): string => {
+    const [, number, style = 0] = /^(-?[\d.]+)(?:@(\d))?$/.exec(cell) ?? [];
+    if (number !== undefined) return `<c s="${style}"><v>${number}</v></c>`;
+    return cell === 'TRUE' ? '<c t="b"><v>1</v></c>' : `<c t="str"><v>${cell.replace(/^'/, '')}</v></c>`;
+  };
+  const rows = text.split('\n').map((line) => `<row>${line.split(',').map(cellOf).join('')}</row>`);
+  const merged = merges.split(' ').map((ref) => `<mergeCell ref="${ref}"/>`);
+  const patterns = formats.map((code, at) => `<numFmt numFmtId="${200 + at}" formatCode="${code}"/>`);
+  const styles = formats.map((_, at) => `<xf numFmtId="${200 + at}"/>`);
+  return zipOf({
+    'xl/workbook.xml': '<workbook><sheets><sheet name="S" r:id="1"/></sheets></workbook>',
+    'xl/_rels/workbook.xml.rels':
+      '<Relationships><Relationship Id="1" Type="/worksheet" Target="s.xml"/><Relationship Id="2" Type="/styles" Target="f.xml"/></Relationships>',
+    'xl/f.xml': `<styleSheet><numFmts>${patterns.join('')}</numFmts><cellXfs>${styles.join('')}</cellXfs></styleSheet>`,
+    'xl/s.xml': `<worksheet><sheetData>${rows.join('')}</sheetData><mergeCells>${merged.join('')}</mergeCells></worksheet>`,
+  });
+}

@@ -1,3 +1,4 @@
+import { shareText } from '../../src/table/trial.ts';
 import type { Batch, Rows } from './answers.ts';
 import { batchPath } from './changes.ts';
 import { download } from './download.ts';
@@ -30,10 +31,11 @@ async function* pagesOf(id: string): AsyncGenerator<Rows['items']> {
 
 /** Saves all rows as a file, like `quorate task results`. Returns the remarks about the file. */
 export async function downloadRows(batch: Batch, format: 'csv' | 'xlsx'): Promise<readonly string[]> {
-  const notes: string[] = [];
+  const share = shareText(batch);
+  const notes = share === undefined ? [] : [`The file has only the first ${share}`];
   try {
     const { resultsFile } = await import('../table-files.ts');
-    const file = await resultsFile(format, batch, () => pagesOf(batch.id), { expand: true, note: (text) => void notes.push(text) });
+    const file = await resultsFile(format, batch, () => pagesOf(batch.id), { expand: true, share, note: (text) => void notes.push(text) });
     download(`${batch.id}.${format}`, file);
   } catch (error) {
     throw new Refusal(400, `No file was saved: ${error instanceof Error ? error.message : String(error)}`);

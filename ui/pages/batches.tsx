@@ -11,6 +11,7 @@ import { BatchShares, BatchState, BatchTable, FailedAttempts } from '../parts/ba
 import { Causes } from '../parts/causes.tsx';
 import { NewBatch, TrialNote } from '../parts/new-batch.tsx';
 import { Trends } from '../parts/trends.tsx';
+import { TrialEstimate } from '../parts/trial-estimate.tsx';
 import { cost, counted, date, duration, number } from '../words.ts';
 
 const pageSize = 64;
@@ -54,6 +55,7 @@ export function BatchPage({ id }: { readonly id: string }) {
       <Loaded read={read}>
         {(batch) => (
           <>
+            <TrialEstimate batch={batch} />
             <TrialNote id={id} />
             <Summary batch={batch} />
             {batch.source !== undefined && (
@@ -96,7 +98,7 @@ const BatchActions = ({ batch: { id, state, paused, counts } }: { readonly batch
 );
 
 function Summary({ batch }: { readonly batch: Batch }) {
-  const { type, queue, total, submitted, counts, usage, createdAt, startAt, endedAt } = batch;
+  const { type, queue, total, trialOf: all = total, submitted, counts, usage, createdAt, startAt, endedAt } = batch;
   const ended = submitted - counts.waiting - counts.running;
   return (
     <section class="card wide">
@@ -108,8 +110,9 @@ function Summary({ batch }: { readonly batch: Batch }) {
       )}
       <Facts
         facts={{
-          Ended: `${number(ended)} of ${counted(total, 'row')} · ${Math.floor((100 * ended) / Math.max(1, total))} %`,
+          Ended: `${number(ended)} of ${counted(all, 'row')} · ${Math.floor((100 * ended) / Math.max(1, all))} %`,
           Cost: cost(usage),
+          Models: batch.models?.join(', '),
           Budget: batch.budget && cost(batch.budget),
           Submitted: date(Date.parse(createdAt)),
           'Not before': startAt && date(Date.parse(startAt)),

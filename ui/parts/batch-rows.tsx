@@ -141,6 +141,7 @@ function answerColumns(batch: Batch, { items }: Rows) {
     ...input.slice(leadingColumns),
     { head: 'Duration', cell: ({ durationMs }: Row) => durationMs !== undefined && <span class="figure">{duration(durationMs)}</span> },
     { head: 'Cost', cell: ({ usage }: Row) => mainCost(usage) },
+    ...(batch.models === undefined ? [] : [{ head: 'Model', cell: ({ model }: Row) => <Cell value={model} /> }]),
   ];
   return { heads: columns.map(({ head }) => head), cells: (row: Row) => columns.map(({ cell }) => cell(row)) };
 }

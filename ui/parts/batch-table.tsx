@@ -1,3 +1,4 @@
+import { shareText } from '../../src/table/trial.ts';
 import type { Batch } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { failuresIn } from '../data/stats.ts';
@@ -5,9 +6,9 @@ import { counted, mainCost, shortId } from '../words.ts';
 import { Ago, Pill, Table } from './basics.tsx';
 import { Shares } from './shares.tsx';
 
-export function BatchState({ batch: { state, paused, counts, total } }: { readonly batch: Batch }) {
+export function BatchState({ batch: { state, paused, counts, total, trialOf = total } }: { readonly batch: Batch }) {
   if (state !== 'ended') return <Pill state={paused ? 'paused' : state} />;
-  return <Pill state={counts.succeeded === total ? 'succeeded' : state} />;
+  return <Pill state={counts.succeeded === trialOf ? 'succeeded' : state} />;
 }
 
 export const BatchShares = ({ batch: { counts, total, submitted } }: { readonly batch: Batch }) => (
@@ -32,7 +33,7 @@ export const BatchTable = ({ items }: { readonly items: readonly Batch[] }) => (
       <div class="name">
         <a href={linkTo('batches', batch.id)}>{shortId(batch.id)}</a>
         <span class="quiet">
-          {counted(batch.total, 'row')} · {batch.type}
+          {batch.trialOf === undefined ? counted(batch.total, 'row') : `a trial of ${shareText(batch)}`} · {batch.type}
         </span>
         {batch.state !== 'ended' && <FailedAttempts batch={batch} />}
       </div>,

@@ -192,7 +192,7 @@ function Start({ table: { list, firstRows } }: { readonly table: ReadTable }) {
         {list.total > triedRows && (
           <Action
             label={`Try ${triedRows} rows`}
-            run={start({ ...list, total: triedRows, payloads: firstRows.slice(0, triedRows) })}
+            run={start({ ...list, total: triedRows, trialOf: list.total, payloads: firstRows.slice(0, triedRows) })}
             done={done}
           />
         )}

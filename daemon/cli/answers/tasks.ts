@@ -56,6 +56,7 @@ export const taskSchema = pickFields(
   'agreeOn',
   'agreed',
   'pickedBy',
+  'model',
   'answers',
   'runnerOf',
   'budget',

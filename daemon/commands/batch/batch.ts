@@ -8,7 +8,7 @@ import { example } from '../../cli/example.ts';
 import { factLines, pairsText, shortPrompt } from '../../cli/facts.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { listChanges } from './changes.ts';
-import { awaitBatch, endedIn, failedIn, failuresText, summaryOf, unreportedText } from './progress.ts';
+import { awaitBatch, endedIn, failedIn, failuresText, firstWaitingRow, summaryOf, unreportedText } from './progress.ts';
 
 /** `batch list`, `changes`, `get`, `wait`, `pause`, `resume`, `budget`. */
 export function addBatchVerbs(batch: Command, context: Context): void {
@@ -23,7 +23,7 @@ export function addBatchVerbs(batch: Command, context: Context): void {
         item.type,
         item.queue,
         item.paused ? 'paused' : item.state,
-        `${endedIn(item)}/${item.total}`,
+        `${endedIn(item)}/${item.trialOf ?? item.total}`,
         String(failedIn(item)),
         pairsText(item.usage) || '-',
         item.createdAt,
@@ -67,9 +67,13 @@ const steer =
     printer.value(answer, () => summaryOf(batchSchema.parse(answer)));
   };
 
-function show(batch: BatchAnswer, { printer }: Session): void {
+async function show(batch: BatchAnswer, session: Session): Promise<void> {
+  const isHeldUp = batch.counts.running === 0 && batch.counts.waiting > 0;
+  // The row may have just left.
+  const row = isHeldUp ? await firstWaitingRow(batch, session).catch(() => undefined) : undefined;
   const facts = factLines([
     ['failures', failuresText(batch)],
+    ['waits', row?.waitsFor?.[0]?.detail],
     ['warning', unreportedText(batch)],
     ['type', batch.type],
     ['queue', batch.queue],
@@ -77,9 +81,10 @@ function show(batch: BatchAnswer, { printer }: Session): void {
     ['base', batch.source?.commit],
     ['columns', batch.columns.join(', ')],
     ['prompt', batch.prompt && shortPrompt(batch.prompt)],
+    ['models', batch.models?.join(', ')],
     ['created', batch.createdAt],
     ['start', batch.startAt],
     ['ended', batch.endedAt],
   ]);
-  printer.value(batch, () => [summaryOf(batch), ...facts].join('\n'));
+  session.printer.value(batch, () => [summaryOf(batch), ...facts].join('\n'));
 }

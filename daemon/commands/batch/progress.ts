@@ -1,5 +1,6 @@
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { shareText } from '../../../src/table/trial.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { type BatchAnswer, readBatch } from '../../cli/answers/batches.ts';
 import { type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
@@ -40,10 +41,12 @@ const countsText = (counts: Readonly<Record<string, number>>): string =>
     .join(', ');
 
 /** Returns for example `batch spring: 198 succeeded, 2 dead; cost usd=3.1`. */
-export function summaryOf({ id, counts, total, submitted, usage, budget, paused, reused, disputed = 0 }: BatchAnswer): string {
+export function summaryOf(batch: BatchAnswer): string {
+  const { id, counts, total, submitted, usage, budget, paused, reused, disputed = 0 } = batch;
+  const trial = batch.trialOf === undefined ? '' : `; a trial of ${shareText(batch)}`;
   const rows = { ...counts, waiting: counts.waiting - disputed, 'without agreement': disputed, 'not submitted': total - submitted };
   const [cost, limits] = [pairsText(usage), pairsText(budget)];
-  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText(rows)}${reused === undefined ? '' : `; ${reused} reused`}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
+  return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText(rows)}${trial}${reused === undefined ? '' : `; ${reused} reused`}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
 }
 
 /** Returns for example `5 failed attempts, most often as in spring-4: 401 invalid key`. */
@@ -183,7 +186,7 @@ async function tellOfEndedWorkers({ env }: Context, line: ProgressLine): Promise
       line.tellOnce(`ended ${worker.id}`, `Agent ${worker.id} of this machine has stopped: ${await worker.process.lastWords()}`);
 }
 
-async function firstWaitingRow({ id: batch, disputed = 0 }: BatchAnswer, { http }: Session): Promise<TaskAnswer | undefined> {
+export async function firstWaitingRow({ id: batch, disputed = 0 }: BatchAnswer, { http }: Session): Promise<TaskAnswer | undefined> {
   // Disputed rows must not hide the reason for which the other rows wait.
   const limit = Math.min(disputed + 1, 1000);
   const first = async (state: string): Promise<readonly TaskAnswer[]> =>

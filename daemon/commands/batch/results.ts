@@ -2,6 +2,7 @@ import { gapsText } from '../../../src/client/calls/pages.ts';
 import { rowAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { columnsOfTable, type ResultColumn, type TableRow } from '../../../src/table/result-columns.ts';
+import { shareText } from '../../../src/table/trial.ts';
 import { type BatchAnswer, batchPath, readBatch } from '../../cli/answers/batches.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
@@ -36,10 +37,11 @@ export async function printTable(
   pages: Pages,
   format: ResultFormat,
   { context, printer }: Session,
+  share?: string,
 ): Promise<void> {
   if (format === 'xlsx') {
     const { workbookBytes } = await import('../../../src/table/write-workbook.ts');
-    for await (const bytes of workbookBytes(columns, pages, (text) => printer.note(text))) context.outBytes(bytes);
+    for await (const bytes of workbookBytes(columns, pages, (text) => printer.note(text), share)) context.outBytes(bytes);
     return;
   }
   const table = tableFormats[format](columns.map(({ name }) => name));
@@ -70,7 +72,10 @@ export async function printResults({ batch: id, state, bom, expand }: ResultFlag
     }
   }
   if (bom === true && format !== 'xlsx') context.out('\uFEFF');
-  await printTable(columns, counted(), format, session);
+  const share = shareText(batch);
+  await printTable(columns, counted(), format, session, share);
+  if (share !== undefined)
+    printer.note(`The batch has only the first ${share} of its list; to add the others, submit it again without --limit`);
   if (endedIn(batch) < batch.total) printer.note(`Not all rows have ended; ${summaryOf(batch)}`);
   if (state !== undefined && batch.state === 'ended') missing += lackOf(state, printed, batch, await readBatch(id, session));
   if (missing === 0) return pages.failOnGaps();

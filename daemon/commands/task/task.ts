@@ -380,11 +380,27 @@ async function ended(
   return answer;
 }
 
-function describe({ id, type, state, attempt, agent, winner, agreed, pickedBy, progress, note, result, error, stack }: TaskAnswer): string {
+function describe({
+  id,
+  type,
+  state,
+  attempt,
+  agent,
+  winner,
+  agreed,
+  pickedBy,
+  model,
+  progress,
+  note,
+  result,
+  error,
+  stack,
+}: TaskAnswer): string {
   const facts = [
     `task ${id}  ${type}  ${state}  attempt ${attempt}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
     ...(winner === undefined ? [] : [`winner  ${winner}`]),
     ...(agreed === undefined ? [] : [`agreed  ${agreedText({ agreed, pickedBy })}`]),
+    ...(model === undefined ? [] : [`model   ${model}`]),
     ...(typeof progress === 'number' ? [`progress ${progress}`] : []),
     ...(typeof note === 'string' ? [`note    ${JSON.stringify(note)}`] : []),
     ...(result === undefined || result === null ? [] : [`result  ${JSON.stringify(result)}`]),

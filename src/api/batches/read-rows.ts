@@ -1,3 +1,5 @@
+import { exactCells } from '../../contract/exact-cells.ts';
+import { jsonIn } from '../../core/parse-json.ts';
 import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isRowOf, type StoredBatch } from '../../tasks/batches.ts';
@@ -134,6 +136,8 @@ function rowView(row: number, task: StoredTask): object {
     id,
     state,
     payload: shownJson(task.payload),
+    cells: task.extras?.cells === undefined ? undefined : exactCells.safeParse(jsonIn(task.extras.cells)).data,
+    model: task.extras?.model,
     result: task.result === undefined ? undefined : shownJson(task.result),
     error: task.error ?? (isFailure(state) && task.cancelReason !== 'client' ? task.history.at(-1)?.reason : undefined),
     agreed: task.extras?.agreed,

@@ -18,6 +18,7 @@ import { moveSourceOf } from '../sources.ts';
 import { batchNamed } from './batch-view.ts';
 import { changedRowsView, changeEach, refusalOfChange, type RowOutcome, rowTestFor } from './change-rows.ts';
 import { cursorAfter, readRows } from './read-rows.ts';
+import { unlessBlank } from './submit-rows.ts';
 
 /** A failed row that only the history has. */
 interface ArchivedRow {
@@ -107,7 +108,8 @@ async function revive(
   const send = async (some: readonly ArchivedRow[]): Promise<void> => {
     const rows = some.map(({ task, was }) => revivalOf(task, was));
     const progress = version < versionWith.wholeRows ? undefined : some.map(({ task }) => progressOfRow(task));
-    const refusal = await refusalOfChange(submit({ op: 'ReviveRows', batch: taskId(batch.id), revivals, rows, progress, from }));
+    const cells = unlessBlank(some.map(({ task }) => task.extras?.cells ?? ''));
+    const refusal = await refusalOfChange(submit({ op: 'ReviveRows', batch: taskId(batch.id), revivals, rows, progress, from, cells }));
     if (refusal?.code === 'version_mismatch') throw new QuorateError(failure('overloaded', refusal.detail));
     if (refusal === undefined) revivals += some.length;
     if (refusal !== undefined && some.length > 1)

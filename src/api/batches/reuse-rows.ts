@@ -67,32 +67,37 @@ export class EarlierAnswers {
     for (const { task } of rows.values()) this.#checkOptions(task);
   }
 
-  /** The answers for the first `count` payloads, which fit into one command. `suggested`: 0 for a new row. */
+  /** The answers for the first `count` rows, which fit into one command. `suggested`: 0 for a new row. */
   async take(
-    payloads: readonly string[],
+    rows: readonly { readonly payload: string; readonly cells: string }[],
     suggested: readonly number[],
-  ): Promise<{ readonly count: number; readonly reused: readonly ReusedAnswer[] }> {
+  ): Promise<{ readonly count: number; readonly reused: readonly ReusedAnswer[]; readonly models: readonly string[] }> {
     const reused: ReusedAnswer[] = [];
+    const models: string[] = [];
     let [count, reads, bytes] = [0, 0, 0];
-    for (const [at, payload] of payloads.entries()) {
+    for (const [at, { payload, cells }] of rows.entries()) {
       const row = suggested[at] ?? 0;
       if (row > 0 && row <= this.#batch.submitted && !this.#rows.has(row)) {
         if (reads++ === maxReads || this.#heldText > maxHeldText) break;
         await this.#readAround(row, suggested);
       }
       const task = this.#rows.get(row);
-      const { agreed, pickedBy } = task?.extras ?? {};
+      const { agreed, pickedBy, model = '' } = task?.extras ?? {};
       const answer =
         task?.result !== undefined && this.#contentOf(task.payload) === this.#contentOf(payload)
           ? { at, from: task.id, result: task.result, agreement: agreed && { agreed, pickedBy } }
           : undefined;
       bytes +=
-        Buffer.byteLength(payload) + Buffer.byteLength(answer?.result ?? '') + Buffer.byteLength(JSON.stringify(answer?.agreement) ?? '');
+        Buffer.byteLength(payload + cells + model) +
+        Buffer.byteLength(answer?.result ?? '') +
+        Buffer.byteLength(JSON.stringify(answer?.agreement) ?? '');
       if (at > 0 && bytes > maxBytes) break;
-      if (answer !== undefined) reused.push(answer);
       count++;
+      if (answer === undefined) continue;
+      reused.push(answer);
+      models.push(model);
     }
-    return { count, reused };
+    return { count, reused, models };
   }
 
   #contentOf(payload: string): string {

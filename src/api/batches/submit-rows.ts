@@ -30,7 +30,13 @@ interface Cursor {
 interface Row {
   readonly payload: string;
   readonly digest: string;
+  /** Empty if it has none. The digest leaves them out, so that a batch of release 1.2.0 can go on. */
+  readonly cells: string;
 }
+
+/** A field with a text for each row is left out of its command if all texts are empty. */
+export const unlessBlank = (texts: readonly string[] = []): readonly string[] | undefined =>
+  texts.some((text) => text !== '') ? texts : undefined;
 
 /** Passes over the payloads that the batch has, and submits as many of the others as its queue has room for. */
 export async function submitRows(submitter: Submitter & { readonly node: NodeService }, id: string, body: RowsRequest): Promise<unknown> {
@@ -45,6 +51,8 @@ export async function submitRows(submitter: Submitter & { readonly node: NodeSer
   const earlier = reuse && new EarlierAnswers(node, reuse.batch, model, submitter);
   const { sent, closings } = cursor;
   const rows = chained(body, cursor);
+  const isExact = node.state().version >= versionWith.exactTables;
+  const trialOf = isExact && (body.trialOf ?? 0) > total ? body.trialOf : undefined;
   if (batch !== undefined) throwIfRefused(inputConflict(batch, model.digest, total, closings));
   const existed = batch === undefined ? 0 : knownCount(batch, cursor, rows);
   const answer = (created: number) => ({
@@ -52,18 +60,15 @@ export async function submitRows(submitter: Submitter & { readonly node: NodeSer
     existed,
     cursor: [sent + existed + created, closings, (rows[existed + created - 1] ?? cursor).digest].join('.'),
     batch: batchView(node, batchNamed(node, id)),
+    warning: isExact || (body.cells ?? body.trialOf) === undefined ? undefined : inexactText,
   });
   const after = sent + existed;
   // A list may have lost all rows that were still expected. Then only its total is new.
-  if (existed === rows.length && (after < total || batch?.input?.total === total)) return answer(0);
+  if (existed === rows.length && (after < total || (batch?.input?.total === total && batch.input.trialOf === trialOf))) return answer(0);
   const startTs = batch === undefined ? firstStartTs(node, id, task) : batch.input?.startTs;
   if (sent === 0) await earlier?.checkFirstRow();
   const fitting = rows.slice(existed, existed + (await roomFor(submitter, model, rows.length - existed)));
-  const { count, reused } =
-    (await earlier?.take(
-      fitting.map(({ payload }) => payload),
-      reuse?.rows.slice(existed) ?? [],
-    )) ?? {};
+  const { count, reused, models } = (await earlier?.take(fitting, reuse?.rows.slice(existed) ?? [])) ?? {};
   const added = fitting.slice(0, count);
   // Without its formats, a workbook's numbers come back as text, which is no reason to refuse it during an upgrade.
   const formats = node.state().version < versionWith.columnFormats ? undefined : body.formats;
@@ -75,16 +80,22 @@ export async function submitRows(submitter: Submitter & { readonly node: NodeSer
     startTs,
     closings,
     after,
-    rows: added,
+    rows: added.map(({ payload, digest }) => ({ payload, digest })),
     budget,
     formats,
     reused,
+    reusedModels: unlessBlank(models),
+    cells: isExact ? unlessBlank(added.map(({ cells }) => cells)) : undefined,
+    trialOf,
   });
   // Another copy of the request was faster. The next request compares the rows.
   if (!result.ok && result.failure.code === 'version_mismatch') return answer(0);
   throwIfRefused(result);
   return answer(added.length);
 }
+
+const inexactText =
+  "Until `quorate upgrade finish`, the cluster keeps neither the hidden decimals of a workbook nor the length of a trial's file";
 
 /** The budget belongs to the terms of a batch. So a repeat with another budget is refused, and not silently ignored. */
 function withBudget(model: Submission, budget: RowsRequest['budget']): Submission {
@@ -101,7 +112,7 @@ function cursorIn(text: string): Cursor {
   return { sent: Number(sent), closings: Number(closings), digest };
 }
 
-function chained({ payloads, total }: RowsRequest, cursor: Cursor): readonly Row[] {
+function chained({ payloads, cells, total }: RowsRequest, cursor: Cursor): readonly Row[] {
   if (cursor.sent + payloads.length > total)
     throw new QuorateError(failure('invalid_argument', `the list has more rows than its total of ${total}`));
   let { digest } = cursor;
@@ -109,7 +120,7 @@ function chained({ payloads, total }: RowsRequest, cursor: Cursor): readonly Row
     checkPayload(value, `payloads.${at}`);
     const payload = JSON.stringify(value);
     digest = sha256(digest + payload);
-    return { payload, digest };
+    return { payload, digest, cells: cells?.[at] ? JSON.stringify(cells[at]) : '' };
   });
 }
 

@@ -27,6 +27,10 @@ export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSche
   /** Rows of the input, and those that have become tasks. */
   readonly total: number;
   readonly submitted: number;
+  /** The rows of the whole file, if the batch has only its first rows as a trial. */
+  readonly trialOf?: number;
+  /** The first 8 models that have answered its rows. */
+  readonly models?: readonly string[];
   readonly counts: RowCounts;
   /** The waiting rows whose agents don't agree. Absent unless a row was submitted with `agree`. */
   readonly disputed?: number;
@@ -43,13 +47,15 @@ export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSche
   readonly endedAt?: string;
 }
 
-export interface RowRecord extends Pick<TaskRecord, 'agreed' | 'pickedBy'> {
+export interface RowRecord extends Pick<TaskRecord, 'agreed' | 'pickedBy' | 'model'> {
   /** From 1. */
   readonly row: number;
   readonly id?: string;
   /** `missing`: it has ended, and neither the state nor the history has it. */
   readonly state: TaskState | 'missing';
   readonly payload?: unknown;
+  /** The cells of a workbook that hold other values than the payload shows. `at` is the position in `columns`. */
+  readonly cells?: readonly { readonly at: number; readonly value: number | boolean; readonly format?: string | undefined }[];
   readonly result?: unknown;
   readonly error?: string;
   /** Its agents don't agree, so it waits for `tasks.pick`. */

@@ -1,3 +1,4 @@
+import type { ExactCells } from '../../contract/exact-cells.ts';
 import { isObject } from '../../core/object-of.ts';
 import { inputBounds } from '../../state/bounds.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
@@ -13,11 +14,16 @@ export interface PayloadList {
   /** The number format of each column in its workbook; empty for a column of text. */
   readonly formats?: readonly string[] | undefined;
   readonly total: number;
+  /** The rows of the whole list, if these are only its first. */
+  readonly trialOf?: number | undefined;
   readonly payloads: Iterable<unknown> | AsyncIterable<unknown>;
+  /** The exact cells of one of the payloads, if it is from a workbook. */
+  readonly cellsOf?: (payload: unknown) => ExactCells | undefined;
 }
 
-export interface ListPart extends Omit<PayloadList, 'payloads'> {
+export interface ListPart extends Omit<PayloadList, 'payloads' | 'cellsOf'> {
   readonly payloads: readonly unknown[];
+  readonly cells: readonly (ExactCells | null)[] | undefined;
   readonly cursor: string | undefined;
 }
 
@@ -25,29 +31,32 @@ export interface TakenRows {
   readonly created: number;
   readonly existed: number;
   readonly cursor: string;
+  readonly warning?: string | undefined;
 }
 
 /** Sends a list to `POST /v1/batches/ID/rows` part by part, and yields each answer. A node may take less. */
 export async function* feedRows<Answer extends TakenRows>(
-  { columns, formats, total, payloads }: PayloadList,
+  { columns, formats, total, trialOf, payloads, cellsOf }: PayloadList,
   send: (part: ListPart) => Promise<Answer>,
 ): AsyncGenerator<Answer> {
   let cursor: string | undefined;
-  for await (const part of partsOf(payloads))
+  for await (const part of partsOf(payloads, cellsOf))
     while (part.length > 0) {
-      const answer = await send({ columns, formats, total, payloads: part, cursor });
+      const exact = part.map((payload) => cellsOf?.(payload) ?? null);
+      const cells = exact.some(Boolean) ? exact : undefined;
+      const answer = await send({ columns, formats, total, trialOf, payloads: part, cells, cursor });
       part.splice(0, answer.existed + answer.created);
       cursor = answer.cursor;
       yield answer;
     }
 }
 
-async function* partsOf(payloads: PayloadList['payloads']): AsyncGenerator<unknown[]> {
+async function* partsOf(payloads: PayloadList['payloads'], cellsOf: PayloadList['cellsOf']): AsyncGenerator<unknown[]> {
   const encoder = new TextEncoder();
   let part: unknown[] = [];
   let bytes = 0;
   for await (const payload of payloads) {
-    bytes += encoder.encode(JSON.stringify(payload ?? null)).length;
+    bytes += encoder.encode(JSON.stringify(payload ?? null) + (JSON.stringify(cellsOf?.(payload)) ?? '')).length;
     if (part.push(payload) < maxTasksPerCommand && bytes < fullBytes) continue;
     yield part;
     [part, bytes] = [[], 0];

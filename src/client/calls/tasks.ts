@@ -114,8 +114,17 @@ export function taskCalls(via: Requester) {
 
 /** For agents that hold a task. `Worker` does all of this. */
 const holderCalls = (via: Requester) => ({
-  complete: (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> =>
-    change(via, id, (task) => ({ op: 'CompleteTask', task, fence, result: resultText(id, result, options) }), options),
+  complete: (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> => {
+    const complete = (model?: string) =>
+      change(
+        via,
+        id,
+        (task) => ({ op: 'CompleteTask', task, fence, result: resultText(id, result, options), ...(model && { model }) }),
+        options,
+      );
+    if (options.model === undefined) return complete();
+    return complete(options.model).catch((refusal: unknown) => (isOfEarlierRelease(refusal) ? complete() : Promise.reject(refusal)));
+  },
   /** `error` is truncated to 4096 characters. */
   fail: async (id: string, fence: number, error: string, retryable: boolean, options: FailOptions = {}): Promise<Changed> => {
     const fail = (stack?: string) =>
@@ -172,7 +181,8 @@ function change(via: Requester, id: string, commandOf: (task: TaskId) => SingleC
     const later = withLaterFields(command, options);
     return {
       command: later ?? command,
-      earlier: later && command,
+      // The last resort drops the usage. A report with a model first tries without that.
+      earlier: 'model' in command ? undefined : later && command,
       answer: (result) => {
         const value = ofKind(result.value, 'task');
         return { id, state: value.state, index: result.index, ok: true, value };

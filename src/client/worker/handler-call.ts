@@ -1,5 +1,6 @@
 import { renderTemplate } from '../../contract/template.ts';
 import { isTemporary } from '../../core/retry.ts';
+import { maxModelLength } from '../../state/bounds.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
@@ -58,6 +59,10 @@ export class HandlerCall {
 
   get loaded(): LoadedSteps {
     return this.#input.is === 'fetched' ? this.#input.loaded : noSteps;
+  }
+
+  noteModel(name: string): void {
+    this.#attempt.news.model = name;
   }
 
   get isSaving(): boolean {
@@ -160,6 +165,12 @@ export function stepNotesOf(context: TaskContext): Map<string, string> {
 export function asWork<Value>(context: object, work: () => Promise<Value>): Promise<Value> {
   const call: HandlerCall | undefined = Reflect.get(context, callKey);
   return call === undefined ? work() : call.asWork(work);
+}
+
+/** Names the model whose answer the handler returns. */
+export function reportModel(context: object, model: string): void {
+  const call: HandlerCall | undefined = Reflect.get(context, callKey);
+  call?.noteModel(model.slice(0, maxModelLength).replaceAll(/[\p{Cs}\p{Cc}]/gu, '\uFFFD'));
 }
 
 /** One getter for all contexts. V8 would keep a getter of its own, and so the task, until a full garbage collection. */

@@ -261,14 +261,14 @@ export class Reporter {
     else this.#send(sending);
   }
 
-  #call({ task, news: { usage } }: Attempt, report: AttemptReport): Promise<unknown> {
+  #call({ task, news: { usage, model } }: Attempt, report: AttemptReport): Promise<unknown> {
     const { taskId, fence } = task;
     const { tasks, steps } = this.#parts.client;
     switch (report.is) {
       case 'wait':
         return steps.wait(task, report.wait, usage);
       case 'result':
-        return tasks.complete(taskId, fence, report.result, { usage, serialized: report });
+        return tasks.complete(taskId, fence, report.result, { usage, model, serialized: report });
       case 'failure':
         return tasks.fail(taskId, fence, report.error, report.isRetryable, { usage, stack: report.stack });
       case 'unavailable':

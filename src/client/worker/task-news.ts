@@ -23,6 +23,8 @@ export class TaskNews {
   #taken = 0;
   /** The last answer of the node: it is crowded, and no one follows the output. */
   isUnhurried = false;
+  /** The model whose answer is the result. */
+  model: string | undefined;
 
   /** True if something has changed that the cluster doesn't have. */
   get isFresh(): boolean {

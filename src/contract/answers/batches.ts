@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { batchStates } from '../../tasks/batches.ts';
 import { taskStates } from '../../tasks/task.ts';
+import { exactCells } from '../exact-cells.ts';
 import { gapsAnswer } from '../history.ts';
 import { changeSummary } from '../reviews.ts';
 import { sourceAnswer } from '../source.ts';
@@ -27,6 +28,8 @@ export const batchAnswer = named(
     reused: count.optional().describe('succeeded rows that have their answers from another batch; absent if there are none'),
     wholeTasks: z.literal(true).optional().describe('its rows came as a list to POST /v1/tasks, with the header Quorate-Batch'),
     total: count.describe('rows of the input'),
+    trialOf: count.optional().describe('rows of the whole list, if the batch has only its first rows as a trial'),
+    models: z.array(text).optional().describe('the first 8 models that have answered its rows'),
     submitted: count.describe('rows that have become tasks'),
     counts: z
       .object({ waiting: count, running: count, succeeded: count, dead: count, cancelled: count, expired: count })
@@ -57,6 +60,7 @@ export const rowAnswer = named(
     id: text.optional().describe('of its task'),
     state: z.enum([...taskStates, 'missing']).describe('missing: it has ended, and neither state nor history has it'),
     payload: z.unknown().optional(),
+    cells: exactCells.optional(),
     result: z.unknown().optional(),
     error: text.optional(),
     ...agreementFields,
@@ -75,6 +79,7 @@ export const submittedRowsAnswer = z.object({
   existed: count.describe('payloads at the beginning that were submitted before'),
   cursor: text.describe('send it with the payloads that follow those created and existing'),
   batch: batchAnswer,
+  warning: text.optional().describe('a part of the request that the cluster has not kept'),
 });
 
 export const changedRowsAnswer = z.object({

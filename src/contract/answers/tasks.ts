@@ -25,6 +25,7 @@ export const agreementFields = {
     .optional()
     .describe('the agents that gave equal answers, or the one agent whose answer a person has picked'),
   pickedBy: text.optional().describe('the person who has picked the answer'),
+  model: text.optional().describe("the model that has given the result, as the model's server names it"),
 };
 
 export const taskAnswerFields = {

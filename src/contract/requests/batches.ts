@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { inputBounds } from '../../state/bounds.ts';
 import { failedStates, maxTasksPerCommand, taskStates } from '../../tasks/task.ts';
+import { exactCells } from '../exact-cells.ts';
 import { switched } from '../history.ts';
 import { requestParts } from './parts.ts';
 import { retryBody, taskBody, taskLabelsBody } from './tasks.ts';
@@ -44,6 +45,8 @@ export const rowsBody = z.strictObject({
     .describe('for each payload, a row of that batch or 0. If the row is equal and has succeeded, the new row takes its result'),
   budget: taskBody.shape.budget.describe('the limit for all rows together, by unit'),
   total: whole(1, inputBounds.rows).describe('rows of the whole list'),
+  trialOf: whole(1, inputBounds.rows).optional().describe('if the list is the beginning of a longer one: the rows of that'),
+  cells: z.array(exactCells.nullable()).max(maxTasksPerCommand).optional().describe('one item for each payload'),
   payloads: z.array(z.unknown()).min(1).max(maxTasksPerCommand),
   cursor: z
     .string()

@@ -4,13 +4,16 @@ import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../client/index.ts';
 import { isName, namePattern } from '../../core/ids.ts';
 import type { Execution } from '../execution/execution.ts';
+import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { isSameMachine, type MachineIdentity } from '../process/machine.ts';
+import type { AccountCheck } from './account-check.ts';
 import type { Turn } from './driver.ts';
 import { budgetError, type PresetChoice, PresetRun, type PresetRunParts } from './preset-run.ts';
 import { presets } from './presets.ts';
 import { asMessage, promptOf } from './prompt.ts';
 import { type Counted, countedSchema, type Spent, spentSchema } from './run-cost.ts';
 import type { runTaskCommand } from './task-command.ts';
+import { UnexplainedError } from './trouble.ts';
 
 const sessionSchema = z.object({
   /** A name never begins with `-`, so it is never a flag. */
@@ -38,6 +41,7 @@ const begunEarlier = 'An earlier session began this task. This folder may have s
 export interface ConversationParts extends Pick<PresetRunParts, 'env' | 'reserves' | 'timers'> {
   /** The sessions that the user's own arguments continue from task to task. */
   readonly usersSessions: Map<string, Counted>;
+  readonly accountCheck: Pick<AccountCheck, 'judge' | 'onAnswer'>;
   readonly machine: MachineIdentity;
   readonly runCommand: typeof runTaskCommand;
 }
@@ -83,6 +87,8 @@ export class Conversation {
       try {
         return await this.#follow(run, turn);
       } catch (error) {
+        // A rest is never the fault of the session.
+        if (error instanceof WorkerUnavailableError && !(error instanceof WorkerBrokenError)) throw error;
         if (this.#execution.ended.aborted || error instanceof FatalTaskError || !run.hasRefused) throw error;
         obstacle = `can't be resumed: ${messageOf(error)}`;
       }
@@ -126,13 +132,25 @@ export class Conversation {
     try {
       const answer = await this.#parts.runCommand(run, this.#execution, workspace);
       this.#execution.checkpoint.amend({ session: this.#session && { ...this.#session, stage: 'begun' } });
+      this.#parts.accountCheck.onAnswer();
       return answer;
+    } catch (error) {
+      if (!(error instanceof UnexplainedError) || this.#execution.ended.aborted) throw error;
+      throw await this.#parts.accountCheck.judge(error, this.#execution, (message) => this.#askAside(message, workspace));
     } finally {
       run.close();
       const { reserved, counted } = run.cost;
       this.#reserves = Object.fromEntries(Object.entries(this.#reserves).filter(([unit]) => !(unit in reserved)));
       if (this.#isUsersSession && run.session !== undefined) this.#parts.usersSessions.set(run.session, counted);
     }
+  }
+
+  /** Runs the tool in a session that the checkpoint doesn't keep. */
+  async #askAside(message: string, workspace: Turn['workspace']): Promise<unknown> {
+    const { env, timers, usersSessions: sessions, runCommand } = this.#parts;
+    const parts = { message, timers, sessions, env: { ...env, ...workspace.env }, folder: workspace.folder, spent: this.#spent };
+    const run = new PresetRun(this.#choice, this.#execution, { ...parts, session: undefined, reserves: {}, onProgress: () => {} });
+    return await runCommand(run, this.#execution, workspace).finally(() => run.close());
   }
 
   #onProgress({ session: id, cost, hasBegun, hasAnswered }: PresetRun, { round, workspace }: Turn, stageAtStart: Session['stage']): void {

@@ -5,6 +5,7 @@ import type { Execution } from '../execution/execution.ts';
 import { thisMachine } from '../process/machine.ts';
 import { timeLimits } from '../process/time-limits.ts';
 import { findProgram } from '../sandbox/toolchain.ts';
+import { AccountCheck } from './account-check.ts';
 import { Conversation } from './conversation.ts';
 import type { Driver } from './driver.ts';
 import type { PresetChoice } from './preset-run.ts';
@@ -15,6 +16,7 @@ import { runTaskCommand } from './task-command.ts';
 /** Runs a coding tool for each turn. The turns of a task continue one session of the tool. */
 export function presetDriver(choice: PresetChoice): Driver {
   const usersSessions = new Map<string, Counted>();
+  const accountCheck = new AccountCheck();
   const conversations = new WeakMap<Execution, Conversation>();
   const open = async (execution: Execution): Promise<Conversation> => {
     const [{ client, env, logOnce }, { queue }] = [execution.host, execution.task];
@@ -26,6 +28,7 @@ export function presetDriver(choice: PresetChoice): Driver {
       env,
       reserves,
       usersSessions,
+      accountCheck,
       machine: thisMachine(env),
       timers: timeLimits,
       runCommand: runTaskCommand,

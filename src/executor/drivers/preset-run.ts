@@ -13,7 +13,7 @@ import { type PresetName, presets } from './presets.ts';
 import { rounded, RunCost, type RunCostParts, type Spent } from './run-cost.ts';
 import { SessionFile } from './session-file.ts';
 import type { TaskCommand } from './task-command.ts';
-import type { Trouble } from './trouble.ts';
+import { type Trouble, UnexplainedError } from './trouble.ts';
 
 export interface PresetChoice {
   readonly name: PresetName;
@@ -155,7 +155,8 @@ export class PresetRun implements TaskCommand {
     const overBudget = budgetError(this.#choice, this.cost.spent);
     if (overBudget !== undefined) throw overBudget;
     const [reason, { fault, retryAfterMs, scope = 'agent' }] = [`${name}: ${trouble.message}`, trouble];
-    if (fault === 'task') throw new Error(reason);
+    if (fault === 'task' && this.hasBegun && trouble.status === undefined) throw new Error(reason);
+    if (fault === 'task') throw new UnexplainedError(reason, trouble.status, this.#report.phase?.is === 'failed' ? 'account' : 'agent');
     if (fault === 'setup') throw new WorkerBrokenError(reason);
     throw isFree
       ? unavailable(this.#execution.task, reason, { retryAfterMs, scope })

@@ -8,6 +8,24 @@ export interface Trouble {
   /** `account`: a limit that all users of the sign-in share. By default a passing fault is only this agent's. */
   readonly scope?: 'account' | undefined;
   readonly retryAfterMs?: number | undefined;
+  /** The HTTP status of the provider's answer. */
+  readonly status?: number | undefined;
+}
+
+/** No list of error texts is complete. So this prompt shows whether a task is at fault, or every task would fail. */
+export const minimalPrompt = 'This is a test of the connection. Use no tool, and answer only with the JSON {}';
+
+/** The failure of a run that may be the account's: the provider has refused a request, or the model has never begun. */
+export class UnexplainedError extends Error {
+  readonly status: number | undefined;
+  /** The scope of the fault, if it is not the task's. A tool that crashes is a fault of its machine. */
+  readonly scope: 'account' | 'agent';
+
+  constructor(message: string, status: number | undefined, scope: UnexplainedError['scope']) {
+    super(message);
+    this.status = status;
+    this.scope = scope;
+  }
 }
 
 /** Providers refuse some requests for their size or content with the status of a limit or of a missing right. */
@@ -33,12 +51,13 @@ export const unknownResetMs = 15 * 60_000;
 
 /**
  * Judges an error by its HTTP status and its words. It must be the tool's own error, never a text of the model or of
- * a command. An unknown one is the task's, so that no task can stop every worker in turn.
+ * a command. An unknown one is the task's, unless `minimalPrompt` fails alike.
  */
 export function troubleOf(message = 'it reports an error', status?: number, nowMs = Date.now()): Trouble {
   const isUsedUp = usageLimit.test(message);
   return {
     message,
+    status,
     fault: faultOf(message, status),
     scope: isUsedUp || status === 429 || anyLimit.test(message) ? 'account' : undefined,
     retryAfterMs: delayIn(message) ?? timeUntilDateIn(message, nowMs) ?? (isUsedUp ? unknownResetMs : undefined),

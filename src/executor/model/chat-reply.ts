@@ -4,19 +4,21 @@ import { jsonIn } from '../../core/parse-json.ts';
 import { maxRestMs } from '../../state/bounds.ts';
 import { troubleOf } from '../drivers/trouble.ts';
 import type { TokenCounts } from './bill.ts';
+import { withoutReasoning } from './reasoning.ts';
 
 /**
  * Why a request has brought no answer.
  *
  * - `task`: the same request would fail again.
  * - `format`: the server may accept a plainer way to ask for JSON.
+ * - `wrong`: the server has itself found that the model's answer doesn't fit the schema.
  * - `glitch`: either the server or the request is at fault.
  * - `crowded`: the running requests have filled the one context that they share in llama.cpp.
  * - `outage`: the server answers no request for now.
  * - `limit`: the account has to wait.
  * - `setup`: no request succeeds until a person acts.
  */
-export type ChatFault = 'task' | 'format' | 'glitch' | 'crowded' | 'outage' | 'limit' | 'setup';
+export type ChatFault = 'task' | 'format' | 'wrong' | 'glitch' | 'crowded' | 'outage' | 'limit' | 'setup';
 
 export interface ChatReply {
   readonly is: 'answer' | ChatFault;
@@ -25,6 +27,10 @@ export interface ChatReply {
   /** Set if the model has worked, also without success. */
   readonly tokens?: (TokenCounts & { readonly areEstimated?: true }) | undefined;
   readonly retryAfterMs?: number | undefined;
+  /** The HTTP status of an error. */
+  readonly status?: number | undefined;
+  /** The model that has answered, if the server names it. */
+  readonly model?: string | undefined;
 }
 
 export interface ChatExchange {
@@ -54,7 +60,7 @@ const choiceBody = z.object({
   finish_reason: words,
   message: z.object({ content: z.union([z.string(), contentParts]).catch(''), refusal: words }).catch({ content: '' }),
 });
-const completionBody = z.object({ choices: z.array(choiceBody) });
+const completionBody = z.object({ choices: z.array(choiceBody), model: words });
 
 const errorFields = z.object({ message: z.string(), code: z.unknown().optional(), param: words });
 const errorBody = z.union([
@@ -71,11 +77,13 @@ const estimate = (text: string): number => Math.ceil(Buffer.byteLength(text) / b
 export function chatReplyOf(exchange: ChatExchange): ChatReply {
   // Google wraps an error in a list.
   const [json] = [jsonIn(exchange.body)].flat();
-  const [choice] = exchange.status < 300 ? (completionBody.safeParse(json).data?.choices ?? []) : [];
+  const completion = exchange.status < 300 ? completionBody.safeParse(json).data : undefined;
+  const choice = completion?.choices[0];
   const tokens = tokensIn(json);
   if (choice === undefined) return { ...failureIn(exchange, json), tokens };
   return {
-    ...outcomeOfChoice(choice),
+    ...outcomeOfChoice(choice, exchange.sent),
+    model: completion?.model,
     tokens: tokens ?? { input: estimate(exchange.sent), cached: 0, output: estimate(choice.message.content), areEstimated: true },
   };
 }
@@ -90,7 +98,10 @@ function tokensIn(json: unknown): TokenCounts | undefined {
 
 const normalEnd = /^(stop|stop_sequence|eos|eos_token|end_turn|complete|)$/i;
 
-function outcomeOfChoice({ finish_reason: reason = '', message: { content, refusal = '' } }: z.infer<typeof choiceBody>): ChatReply {
+function outcomeOfChoice(
+  { finish_reason: reason = '', message: { content, refusal = '' } }: z.infer<typeof choiceBody>,
+  sent: string,
+): ChatReply {
   if (refusal !== '') return { is: 'task', text: `the model has refused to answer: ${shortenedText(refusal, 500)}` };
   if (/length|max_tokens/i.test(reason))
     return {
@@ -99,8 +110,7 @@ function outcomeOfChoice({ finish_reason: reason = '', message: { content, refus
     };
   if (/filter|safety|refusal/i.test(reason)) return { is: 'task', text: `the server has refused the answer (finish_reason ${reason})` };
   if (!normalEnd.test(reason)) return { is: 'glitch', text: `the answer is unfinished (finish_reason ${reason})` };
-  // Some local servers leave the model's reasoning in the answer.
-  return { is: 'answer', text: content.replace(/^\s*<think>.*?(<\/think>|$)/s, '').trim() };
+  return { is: 'answer', text: withoutReasoning(content, sent) };
 }
 
 function failureIn({ url, status, headers, body }: ChatExchange, json: unknown): ChatReply {
@@ -113,10 +123,11 @@ function failureIn({ url, status, headers, body }: ChatExchange, json: unknown):
     return { is: 'crowded', text: `${url} answers 500: ${said} Lower --concurrency, or give the server a larger context` };
   // A gateway that has sent its headers early can report an error only in the body.
   const meant = status < 300 && typeof code === 'number' ? code : status;
-  const retryAfterMs = retryAfterIn(headers) ?? troubleOf(said, meant).retryAfterMs;
+  const retryAfterMs = retryAfterIn(headers) ?? (meant === 429 || meant >= 500 ? troubleOf(said, meant).retryAfterMs : undefined);
   const lead = meant === 404 ? 'check --base-url and --model: ' : tooLong.test(said) || meant === 413 ? 'the prompt is too long: ' : '';
   const what = meant < 300 ? 'with no chat completion' : meant;
-  return { is: faultOf(meant, said, retryAfterMs), text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs };
+  const is = code === 'json_validate_failed' || body.includes('"failed_generation"') ? 'wrong' : faultOf(meant, said, retryAfterMs);
+  return { is, text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs, status: meant };
 }
 
 const tooLong = /(request|prompt|input) (is )?too (large|long)|context.(window|length|size)/i;
@@ -127,8 +138,8 @@ const aboutSetup =
 function faultOf(status: number, said: string, retryAfterMs: number | undefined): ChatFault {
   if (status === 401) return 'setup';
   const { fault } = troubleOf(said, status);
-  if (status === 429 && retryAfterMs !== undefined && !tooLong.test(said)) return 'limit';
   if (status === 413 || tooLong.test(said)) return 'task';
+  if ([402, 403, 429].includes(status) && retryAfterMs !== undefined) return 'limit';
   if ([400, 422, 500, 501].includes(status) && aboutFormat.test(said)) return 'format';
   if ([502, 503, 529].includes(status)) return 'outage';
   if (fault === 'setup' || [405, 407, 501].includes(status) || aboutSetup.test(said)) return 'setup';
@@ -140,6 +151,6 @@ function faultOf(status: number, said: string, retryAfterMs: number | undefined)
 function retryAfterIn(headers: ChatExchange['headers']): number | undefined {
   const [after = '', exact = '', date = ''] = ['retry-after', 'retry-after-ms', 'date'].map((name) => words.parse(headers[name]));
   const named = /^-?[\d.]+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - (Date.parse(date) || Date.now());
-  const ms = [named, Number.parseFloat(exact)].find(Number.isFinite);
+  const ms = [Number.parseFloat(exact), named].find(Number.isFinite);
   return ms === undefined ? undefined : Math.min(Math.max(1, ms), maxRestMs);
 }

@@ -7,6 +7,11 @@ export interface ChatMessage {
   readonly content: string;
 }
 
+export interface ChatRequest {
+  readonly messages: readonly ChatMessage[];
+  readonly response_format?: object;
+}
+
 /** The ways to ask for JSON, from the most reliable to the one that every server accepts. */
 export type JsonMode = 'json_schema' | 'json_object' | 'prompt';
 
@@ -20,9 +25,10 @@ export function plainerMode(mode: JsonMode, { answerSchema }: WorkerTask): JsonM
  * The task's part of a request. `later` are the wrong answers and their flaws. The schema is also in a message, because
  * many servers don't show `response_format` to their model.
  */
-export function chatRequestOf(task: WorkerTask, later: readonly ChatMessage[], mode: JsonMode): object {
+export function chatRequestOf(task: WorkerTask, later: readonly ChatMessage[], mode: JsonMode): ChatRequest {
   const [question, rule, schema] = [questionOf(task), formatRuleOf(task), task.answerSchema];
-  if (schema === undefined || mode === 'prompt') return { messages: [{ role: 'user', content: paragraphsOf(question, rule) }, ...later] };
+  if (schema === undefined || rule === undefined || mode === 'prompt')
+    return { messages: [{ role: 'user', content: paragraphsOf(question, rule) }, ...later] };
   return {
     messages: [{ role: 'system', content: rule }, { role: 'user', content: question }, ...later],
     response_format: { type: mode, json_schema: mode === 'json_schema' ? { name: 'answer', strict: isClosed(schema), schema } : undefined },

@@ -1,17 +1,20 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../../client/index.ts';
 import { Lane } from '../../client/lane.ts';
+import { reportModel } from '../../client/worker/handler-call.ts';
 import { anySignal } from '../../core/any-signal.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { systemTimers } from '../../core/system-time.ts';
 import type { Driver, Turn } from '../drivers/driver.ts';
 import { questionOf } from '../drivers/prompt.ts';
+import { minimalPrompt } from '../drivers/trouble.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { Bill, type Prices } from './bill.ts';
 import type { ChatFault, ChatReply } from './chat-reply.ts';
-import { type ChatMessage, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
+import { type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
 import { ChatServer, type ChatServerOptions } from './chat-server.ts';
+import { cutText, isSameCount, padded, signsOfCut } from './cut-prompt.ts';
 
 export interface ModelOptions extends ChatServerOptions {
   readonly model: string;
@@ -26,6 +29,7 @@ export interface ModelOptions extends ChatServerOptions {
 
 /** The pauses before a failed request is sent again within its attempt. */
 const retryPausesMs: { readonly [Fault in ChatReply['is']]?: readonly number[] } = {
+  wrong: [0, 0],
   glitch: [200, 800],
   outage: [200, 800],
   crowded: [200, 800, 2000, 4000, 8000],
@@ -36,6 +40,19 @@ const [maxLimitsInTurn, maxLimitMs] = [5, 120_000];
 const firstRestMs = 5000;
 /** For a task without a timeout of its own, so that a server which hangs can't hold it forever. */
 const maxSilenceMs = 3_600_000;
+
+/** Stands for an empty answer in a conversation, because some servers refuse an empty message. */
+const nothing = '(nothing)';
+
+/** Whether a failure may be that of one task, as well as that of all. Only a minimal request can tell. */
+function isInDoubt({ is, status }: ChatReply): boolean {
+  if (is === 'setup') return status === 400 || status === 403 || status === 422;
+  return is === 'glitch' || ((is === 'task' || is === 'format') && status !== undefined);
+}
+
+/** An empty text is no answer. With a schema, it first goes back to the model like any wrong answer. */
+const demandingText = (reply: ChatReply): ChatReply =>
+  reply.is === 'answer' && reply.text === '' ? { is: 'glitch', text: "the model's answer is empty", tokens: reply.tokens } : reply;
 
 /** Asks a model of an OpenAI-compatible server. The turns of an execution form one conversation. */
 export class ModelDriver implements Driver {
@@ -66,34 +83,67 @@ export class ModelDriver implements Driver {
     const later: readonly ChatMessage[] =
       request === undefined ? [] : [...(this.#conversations.get(execution) ?? []), { role: 'user', content: request }];
     if (!(await this.#requests.enter(execution.ended))) execution.ended.throwIfAborted();
-    const reply = await this.#askInAnyMode(execution, later).finally(() => this.#requests.leave());
+    const reply = await this.#askAndBlame(execution, later).finally(() => this.#requests.leave());
     if (reply.is !== 'answer') throw this.#errorOf(reply.is, reply, execution);
-    if (reply.text === '' && task.answerSchema === undefined) throw new Error("the model's answer is empty");
-    // Some servers refuse an empty message.
-    this.#conversations.set(execution, [...later, { role: 'assistant', content: reply.text || '(nothing)' }]);
+    this.#reportModel(execution, reply);
+    this.#conversations.set(execution, [...later, { role: 'assistant', content: reply.text || nothing }]);
     return reply.text;
   }
 
+  #reportModel({ context, host }: Execution, reply: ChatReply): void {
+    const asked = this.#options.model;
+    const model = reply.model?.trim() || asked;
+    if (model !== asked) host.logOnce('model', `the server answers with the model ${model}, and was asked for ${asked}`);
+    reportModel(context, model);
+  }
+
+  /** A failure counts against its task only if the server answers a minimal request, and then fails the task again. */
+  async #askAndBlame(execution: Execution, later: readonly ChatMessage[]): Promise<ChatReply> {
+    const reply = await this.#askInAnyMode(execution, later);
+    if (!isInDoubt(reply)) return reply;
+    const minimal = demandingText(await this.#ask(execution, { messages: [{ role: 'user', content: minimalPrompt }] }));
+    if (minimal.is === 'limit' || minimal.is === 'outage' || minimal.is === 'setup') return minimal;
+    // An empty answer confirms only another empty answer.
+    if (isInDoubt(minimal) && (minimal.tokens === undefined || reply.tokens !== undefined))
+      return { ...minimal, is: 'limit', text: `even a minimal request fails: ${minimal.text}` };
+    // The account's fault may have ended between the two requests.
+    const again = await this.#askInAnyMode(execution, later);
+    return again.is === 'setup' && isInDoubt(again) ? { ...again, is: 'task' } : again;
+  }
+
   async #askInAnyMode(execution: Execution, later: readonly ChatMessage[]): Promise<ChatReply> {
-    const [{ task, host }, { model, params }] = [execution, this.#options];
+    const { task, host } = execution;
     const schema = JSON.stringify(task.answerSchema ?? null);
     for (let mode = this.#modes.get(schema) ?? 'json_schema'; ; ) {
-      const reply = await this.#askWithRetries(execution, { ...params, model, ...chatRequestOf(task, later, mode) }, later.length > 0);
+      const request = chatRequestOf(task, later, mode);
+      const reply = await this.#askWithRetries(execution, request, later.length > 0);
       if (reply.is === 'answer') this.#modes.set(schema, mode);
+      const cut = await this.#cutOf(execution, request, reply);
+      if (cut !== undefined) return cut;
       const plainer = reply.is === 'format' ? plainerMode(mode, task) : undefined;
-      if (plainer === undefined) return reply;
+      const mayBeEmpty = task.answerSchema !== undefined && later.filter(({ content }) => content === nothing).length < 2;
+      if (plainer === undefined) return mayBeEmpty ? reply : demandingText(reply);
       host.logOnce(mode, `the server refuses ${mode}, so only the prompt has the schema; answers are still checked: ${reply.text}`);
       mode = plainer;
     }
   }
 
-  async #askWithRetries(execution: Execution, request: object, isCorrection: boolean): Promise<ChatReply> {
+  /** The failure of an answer for which the server has read only a part of the request. */
+  async #cutOf(execution: Execution, request: ChatRequest, { is, tokens }: ChatReply): Promise<ChatReply | undefined> {
+    if (is !== 'answer' || tokens === undefined || tokens.areEstimated) return undefined;
+    const signs = signsOfCut(request, tokens.input);
+    const second = signs === 'one' ? await this.#askWithRetries(execution, padded(request), true) : undefined;
+    const isCut = signs === 'both' || (second?.tokens !== undefined && isSameCount(tokens.input, second.tokens.input));
+    return isCut ? { is: 'task', text: cutText(request, tokens.input) } : undefined;
+  }
+
+  async #askWithRetries(execution: Execution, request: ChatRequest, hasPaidAnswer: boolean): Promise<ChatReply> {
     for (let [limits, retries] = [0, 0]; ; ) {
       const known = this.#presentLimit();
       const reply = known ?? (await this.#ask(execution, request));
       const { is, retryAfterMs } = reply;
       let pauseMs: number | undefined;
-      if (is === 'limit' && isCorrection && (known !== undefined || limits++ < maxLimitsInTurn)) pauseMs = retryAfterMs ?? firstRestMs;
+      if (is === 'limit' && hasPaidAnswer && (known !== undefined || limits++ < maxLimitsInTurn)) pauseMs = retryAfterMs ?? firstRestMs;
       if (is !== 'limit' && (retryAfterMs ?? reply.tokens) === undefined) pauseMs = retryPausesMs[is]?.[retries++];
       if (pauseMs === undefined || pauseMs > maxLimitMs) return reply;
       // Requests that have failed together must not return together.
@@ -111,11 +161,14 @@ export class ModelDriver implements Driver {
   }
 
   /** Sends one request, and reports its cost whatever its outcome. */
-  async #ask({ context, ended, spend, host }: Execution, request: object): Promise<ChatReply> {
+  async #ask({ context, ended, spend, host }: Execution, request: ChatRequest): Promise<ChatReply> {
+    const { model, params } = this.#options;
     const silence = new AbortController();
     const giveUp = (): void => silence.abort(new Error('the model has not answered within an hour; --attempt-timeout can allow more'));
     const timer = context.attemptTimeoutMs === undefined ? setTimeout(giveUp, maxSilenceMs) : undefined;
-    const reply = await this.#server.complete(request, anySignal(ended, silence.signal)).finally(() => clearTimeout(timer));
+    const reply = await this.#server
+      .complete({ ...params, model, ...request }, anySignal(ended, silence.signal))
+      .finally(() => clearTimeout(timer));
     if (reply.tokens !== undefined) spend(this.#bill.charge(reply.tokens));
     if (reply.tokens?.areEstimated) host.logOnce('estimate', 'warning: the server reports no usage, so 4 bytes count as one token');
     if (reply.is === 'limit') this.#limit = { reply, sinceMs: performance.now() };

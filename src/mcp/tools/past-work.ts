@@ -44,7 +44,7 @@ export async function workStats(ask: Asker, query: McpRequest['query']): Promise
 export async function batchWork(ask: Asker, id: string, query: McpRequest['query']): Promise<ToolOutcome> {
   const path = `/v1/batches/${segment(id)}`;
   const [batch, page] = await Promise.all([ask.get(batchSchema, path), ask.get(rowsSchema, `${path}/rows`, query)]);
-  const text = `Batch ${id} is ${batch.state}: ${batch.counts.succeeded} of ${counted(batch.total, 'row')} have succeeded.${remarksOn(page)}`;
+  const text = `Batch ${id} is ${batch.state}: ${batch.counts.succeeded} of ${counted(batch.trialOf ?? batch.total, 'row')} have succeeded.${remarksOn(page)}`;
   return { text, data: { batch, ...page }, rest: 'parts' };
 }
 

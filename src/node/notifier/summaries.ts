@@ -29,11 +29,12 @@ export function occasionOf(batch: StoredBatch): string {
 export function summaryOfBatch(batch: StoredBatch, stall?: GateReason): BatchSummary {
   const { id, queue, counts, createdTs, changedTs } = batch;
   const total = batch.input?.total ?? batch.submitted;
+  const trialOf = batch.input?.trialOf;
   const usage = [...batch.usage].map(([unit, amount]) => [unit, amount / 1e6] as const);
   const tally = Object.entries(counts).flatMap(([state, count]) => (count === 0 ? [] : `${count} ${state}`));
   const next = stall?.next ?? `quorate ${batch.source === undefined ? 'task results --batch' : 'batch changes'} ${taskArgument(id)}`;
   const lines = [
-    `${total} ${total === 1 ? 'row' : 'rows'}: ${tally.join(', ')}`,
+    `${total}${trialOf === undefined ? '' : ` of ${trialOf}`} ${(trialOf ?? total) === 1 ? 'row' : 'rows'}: ${tally.join(', ')}`,
     stall?.detail ?? `It took ${spanText(changedTs - createdTs)}`,
     ...(usage.length === 0 ? [] : [`Cost: ${usage.map((pair) => pair.join('=')).join(', ')}`]),
     `Next: ${next}`,

@@ -3,9 +3,9 @@ import { versionWith } from '../../core/state-rules.ts';
 import { type CommandOutcome, type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 import { raceOf } from '../../tasks/races.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { purgeAfterEnds, succeed } from '../../tasks/transitions.ts';
+import { noteModel, purgeAfterEnds, succeed } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
-import { maxResultLength } from '../bounds.ts';
+import { maxModelLength, maxResultLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { since, text, type ValuesOf } from '../field.ts';
 import { holding, isFenced, staleFence } from '../holding.ts';
@@ -13,7 +13,12 @@ import { mayRead } from '../tokens.ts';
 import { usageField } from '../work-fields.ts';
 
 /** `result` is JSON text. */
-const fields = { ...holding, result: text(0, maxResultLength), usage: since(3, usageField) };
+const fields = {
+  ...holding,
+  result: text(0, maxResultLength),
+  usage: since(3, usageField),
+  model: since(versionWith.answeringModels, text(1, maxModelLength)),
+};
 type Report = ValuesOf<typeof fields>;
 
 /** Completes a task. If the task is being cancelled, the completion wins. */
@@ -47,11 +52,12 @@ function completeEach(machine: Machine, reports: readonly Report[]): readonly Co
     }
     // Usage gives the task a record of its own, so that no other is like it.
     recordUsage(machine, task, report.usage, true);
+    if (report.model !== undefined) noteModel(machine, task, report.model);
     const at = outcomes.length;
     const isCharged = machine.queues.of(task).settings.budget !== undefined;
     const run = tasks.runFrom(task, (count) => {
       const next = reports[at + count];
-      const held = isCharged || next === undefined || next.usage !== undefined ? undefined : tasks.record(next.task);
+      const held = isCharged || next === undefined || (next.usage ?? next.model) !== undefined ? undefined : tasks.record(next.task);
       return held?.fence === next?.fence ? held : undefined;
     });
     const results = reports.slice(at, at + run.length).map(({ result }) => result);

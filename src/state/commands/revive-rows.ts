@@ -1,17 +1,18 @@
 import { defined } from '../../core/assert.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { hasRoomForSteps, presentChildren, tellParent } from '../../tasks/children.ts';
 import { keepRetried } from '../../tasks/keeping.ts';
 import { emptyLogbook, rewound, stepNamed } from '../../tasks/logbook.ts';
 import { StoredTask } from '../../tasks/stored-task.ts';
 import { failedStates, isTerminal, logbookOf } from '../../tasks/task.ts';
 import { readmit } from '../admission.ts';
-import { maxAfter, maxAfterInCommand } from '../bounds.ts';
+import { maxAfter, maxAfterInCommand, maxCellsLength } from '../bounds.ts';
 import { undoneRefusal } from '../cleaning-up.ts';
 import { command } from '../command.ts';
-import { list, oneOf, since, stepName, taskName, whole } from '../field.ts';
+import { list, oneOf, since, stepName, taskName, texts, whole } from '../field.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
 import { type RowProgress, rowProgressField } from '../row-progress.ts';
-import { unknownBatch } from '../row-rules.ts';
+import { unknownBatch, withCells } from '../row-rules.ts';
 import { needsSteps, taskSteps } from '../steps.ts';
 import { type Submission, taskFields } from '../work-fields.ts';
 import { askAgain, forgetForRetry } from './retry-task.ts';
@@ -37,6 +38,8 @@ export const reviveRows = command({
     progress: since(7, rowProgressField),
     /** The rows that have saved this step forget it, as with `RetryTask`. */
     from: since(7, stepName),
+    /** The exact cells of each row, as `SubmitRows` has them. */
+    cells: since(versionWith.exactTables, texts(maxRevivedRows, 0, maxCellsLength)),
   },
   growth: 'data',
   subject: ({ rows }) => ({ swarms: rows.map(({ swarm }) => swarm), tasks: rows.flatMap(({ options }) => options?.after ?? []) }),
@@ -48,7 +51,7 @@ export const reviveRows = command({
   check: 'none',
   submissions: ({ rows }) => rows,
   audited: ({ rows }) => ({ taskIds: rows.map(({ task }) => task) }),
-  apply(machine, { batch: id, revivals, rows, progress = [], from }) {
+  apply(machine, { batch: id, revivals, rows, progress = [], from, cells }) {
     const batch = machine.batches.get(id);
     if (batch === undefined) return unknownBatch(id);
     if (batch.revivals !== revivals) return refused('version_mismatch', `another request retries rows of batch ${id}`);
@@ -60,7 +63,7 @@ export const reviveRows = command({
       obstacleOf(machine, progress, from) ??
       readmit(
         machine,
-        rows.map((row) => ({ ...row, ...renewed(machine, row) })),
+        rows.map((row, at) => withCells({ ...row, ...renewed(machine, row) }, cells?.[at])),
       );
     if ('ok' in added) return added;
     for (const [at, { was, createdIndex, endedTs }] of rows.entries()) {

@@ -1,18 +1,19 @@
 import { defined } from '../../core/assert.ts';
 import type { AgentId } from '../../core/ids.ts';
 import { instructionsIn } from '../../core/instructions.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { newBudget } from '../../tasks/batches.ts';
 import { idOfRow } from '../../tasks/rows.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
-import { purgeAfterEnds, succeedByReuse } from '../../tasks/transitions.ts';
+import { noteModel, purgeAfterEnds, succeedByReuse } from '../../tasks/transitions.ts';
 import { admit, routeOf } from '../admission.ts';
-import { inputBounds, maxAfterInCommand, maxNameLength, maxResultLength, raceBounds } from '../bounds.ts';
+import { inputBounds, maxAfterInCommand, maxCellsLength, maxModelLength, maxNameLength, maxResultLength, raceBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, name, optional, since, text, texts, type ValuesOf, where, whole } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { arrayOf, json, shape } from '../json-field.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
-import { inputConflict, lackOfBatchRoom, unknownBatch } from '../row-rules.ts';
+import { inputConflict, lackOfBatchRoom, unknownBatch, withCells } from '../row-rules.ts';
 import { dateField } from '../schedules.ts';
 import { needsSteps } from '../steps.ts';
 import { type Submission, taskFields, usageField } from '../work-fields.ts';
@@ -51,6 +52,11 @@ const fields = {
   formats: since(7, texts(inputBounds.columns, 0, inputBounds.formatLength)),
   /** The rows that succeed at once. Their results are copied, because `apply` can't read the history. */
   reused: since(7, list(maxTasksPerCommand, reusedFields)),
+  /** The model of each of those answers; empty if it has none. */
+  reusedModels: since(versionWith.answeringModels, texts(maxTasksPerCommand, 0, maxModelLength)),
+  /** The exact cells of each row; empty if its payload tells them. */
+  cells: since(versionWith.exactTables, texts(maxTasksPerCommand, 0, maxCellsLength)),
+  trialOf: since(versionWith.exactTables, whole(1, inputBounds.rows)),
 };
 type Rows = ValuesOf<typeof fields>;
 
@@ -79,14 +85,18 @@ export const submitRows = command({
   audited: (rows) => ({ taskIds: submissionsOf(rows, modelOf(rows)).map(({ task }) => task) }),
   apply(machine, given) {
     const { batches, ts } = machine;
-    const { columns, formats, total, startTs, closings, rows, reused: answers = [] } = given;
+    const { columns, formats, total, trialOf, startTs, closings, rows, reused: answers = [] } = given;
     const model = modelOf(given);
     const delayMs = startTs === undefined ? model.delayMs : Math.max(0, startTs - ts);
     const added =
       obstacleOf(machine, given) ?? admit(machine, submissionsOf(given, { ...model, queue: queueOfRows(machine, model), delayMs }));
     if ('ok' in added) return added;
-    for (const { at, from, result, agreement } of answers)
-      succeedByReuse(machine, defined(added[at], 'a reused row is new'), from, result, agreement);
+    for (const [k, { at, from, result, agreement }] of answers.entries()) {
+      const row = defined(added[at], 'a reused row is new');
+      const answeredBy = given.reusedModels?.[k] ?? '';
+      if (answeredBy !== '') noteModel(machine, row, answeredBy);
+      succeedByReuse(machine, row, from, result, agreement);
+    }
     purgeAfterEnds(machine, answers.length);
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);
@@ -97,7 +107,7 @@ export const submitRows = command({
     batches.put({
       ...batch,
       budget,
-      input: { terms: model.digest, digest, columns, formats, reused, total, startTs, closings, instructions },
+      input: { terms: model.digest, digest, columns, formats, reused, total, trialOf, startTs, closings, instructions },
     });
     return done;
   },
@@ -111,15 +121,11 @@ export const queueOfRows = (tables: Pick<Machine, 'batches' | 'queues' | 'rules'
 export const maxRowsLike = ({ options }: Submission): number =>
   Math.min(maxTasksPerCommand, Math.floor(maxAfterInCommand / (options?.after?.length ?? 1)));
 
-function submissionsOf({ after, rows }: Rows, model: Submission) {
+function submissionsOf({ after, rows, cells }: Rows, model: Submission) {
   const shared = { ...model, options: { ...model.options, prompt: undefined, answerSchema: undefined, batch: model.task }, row: 0 };
-  return rows.map(({ payload, digest }, at) => ({
-    ...shared,
-    task: idOfRow(model.task, after + at + 1),
-    payload,
-    digest,
-    row: after + at + 1,
-  }));
+  return rows.map(({ payload, digest }, at) =>
+    withCells({ ...shared, task: idOfRow(model.task, after + at + 1), payload, digest, row: after + at + 1 }, cells?.[at]),
+  );
 }
 
 function obstacleOf(machine: Machine, given: Rows): CommandOutcome | undefined {

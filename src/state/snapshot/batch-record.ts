@@ -25,6 +25,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
     batch.source === undefined ? null : JSON.stringify(orderedSource(batch.source)),
     batch.notified ?? null,
     batch.hasAgreements || null,
+    batch.models ?? null,
   ]),
 ];
 
@@ -52,6 +53,7 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   source: fields.maybe((source) => source.field(storedSourceField)),
   notified: fields.maybe(asText),
   hasAgreements: fields.maybe(() => fields.boolean()) ?? false,
+  models: fields.maybe(() => fields.texts()),
 });
 
 const writeInput = ({ instructions, ...input }: BatchInput): SnapshotRecord => [
@@ -65,6 +67,7 @@ const writeInput = ({ instructions, ...input }: BatchInput): SnapshotRecord => [
     instructions === undefined ? null : [instructions.prompt ?? null, instructions.answerSchema ?? null],
     input.formats ?? null,
     input.reused ?? null,
+    input.trialOf ?? null,
   ]),
 ];
 
@@ -78,6 +81,7 @@ const readInput = (fields: RecordFields): BatchInput => ({
   instructions: fields.within((given) => ({ prompt: given.maybe(asText), answerSchema: given.maybe(asText) })),
   formats: fields.maybe(() => fields.texts()),
   reused: fields.maybe(asNumber),
+  trialOf: fields.maybe(asNumber),
 });
 
 const readCounts = (fields: RecordFields): RowCounts => ({

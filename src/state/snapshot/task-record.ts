@@ -213,6 +213,8 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
       extras.otherUsage === undefined ? null : [...extras.otherUsage],
       extras.firstIndex ?? null,
       extras.extendedTs ?? null,
+      extras.model ?? null,
+      extras.cells ?? null,
     ]),
   ];
 }
@@ -246,6 +248,8 @@ const readGained = (fields: RecordFields): TaskExtras => ({
   otherUsage: fields.maybe(asAmounts),
   firstIndex: fields.maybe(asNumber),
   extendedTs: fields.maybe(asNumber),
+  model: fields.maybe(asText),
+  cells: fields.maybe(asText),
 });
 
 /** Null for a task without steps, parent, charges or runners. */

@@ -60,7 +60,7 @@ export class WorkbookArchive {
     return this.#parts.has(keyOf(path));
   }
 
-  /** A part with its unpacked size, and its text in pieces. @throws WorkbookFlaw if it is missing or exceeds a limit. */
+  /** A part with its unpacked size and its text. @throws WorkbookFlaw if it is missing or exceeds a limit. */
   part(path: string, maxBytes = workbookBounds.otherBytes): WorkbookPart {
     const entry = this.#parts.get(keyOf(path));
     if (entry === undefined) throw new WorkbookFlaw('damaged', `its part ${path} is missing`);

@@ -1,4 +1,5 @@
 import { format, formatColor, getFormatFromId, isDateFormat, isValidFormat, parseValue } from 'numfmt';
+import { maxFormatLength } from '../../state/bounds.ts';
 
 export const generalFormat = 'General';
 
@@ -14,13 +15,10 @@ export interface NumberFormat {
   readonly kind: 'number' | 'date' | 'unknown';
 }
 
-/** Excel's limit. */
-const maxPatternLength = 255;
-
 /** The format with this id, and with this pattern if the workbook defines one. */
 export function numberFormatOf(id: number, pattern = builtIn(id)): NumberFormat {
   if (/^(general|@|)$/i.test(pattern)) return { pattern: generalFormat, kind: 'number' };
-  if (pattern.length > maxPatternLength || !isValidFormat(pattern)) return { pattern: generalFormat, kind: 'unknown' };
+  if (pattern.length > maxFormatLength || !isValidFormat(pattern)) return { pattern: generalFormat, kind: 'unknown' };
   const codes = pattern.replaceAll(/"[^"]*"|\\.|\[(?![hms]+\])[^\]]*\]/gi, '');
   return { pattern, kind: isDateFormat(pattern) && (/[dy]/i.test(codes) || !/[hs[]/i.test(codes)) ? 'date' : 'number' };
 }

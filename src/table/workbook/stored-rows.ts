@@ -1,3 +1,4 @@
+import { lettersOf } from '../line-cells.ts';
 import type { WorkbookPart } from './archive.ts';
 import { limitCount, workbookBounds, WorkbookFlaw } from './flaws.ts';
 import { isShownText, isXmlTrue, withoutCellEscapes, type XmlAttributes, xmlPieces, type XmlVisitor } from './xml.ts';
@@ -17,6 +18,8 @@ export interface StoredRow {
   readonly line: number;
   readonly isHidden: boolean;
   readonly cells: StoredCell[];
+  /** The columns whose cells are merged with the row above. */
+  readonly continued?: readonly number[];
 }
 
 /** Returns 1 for `B7`. */
@@ -25,9 +28,6 @@ export function columnOfCell(address: string): number {
   for (let at = 0; (address.codePointAt(at) ?? 0) > 64; at++) column = 26 * column + ((address.codePointAt(at) ?? 0) % 32);
   return column - 1;
 }
-
-const lettersOf = (column: number): string =>
-  column < 0 ? '' : lettersOf(Math.floor(column / 26) - 1) + String.fromCodePoint(65 + (column % 26));
 
 export const cellAddress = (column: number, line: number): string => `${lettersOf(column)}${line}`;
 

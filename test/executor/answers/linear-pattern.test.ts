@@ -1,11 +1,13 @@
 import { expect } from 'chai';
 import { linearPattern } from '../../../src/executor/answers/linear-pattern.ts';
 
-const characters = [...'aZ7_.-[]\\:/é😀 \t\n\v\r\0\u00A0\u0085\u1680\u200A\u200B\u2028\u202F\u3000\uFEFF'];
+const characters = Array.from('aZ7_.-[]\\:/é😀 \t\n\v\r\0\u00A0\u0085\u1680\u200A\u200B\u2028\u202F\u3000\uFEFF');
 const texts = ['', ...characters, ...characters.flatMap((first) => [`${first}a`, `a${first}`, first + first])];
 
 describe('answers: a pattern in linear time', () => {
-  for (const source of String.raw`^\s$ ^\S+$ ^[\s\d]$ ^[^\s]$ ^[\s\S]$ ^[^\S\n]$ ^.$ ^[.]\.?$ ^\\s?$ a$ \ba ^\w{2}$ ^\u00e9|\u{1F600}$ ^[\u0041-\u005A]$ ^\p{L}+$ ^[[\]]+$ ^\/|\0`.split(' '))
+  for (const source of String.raw`^\s$ ^\S+$ ^[\s\d]$ ^[^\s]$ ^[\s\S]$ ^[^\S\n]$ ^.$ ^[.]\.?$ ^\\s?$ a$ \ba ^\w{2}$ ^\u00e9|\u{1F600}$ ^[\u0041-\u005A]$ ^\p{L}+$ ^[[\]]+$ ^\/|\0`.split(
+    ' ',
+  ))
     it(`matches as JavaScript does for ${source}`, () => {
       const [linear, native] = [linearPattern(source), new RegExp(source, 'u')];
 

@@ -79,6 +79,7 @@ export class ReplayedTask {
       env,
       reserves,
       usersSessions,
+      accountCheck: options.accountCheck ?? { judge: (failure) => Promise.resolve(failure), onAnswer: () => {} },
       timers: { after },
     });
     let [is, text]: [Outcome['is'], unknown] = ['answered', ''];

@@ -39,6 +39,11 @@ describe('model: the reply of a server', () => {
     expect(waits).to.deep.equal([7000, 500, 1, 9000, undefined, undefined]);
   });
 
+  it('prefers the finer of two waits, and waits for credit that returns', () => {
+    expect(reply(429, {}, { 'retry-after': '2', 'retry-after-ms': '1200' })).to.include({ retryAfterMs: 1200 });
+    expect(reply(402, { error: 'Insufficient credits' }, { 'retry-after': '2' })).to.include({ is: 'limit', retryAfterMs: 2000 });
+  });
+
   it('takes no cut, filtered, refused or unfinished answer', () => {
     const all = [...['length', 'content_filter', 'error', null].map((end) => choices({ content: '{}' }, end)), choices({ refusal: 'No.' })];
 
@@ -49,7 +54,12 @@ describe('model: the reply of a server', () => {
     const usage = { prompt_tokens: 10, completion_tokens: 2, total_tokens: 30, prompt_tokens_details: { cached_tokens: 4 } };
     const body = { choices: choices({ content: '<think>Hm</think> No' }) };
 
-    expect(reply(200, { ...body, usage })).to.deep.equal({ is: 'answer', text: 'No', tokens: { input: 10, cached: 4, output: 20 } });
+    expect(reply(200, { ...body, usage })).to.deep.equal({
+      is: 'answer',
+      text: 'No',
+      model: undefined,
+      tokens: { input: 10, cached: 4, output: 20 },
+    });
     expect(reply(200, body).tokens).to.deep.equal({ input: 10, cached: 0, output: 5, areEstimated: true });
   });
 

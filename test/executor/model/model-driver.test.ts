@@ -6,6 +6,7 @@ import { createClient, createWorker, type QuorateClient, type TaskSubmission, ty
 import { schemaOfFields } from '../../../src/contract/answer-fields.ts';
 import type { Driver } from '../../../src/executor/drivers/driver.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
+import { minimalPrompt } from '../../../src/executor/drivers/trouble.ts';
 import { createExecutor } from '../../../src/executor/executor.ts';
 import { ModelDriver } from '../../../src/executor/model/model-driver.ts';
 import { type ModelCall, type ModelMove, ScriptedModel } from '../../../tools/scripted-model.ts';
@@ -23,10 +24,11 @@ describe('model: a worker @slow', () => {
   let worker: Worker | undefined;
   let [url, folder, id, tests] = ['', '', '', 0];
   let [moves, calls]: [ModelMove[], ModelCall[]] = [[], []];
-  /** Hangs once it has no move left. */
+  let script: ((call: ModelCall) => ModelMove) | undefined;
+  /** Hangs once it has no move left, and no script. */
   const model = new ScriptedModel((call) => {
     calls.push(call);
-    return moves.shift() ?? call.closed.then(() => 'reset' as const);
+    return moves.shift() ?? script?.(call) ?? call.closed.then(() => 'reset' as const);
   });
 
   before(async () => {
@@ -35,7 +37,7 @@ describe('model: a worker @slow', () => {
   });
   beforeEach(() => {
     tests++;
-    [id, moves, calls, worker] = [`t${tests}`, [], [], undefined];
+    [id, moves, calls, worker, script] = [`t${tests}`, [], [], undefined, undefined];
   });
   afterEach(() => worker?.drain());
   after(async () => {
@@ -50,8 +52,8 @@ describe('model: a worker @slow', () => {
     client.tasks.submit({ id, type: id, prompt: 'Rate {{name}}', payload: { name: 'A' }, answerSchema, ...fields });
   const driverAt = (base: string) => new ModelDriver({ model: 'm', baseUrl: new URL(base), key, keyVariable: 'KEY' });
 
-  async function work(driver: Driver = driverAt(url), concurrency = 1): Promise<void> {
-    worker = createWorker({ client, agent: { id, capabilities: [], account: id, concurrency } });
+  async function work(driver: Driver = driverAt(url), concurrency = 1, capabilities: string[] = []): Promise<void> {
+    worker = createWorker({ client, agent: { id, capabilities, account: id, concurrency } });
     worker.onTask(id, await createExecutor({ client, driver, folder, env: process.env }));
     await worker.start();
   }
@@ -106,6 +108,90 @@ describe('model: a worker @slow', () => {
     expect(rest.untilTs - 3_600_000).to.be.within(fromTs - 1000, Date.now() + 1000);
     expect(calls.map(({ messages }) => messages.length)).to.deep.equal([2, 4, 4]);
     expect(await client.tasks.get(id)).to.include({ state: 'pending', attempt: 0 });
+  });
+
+  const good = { content: '{"score":1}' };
+  const completion = (more: object): ModelMove => ({ status: 200, body: { choices: [{ message: good }], ...more } });
+
+  for (const [status, message] of [
+    [400, 'Please pass a valid API key'],
+    [400, 'Model unloaded.'],
+    [400, 'The model `m` has been decommissioned and is no longer supported.'],
+    [422, 'Budget has been exceeded! Current cost: 5.1, Max budget: 5.0'],
+    [400, 'You have reached your specified API usage limits. You will regain access on 2027-02-01 at 00:00 UTC.'],
+    [500, 'Something new'],
+  ] as const)
+    it(`rests the account while each request gets ${status} "${message.slice(0, 30)}", and then goes on`, async () => {
+      script = () => refusal(status, message);
+
+      await Promise.all([work(), submit({ maxAttempts: 1 })]);
+      const rest = await until('a rest', () => node.node.service.state().registry.accountRests.get(id));
+      script = () => good;
+      await json(`${node.base}/v1/agents/${id}/wake`, posting({}));
+
+      expect(rest.reason).to.contain(message);
+      expect(await ended()).to.include({ state: 'succeeded', attempt: 1 });
+    });
+
+  for (const status of [400, 403])
+    it(`lets a run of rows that get ${status} die alone`, async () => {
+      script = ({ prompt }) => (prompt.includes('bad') ? refusal(status, 'No.') : good);
+
+      await client.batches.submit(id, { type: id, prompt: 'Rate {{payload}}' }, ['bad', 'bad', 'bad', 'bad', 'fine']);
+      await work();
+
+      expect((await client.batches.wait(id)).counts).to.include({ dead: 4, succeeded: 1 });
+      expect(calls.filter(({ prompt }) => prompt === minimalPrompt)).to.have.length(4);
+    });
+
+  it("doesn't blame a row for a fault that ends before the minimal request", async () => {
+    moves = [refusal(400, 'Model unloaded.'), good, good];
+
+    await Promise.all([work(), submit()]);
+
+    expect(await ended()).to.include({ state: 'succeeded', attempt: 1 });
+  });
+
+  it('asks again if the server finds that an answer is wrong', async () => {
+    moves = [{ status: 400, body: { error: { message: "JSON doesn't match the schema", code: 'json_validate_failed' } } }, good];
+
+    await Promise.all([work(), submit()]);
+
+    expect(await ended()).to.include({ state: 'succeeded', attempt: 1 });
+    expect(calls.map((call) => call.response_format?.type)).to.deep.equal(['json_schema', 'json_schema']);
+  });
+
+  for (const [words, context, state, requests] of [
+    [13_000, 2048, 'dead', 1],
+    [13_000, 3000, 'dead', 2],
+    [2000, 2048, 'dead', 2],
+    [1600, Infinity, 'succeeded', 2],
+    [1000, 2048, 'succeeded', 1],
+  ] as const)
+    it(`ends a row of ${words} words as ${state} if the server reads ${context} tokens`, async () => {
+      script = ({ prompt }) => completion({ usage: { prompt_tokens: Math.min(context, Math.round(1.28 * prompt.split(' ').length)) } });
+
+      await Promise.all([work(), submit({ answerSchema: undefined, payload: { name: 'word '.repeat(words) } })]);
+
+      const task = await ended();
+      expect([task.state, calls.length]).to.deep.equal([state, requests]);
+      if (state === 'dead') expect(task.error).to.contain(`only ${context} tokens, which seems to be its context length`);
+    });
+
+  it('keeps the model that has answered each row, also for a race and a reused answer', async () => {
+    script = ({ prompt }) => completion({ model: prompt.includes('B') ? 'small-0613' : undefined });
+    const table = join(folder, 'cars.csv');
+    writeFileSync(table, 'make,model\nA,x\nB,y\n');
+    const send = (...more: string[]) => quorate('task', 'submit', id, '--from', table, '--prompt', '{{make}}', '--wait', ...more);
+    await work(driverAt(url), 1, ['one', 'two']);
+
+    await send('--id', id);
+    await send('--id', `${id}.reused`, '--reuse', id);
+    await send('--id', `${id}.raced`, '--race', 'one,two');
+
+    for (const batch of [id, `${id}.reused`, `${id}.raced`])
+      expect((await quorate('batch', 'results', batch, '-o', 'csv')).out).to.match(/,task_model\nA,.*,m\nB,.*,small-0613\n$/);
+    expect((await quorate('batch', 'get', id)).out).to.match(/models +m, small-0613/);
   });
 
   it('stops at a 401 without costing an attempt, and hides the key', async () => {

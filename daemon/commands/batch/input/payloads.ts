@@ -2,16 +2,10 @@ import { extname } from 'node:path';
 import type { PayloadList } from '../../../../src/client/calls/row-feed.ts';
 import { csvRows } from '../../../../src/table/csv-rows.ts';
 import type { FileBytes } from '../../../../src/table/file-bytes.ts';
+import { isFilled } from '../../../../src/table/line-cells.ts';
 import type { Remark } from '../../../../src/table/list-error.ts';
 import { readList } from '../../../../src/table/read-list.ts';
-import {
-  isFilled,
-  isIndexedColumn,
-  type LayoutFlags,
-  looksLikeNames,
-  namedDelimiter,
-  csvReadingsOf,
-} from '../../../../src/table/table-layout.ts';
+import { isIndexedColumn, type LayoutFlags, looksLikeNames, namedDelimiter, csvReadingsOf } from '../../../../src/table/table-layout.ts';
 import type { ListRow, ListRows } from '../../../../src/table/table-rows.ts';
 import type { ListFile } from '../../../../src/table/text-file.ts';
 import { usageError } from '../../../cli/errors.ts';

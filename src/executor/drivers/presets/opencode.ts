@@ -40,7 +40,9 @@ function opencodeTrouble({ name, data }: z.infer<typeof errorSchema> = {}): Trou
   const trouble = troubleOf(data?.message ?? name, data?.statusCode);
   const seconds = data?.responseHeaders?.['retry-after'];
   if (name === 'ProviderAuthError') return { ...trouble, fault: 'setup' };
-  return seconds === undefined ? trouble : { ...trouble, retryAfterMs: 1000 * seconds };
+  if (seconds === undefined) return trouble;
+  // Credit that returns by itself is a limit.
+  return { ...trouble, retryAfterMs: 1000 * seconds, ...(data?.statusCode === 402 && { fault: 'passing', scope: 'account' }) };
 }
 
 const folderIn =

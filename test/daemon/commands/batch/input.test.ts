@@ -95,8 +95,6 @@ describe('the payloads of a file', () => {
     ['Customers, spring\nzip,name\n1,a', 'header may be line 1 or line 2, which have 2 and 2'],
     ['Smith, John\nDoe, Jane', 'a table or lines of text', 'stdin'],
     ['00037,Zoë\n00074,Jo', 'no header'],
-    ['a,b,a\n1,2,3', 'column "a" twice'],
-    ['a,,c\n1,2,3', 'column 2 has a value in line 2'],
     ['a,b\r\n"1\r\n",2\r\n3,4,5', 'line 4 has 3 cells'],
     ['a,b\n1,2\n3', 'line 3 has 1 cell'],
     ['a,b\n1,2\na,b', 'line 3 repeats the header'],

@@ -1,9 +1,10 @@
 import { expect } from 'chai';
+import { readXlsx } from 'hucre/xlsx';
 import type { Context } from '../../../../daemon/cli/context.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../../../src/client/index.ts';
 import { taskId } from '../../../../src/core/ids.ts';
 import { type LocalNode, localNode } from '../../../api/local-node.ts';
-import { saved, tableIn } from '../../../table/workbooks.ts';
+import { saved, sheetOf, tableIn } from '../../../table/workbooks.ts';
 import { runWith } from '../../run.ts';
 
 const asked = '--prompt Rate:{{firm}} --fields by:text';
@@ -59,6 +60,26 @@ describe('a spreadsheet as a batch @slow', () => {
     expect(await quorate('batch results book -o xlsx', '', { stdoutIsTerminal: true })).to.include({ code: 2, out: '' });
   });
 
+  it('comes back with its hidden decimals, also after a retry from the history and with reused answers', async () => {
+    const exported = async (id: string) => {
+      const pieces: Uint8Array[] = [];
+      await quorate(`batch results ${id} -o xlsx`, '', { outBytes: (bytes) => pieces.push(bytes) });
+      const [sheet] = (await readXlsx(Buffer.concat(pieces))).sheets;
+      return [sheet?.name, ...(sheet?.rows.slice(1).map((row) => row[1]) ?? [])];
+    };
+    await submit(`--id exact --queue archived ${asked}`, await sheetOf('firm,rate\na,0.0349@1\nbad,0.0251@1\nc,2@1'));
+    await archive();
+
+    await quorate('task retry --batch exact');
+    await client.batches.wait('exact');
+    const again = await submit(`--id exact2 --reuse exact --limit 1 ${asked}`, await sheetOf('firm,rate\na,0.0301@1\nc,2@1'));
+
+    expect(await exported('exact')).to.deep.equal(['Results', 0.0349, 0.0251, 2]);
+    expect(runsOf('exact')).to.have.length(4);
+    expect(again.err).to.contain('1 answer reused');
+    expect(await exported('exact2')).to.deep.equal(['1 of 2 rows', 0.0301]);
+  });
+
   it('is tried on its first rows, and then pays for no row twice', async () => {
     const file = firms('a', 'b', 'c', 'd', 'e');
 
@@ -67,6 +88,9 @@ describe('a spreadsheet as a batch @slow', () => {
     expect(trial.out).to.match(/firm +by +state.*\n0 +a +try-1 +succeeded.*\n1 +b +try-2 .*\n$/);
     expect(trial.err).to.match(/Estimate for all 5 rows: cost about usd=1.25; about .* for the 3 left to run, 40 at a time/);
     expect(runsOf('try')).to.have.length(2);
+    expect((await quorate('batch get try')).out).to.contain('2 succeeded; a trial of 2 of 5 rows');
+    expect((await quorate('batch list')).out).to.match(/try .* 2\/5 /);
+    expect((await quorate('batch results try -o csv')).err).to.contain('only the first 2 of 5 rows');
     expect((await submit(`--id try ${asked}`, file)).out).to.contain('5 succeeded; cost usd=1.25');
     expect(await submit(`--id try ${asked} --limit 2`, file)).to.include({ code: 0, out: trial.out });
     expect(runsOf('try')).to.have.length(5);
