@@ -36,6 +36,9 @@ export const wordsAboveFigures = (row: LineCells, below: readonly LineCells[], c
 export const hasFigureOfData = (row: LineCells, below: readonly LineCells[]): boolean =>
   row.cells.some((cell, column) => isFigure(cell) && !isYear(cell.trim()) && hasFigures(below, column));
 
+/** Whether the row has a text such as `Updated:`, which belongs to a title. */
+export const hasLabel = ({ cells }: LineCells): boolean => cells.some((cell) => cell.trimEnd().endsWith(':'));
+
 const isMerged = ({ spans }: LineCells): boolean => spans !== undefined && spans.size > 0;
 
 /** Without merged cells, as in CSV, a heading covers the empty cells to its right. */
@@ -48,7 +51,7 @@ function groupsOf(top: LineCells, width: number): readonly Group[] {
 }
 
 function roleOf(next: LineCells, top: LineCells, below: readonly LineCells[]): 'headings' | 'data' | 'doubtful' {
-  if (areApart(top, next)) return 'data';
+  if (areApart(top, next) || hasLabel(top)) return 'data';
   if ([...(next.continued ?? [])].some((column) => textAt(top, column) !== '')) return 'headings';
   const labelsIn = (group: Group): readonly string[] => group.map((column) => textAt(next, column)).filter(isFilled);
   const all = groupsOf(top, widthOf(next));

@@ -1,7 +1,7 @@
 import type { Options } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { addToCount } from '../core/counts.ts';
-import { hasFigureOfData, type Header, headerFrom, wordsAboveFigures } from './heading-rows.ts';
+import { hasFigureOfData, hasLabel, type Header, headerFrom, wordsAboveFigures } from './heading-rows.ts';
 import { areApart, filledIn, heightOf, isFilled, type LineCells, widthOf } from './line-cells.ts';
 import { ListError } from './list-error.ts';
 import type { ListFile } from './text-file.ts';
@@ -135,7 +135,7 @@ function headerAround(rows: readonly LineCells[], row: LineCells, mayBeginAbove:
 function lacksLastNames(narrow: LineCells, wide: LineCells, below: readonly LineCells[], { kind }: Origin): boolean {
   // In text, a row with more cells than its header has a delimiter within a cell.
   if ((kind === 'text' && narrow.cells.length < widthOf(wide)) || 2 * filledIn(narrow) < filledIn(wide)) return false;
-  if (narrow.cells.some((cell) => cell.trimEnd().endsWith(':'))) return false;
+  if (hasLabel(narrow)) return false;
   return hasFigureOfData(wide, below) || (looksLikeNames(narrow) && wordsAboveFigures(wide, below) === 0);
 }
 
@@ -179,6 +179,21 @@ function headerIn(rows: readonly LineCells[], headerLine: number): Header | unde
   return header.line < headerLine ? headerAround(rows, row, false) : header;
 }
 
+/** A row that leaves columns without a name may be a remark above the header. @throws ListError if it seems so. */
+function checkGaps({ header, indexAt, oddLine }: TableLayout, data: readonly LineCells[], { name }: Origin): void {
+  const filled = new Set(data.flatMap(({ cells }) => [...cells.keys()].filter((at) => at !== indexAt && isFilled(cells[at] ?? ''))));
+  const unnamed = [...filled].filter((at) => !isFilled(header.cells[at] ?? '')).length;
+  if (unnamed === 0 || (oddLine === undefined && 2 * unnamed <= filled.size)) return;
+  const better = data.find(
+    (row, at) => 2 * filledIn(row) > filled.size && !hasFigureOfData(row, data.slice(at + 1)) && wordsAboveFigures(row, data.slice(at + 1)) > 0,
+  );
+  const other = better === undefined ? '' : `, and line ${better.line} has ${quoted(better)}`;
+  throw new ListError(
+    `${name} has no clear header: line ${header.line} has no name for ${unnamed} of ${filled.size} columns${other}`,
+    `give --header-line with the line that has the names of the columns${better === undefined ? '' : `, probably ${better.line}`}; a column without a name gets its letter`,
+  );
+}
+
 /** The layout of a table with these first rows. @throws ListError if it is ambiguous, or has no header. */
 export function layoutAmong(rows: readonly LineCells[], origin: Origin, headerLine: number | undefined): TableLayout {
   const header = headerLine === undefined ? headerAmong(rows, origin) : headerIn(rows, headerLine);
@@ -191,12 +206,14 @@ export function layoutAmong(rows: readonly LineCells[], origin: Origin, headerLi
   const [next, ...below] = data;
   const beforeNames = header.cells.findIndex(isFilled) - 1;
   const firstFilled = Math.min(...data.map(({ cells }) => cells.findIndex(isFilled)));
-  return {
+  const layout = {
     header,
     title: headerLine === undefined && header.firstLine !== rows[0]?.line ? rows[0] : undefined,
     indexAt: firstFilled === beforeNames ? beforeNames : undefined,
     oddLine: next !== undefined && !hasFigureOfData(next, below) && wordsAboveFigures(next, below) > 1 ? next.line : undefined,
   };
+  if (headerLine === undefined) checkGaps(layout, data, origin);
+  return layout;
 }
 
 export function csvLayoutOf(

@@ -67,7 +67,7 @@ export function tableRows<Row extends LineCells>(
     const columns = names();
     for (const remark of remarks.slice(0, maxRemarks)) note(`${name}: ${remark}`);
     if (isGuess || columns.length === 1 || remarks.length > maxRemarks || header.firstLine < header.line || !looksLikeNames(header))
-      note(`${name} is read as a table with the header ${columns.join(', ')}`);
+      note(`${name} is read as a table with the header ${columns.join(', ').replaceAll(/\s+/g, ' ')}`);
     const formats = facts?.formats(named.all);
     return { columns, ...(formats && { formats }) };
   }

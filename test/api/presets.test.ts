@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { promptOf } from '../../src/executor/drivers/prompt.ts';
+import { minimalPrompt } from '../../src/executor/drivers/trouble.ts';
 import { capturesOf, upTo } from '../agents/captures.ts';
 import { type ToolName, toolNames } from '../agents/tools.ts';
 import { run, runWith } from '../daemon/run.ts';
@@ -18,11 +19,12 @@ const argsOf: Readonly<Record<ToolName, string>> = {
   opencode: 'run --format json --print-logs --log-level ERROR --model small',
 };
 
-/** Keeps its arguments and its stdin, and then runs the script with the name of the task's type. */
+/** Keeps its arguments and its stdin. It answers a minimal prompt, or runs the script named after the task's type. */
 const standIn = `#!/bin/sh
 cd "$(dirname "$0")"
 echo "$*" > "$QUORATE_TASK_ID.args"
 cat > "$QUORATE_TASK_ID.prompt"
+grep -qF '${minimalPrompt}' "$QUORATE_TASK_ID.prompt" && exec cat "$(basename "$0").ok"
 . "./$QUORATE_TASK_TYPE"
 `;
 
@@ -38,6 +40,7 @@ describe('agent run --preset', () => {
     at = ['--endpoints', node.base];
     folder = mkdtempSync(join(tmpdir(), 'quorate-presets-'));
     for (const name of toolNames) writeFileSync(join(folder, name), standIn, { mode: 0o755 });
+    for (const name of toolNames) writeFileSync(join(folder, `${name}.ok`), success(name));
   });
   afterEach(() => stopWorker());
   after(async () => {

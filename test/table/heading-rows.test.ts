@@ -65,6 +65,17 @@ describe('the header of a table', () => {
         expect(table.notes.join()).to.contain(remark);
       });
 
+  for (const [text, why] of [
+    ['A remark,,,by Jo\nFirm,City,Staff,Sales\nAcme,Oslo,5,70\nBolt,Rome,6,80', 'no name for 2 of 4 columns, and line 2 has "Firm, City'],
+    ['Updated:,,today\nFirm,Staff,Sales\nAcme,5,70', 'no name for 1 of 3 columns'],
+  ] as const)
+    it(`is not the remark in ${JSON.stringify(text.slice(0, 16))}`, async () => {
+      const sheet = await sheetOf(text, text.includes(':') ? 'A1:B1' : '');
+
+      expect(await tableIn(sheet).then(JSON.stringify, messageOf)).to.contain(why);
+      expect((await tableIn(sheet, { headerLine: 2 })).columns[0]).to.equal('Firm');
+    });
+
   it('gets a column for a value far down in a column without a heading', async () => {
     const { columns, rows } = await tableIn(Buffer.from(`Firm,,City\n${'Acme,,Oslo\n'.repeat(300)}Bolt,late,Rome`));
 
