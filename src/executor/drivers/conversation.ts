@@ -112,13 +112,10 @@ export class Conversation {
     if (overBudget !== undefined) throw overBudget;
     const stage = resumed?.stage ?? 'opened';
     const paragraphs = stage === 'opened' ? [promptOf(this.#execution.task), earlierWork, request] : [request ?? goOn];
-    const { env, timers, usersSessions } = this.#parts;
+    const { usersSessions } = this.#parts;
     const run: PresetRun = new PresetRun(this.#choice, this.#execution, {
-      env: { ...env, ...workspace.env },
-      timers,
+      ...this.#surroundingsIn(workspace),
       spent,
-      folder: workspace.folder,
-      sandbox: workspace.sandbox?.tool,
       message: asMessage(paragraphs.filter((each) => each !== undefined).join('\n\n')),
       session: resumed?.id,
       sessions: new Map(resumed === undefined ? usersSessions : [[resumed.id, resumed.counted]]),
@@ -147,10 +144,21 @@ export class Conversation {
 
   /** Runs the tool in a session that the checkpoint doesn't keep. */
   async #askAside(message: string, workspace: Turn['workspace']): Promise<unknown> {
-    const { env, timers, usersSessions: sessions, runCommand } = this.#parts;
-    const parts = { message, timers, sessions, env: { ...env, ...workspace.env }, folder: workspace.folder, spent: this.#spent };
-    const run = new PresetRun(this.#choice, this.#execution, { ...parts, session: undefined, reserves: {}, onProgress: () => {} });
-    return await runCommand(run, this.#execution, workspace).finally(() => run.close());
+    const run = new PresetRun(this.#choice, this.#execution, {
+      ...this.#surroundingsIn(workspace),
+      spent: this.#spent,
+      message,
+      session: undefined,
+      sessions: this.#parts.usersSessions,
+      reserves: {},
+      onProgress: () => {},
+    });
+    return await this.#parts.runCommand(run, this.#execution, workspace).finally(() => run.close());
+  }
+
+  /** Every run of the tool has the same variables and the same sandbox. */
+  #surroundingsIn({ env, folder, sandbox }: Turn['workspace']): Pick<PresetRunParts, 'env' | 'folder' | 'sandbox' | 'timers'> {
+    return { env: { ...this.#parts.env, ...env }, folder, sandbox: sandbox?.tool, timers: this.#parts.timers };
   }
 
   #onProgress({ session: id, cost, hasBegun, hasAnswered }: PresetRun, { round, workspace }: Turn, stageAtStart: Session['stage']): void {
