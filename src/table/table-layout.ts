@@ -33,6 +33,8 @@ interface Reading {
 }
 
 export const sampledRows = 200;
+/** A refusal suggests one of so many rows as the header. */
+const suggestedRows = 20;
 const sepLine = /^"?sep=(.)"?[,;\t]*$/i;
 
 /** A quote within a cell, as in `5" disk`, is text. */
@@ -184,9 +186,12 @@ function checkGaps({ header, indexAt, oddLine }: TableLayout, data: readonly Lin
   const filled = new Set(data.flatMap(({ cells }) => [...cells.keys()].filter((at) => at !== indexAt && isFilled(cells[at] ?? ''))));
   const unnamed = [...filled].filter((at) => !isFilled(header.cells[at] ?? '')).length;
   if (unnamed === 0 || (oddLine === undefined && 2 * unnamed <= filled.size)) return;
-  const better = data.find(
-    (row, at) => 2 * filledIn(row) > filled.size && !hasFigureOfData(row, data.slice(at + 1)) && wordsAboveFigures(row, data.slice(at + 1)) > 0,
-  );
+  const mayNameColumns = (row: LineCells, at: number): boolean =>
+    2 * filledIn(row) > filled.size && !hasFigureOfData(row, data.slice(at + 1)) && wordsAboveFigures(row, data.slice(at + 1)) > 0;
+  const [better] = data
+    .slice(0, suggestedRows)
+    .filter(mayNameColumns)
+    .toSorted((a, b) => filledIn(b) - filledIn(a));
   const other = better === undefined ? '' : `, and line ${better.line} has ${quoted(better)}`;
   throw new ListError(
     `${name} has no clear header: line ${header.line} has no name for ${unnamed} of ${filled.size} columns${other}`,
