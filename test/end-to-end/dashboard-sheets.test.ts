@@ -94,7 +94,10 @@ describe('end to end: a spreadsheet in the dashboard, with answers by agreement'
     await fill('Fields of the answer', 'score: int, why: text');
     await tab.check('new-batch', 'light');
     await tab.button('Try 5 rows').click();
-    await tab.sees('a trial of 5 of 260 rows', /Estimate for all 260 rows: cost about \$6\.76; about .* for the 255 left to run, 64 at a time/);
+    await tab.sees(
+      'a trial of 5 of 260 rows',
+      /Estimate for all 260 rows: cost about \$6\.76; about .* for the 255 left to run, 64 at a time/,
+    );
     await tab.page.getByRole('link', { name: 'Start the other rows' }).click();
     await tab.button('Start 260 rows').click();
 
