@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, type ExecFileOptions } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -31,8 +31,13 @@ export class Build {
   }
 
   /** The output of its executable. Rejects unless the exit code is 0. */
-  async run(...args: readonly string[]): Promise<string> {
-    return (await promisify(execFile)(process.execPath, [this.executable, ...args])).stdout;
+  run(...args: readonly string[]): Promise<string> {
+    return this.runIn({}, ...args);
+  }
+
+  /** The same in a folder, or with other variables. */
+  async runIn(place: Pick<ExecFileOptions, 'cwd' | 'env'>, ...args: readonly string[]): Promise<string> {
+    return (await promisify(execFile)(process.execPath, [this.executable, ...args], { ...place, encoding: 'utf8' })).stdout;
   }
 
   /** Creates a cluster by `dev up`, and returns the URLs of its nodes. */

@@ -16,7 +16,16 @@ import { missing, textOf } from './facts.ts';
 import { commands, embeddedNode, namedCalls, positionalCalls, type Program, python, type Seen, steps, worker } from './programs.ts';
 import { call, libraryTask, readAll, store, type Storing, storingTask } from './stored-data.ts';
 import { surfaceOf } from './surface.ts';
-import { archivedBatch, type Begun, halfDoneWorktree, sleepingSteps, type Work } from './unfinished-work.ts';
+import {
+  archivedBatch,
+  type Begun,
+  halfDoneLanding,
+  halfDoneTable,
+  halfDoneWorktree,
+  machineOfUp,
+  sleepingSteps,
+  type Work,
+} from './unfinished-work.ts';
 
 interface Release {
   readonly version: string;
@@ -76,6 +85,15 @@ const releases: readonly Release[] = [
     programs: { worker, namedCalls, python, steps },
     data: organizedWork,
     unfinished: { archivedBatch, halfDoneWorktree, sleepingSteps },
+    exempt: [ownVersion],
+  },
+  {
+    version: '1.2.0',
+    commit: '9c7602fa',
+    stateVersion: 7,
+    programs: { worker, namedCalls, python, steps },
+    data: organizedWork,
+    unfinished: { machineOfUp, halfDoneLanding, halfDoneTable },
     exempt: [ownVersion],
   },
 ];

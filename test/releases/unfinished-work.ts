@@ -5,7 +5,10 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { parse } from 'csv-parse/sync';
+import { freeRange } from '../../daemon/node/addresses.ts';
 import { until } from '../end-to-end/polling.ts';
+import { saved, tableIn } from '../table/workbooks.ts';
 import { type Build, today } from './build.ts';
 import type { Run } from './programs.ts';
 import { call } from './stored-data.ts';
@@ -18,8 +21,13 @@ export interface Begun {
 
 export type Work = (run: Run) => Promise<Begun>;
 
-/** Runs `agent run` with these flags until `during` has ended, and then kills the worker. */
-async function withAgent({ build, url, directory }: Run, flags: readonly string[], during: () => Promise<unknown>): Promise<void> {
+/** Runs `agent run` with these flags until `during` has ended, and then ends the worker. */
+async function withAgent(
+  { build, url, directory }: Run,
+  flags: readonly string[],
+  during: () => Promise<unknown>,
+  signal: NodeJS.Signals = 'SIGKILL',
+): Promise<void> {
   const agent = spawn(process.execPath, [build.executable, 'agent', 'run', '--endpoints', url, ...flags], {
     cwd: directory,
     stdio: 'ignore',
@@ -27,7 +35,7 @@ async function withAgent({ build, url, directory }: Run, flags: readonly string[
   try {
     await during();
   } finally {
-    if (agent.kill('SIGKILL')) await once(agent, 'exit');
+    if (agent.kill(signal)) await once(agent, 'exit');
   }
 }
 
@@ -134,6 +142,131 @@ export const halfDoneWorktree: Work = async (run) => {
 
       const { branch } = (await call(url, 'GET', 'tasks/change'))['result'] as { readonly branch: string };
       expect(git('diff', '--name-status', 'HEAD', branch)).to.equal('A\tfirst\nA\tsecond\n');
+    },
+  };
+};
+
+/**
+ * A night of four changes. One has landed, and the landing waits for the approval of another's resolution. The third
+ * is approved, and the fourth has not begun.
+ */
+export const halfDoneLanding: Work = async (run) => {
+  const { build, url } = run;
+  const remote = join(run.directory, 'shop.git');
+  const directory = join(run.directory, 'shop');
+  const git = (line: string, cwd = directory): string => execFileSync('git', line.split(' '), { cwd, encoding: 'utf8', stdio: 'pipe' });
+  const cli = (by: Build, line: string) => by.runIn({ cwd: directory }, ...line.split(' '), '--endpoints', url);
+  const tool = `if [ -n "$QUORATE_FEEDBACK_FILE" ]; then sed -i '/^[<=>|]/d' list; else sh; fi`;
+  const flags = ['--worktree', '--types', 'edit', '--stdin', 'text', '--push', 'origin', '--check', 'true', '--exec', tool];
+  const rows = ['echo 2 >>list', 'echo 3 >>list', 'touch third', 'touch fourth'];
+  git(`init -q --bare -b main ${remote}`, run.directory);
+  git(`clone -q ${remote} ${directory}`, run.directory);
+  writeFileSync(join(directory, 'list'), '1\n');
+  for (const line of ['user.name test', 'user.email test@example.org', 'merge.conflictStyle diff3']) git(`config ${line}`);
+  for (const line of ['add .', 'commit -qm base', 'push -q origin HEAD:main']) git(line);
+  const submit = (count: number) => {
+    writeFileSync(join(run.directory, 'edits.txt'), rows.slice(0, count).join('\n'));
+    return cli(build, `task submit edit --from ${join(run.directory, 'edits.txt')} --id night`);
+  };
+  await submit(3);
+  await withAgent(
+    { ...run, directory },
+    flags,
+    async () => {
+      for (const id of ['night-1', 'night-2', 'night-3']) {
+        await untilTask(url, id, 'state', 'succeeded');
+        await cli(build, `task review ${id} --approve`);
+      }
+      expect(await cli(build, 'land night-1 night-2 --onto main --wait').catch(String)).to.contain('waiting for approval');
+    },
+    'SIGTERM',
+  );
+  await submit(4);
+  return {
+    paths: ['tasks/night-1/change', 'tasks/night-3/change'],
+    finish: () =>
+      withAgent(
+        { ...run, build: today, directory },
+        flags,
+        async () => {
+          const { revision } = await call(url, 'GET', 'tasks/night-2/change');
+          const { landing } = await call(url, 'GET', 'tasks/night-1/change');
+          await cli(today, `task review ${String(revision)} --approve`);
+          await untilTask(url, (landing as { readonly id: string }).id, 'state', 'succeeded');
+          await untilTask(url, 'night-4', 'state', 'succeeded');
+          await cli(today, 'task review night-4 --approve');
+
+          expect(await cli(today, 'land --batch night --onto main --wait')).to.contain('4 of 4 landed');
+          expect([git('ls-tree --name-only main', remote), git('show main:list', remote)]).to.deep.equal([
+            'fourth\nlist\nthird\n',
+            '1\n2\n3\n',
+          ]);
+        },
+        'SIGTERM',
+      ),
+  };
+};
+
+/** A workbook of which only the first row has been tried. */
+export const halfDoneTable: Work = async (run) => {
+  const { build, url, directory } = run;
+  const table = join(directory, 'firms.xlsx');
+  const flags = ['--id', 'reader', '--types', 'rate', '--exec', `echo "$QUORATE_TASK_ID" >>asked; echo '{"risk": "low"}'`];
+  const command = ['task', 'submit', 'rate', '--from', table, '--id', 'firms', '--fields', 'risk: low|high', '--wait', '--endpoints', url];
+  const rows = parse<Record<string, string>>(saved('libreoffice.csv'), { columns: true });
+  writeFileSync(table, saved('libreoffice.xlsx'));
+  await withAgent(run, flags, () => build.run(...command, '--limit', '1'), 'SIGTERM');
+  return {
+    paths: ['batches/firms/rows'],
+    finish: async () => {
+      await withAgent({ ...run, build: today }, flags, () => today.run(...command), 'SIGTERM');
+
+      const workbook = execFileSync(process.execPath, [
+        today.executable,
+        'task',
+        'results',
+        '--batch',
+        'firms',
+        '-o',
+        'xlsx',
+        '--endpoints',
+        url,
+      ]);
+
+      expect((await tableIn(workbook)).rows).to.containSubset(rows.map((row) => ({ ...row, risk: 'low' })));
+      expect(readFileSync(join(directory, 'asked'), 'utf8').trim().split('\n')).to.have.members(rows.map((_, at) => `firms-${at + 1}`));
+    },
+  };
+};
+
+/** A machine of `quorate up` that is down, with a key, a waiting task and a detached worker. */
+export const machineOfUp: Work = async ({ build, directory }) => {
+  const home = join(directory, 'home');
+  const place = { cwd: home, env: { PATH: process.env['PATH'], HOME: home } };
+  const cli = (by: Build, line: string) => by.runIn(place, ...line.split(' '));
+  const port = await freeRange(2);
+  mkdirSync(home);
+  try {
+    await cli(build, `up --name laptop --http-port ${port} --peer-port ${port + 1}`);
+    await cli(build, 'kv put colour green');
+    await cli(build, 'agent run --detach --id copier --types copy --exec cat');
+    await cli(build, 'task submit nobody --id waiting');
+  } finally {
+    await cli(build, 'down');
+  }
+  return {
+    paths: [],
+    finish: async () => {
+      try {
+        await cli(today, 'up');
+        await cli(today, 'upgrade finish');
+
+        expect(await cli(today, 'kv get colour')).to.contain('green');
+        expect(await cli(today, 'task get waiting')).to.contain('pending');
+        expect(JSON.parse(await cli(today, 'task submit copy --payload 7 --wait -o json'))).to.include({ result: 7, agent: 'copier' });
+      } finally {
+        await cli(today, 'down');
+      }
     },
   };
 };
