@@ -3,6 +3,7 @@ import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { agentAnswer } from '../../src/contract/answers/agents.ts';
 import { pageWith, pickFields } from '../../src/contract/lenient.ts';
+import { mayBeSame } from '../../src/contract/repository.ts';
 import { baseStep, claimsType, sourceHeader, type TaskSource } from '../../src/core/source.ts';
 import { Git, noGitPlace } from '../../src/executor/git/git.ts';
 import { sourceAt } from '../../src/executor/git/source.ts';
@@ -57,8 +58,9 @@ export async function noteSource({ source: own, type, after, batch }: Submitted,
   const source = (batch === undefined ? undefined : (await readBatch(batch, session).catch(() => undefined))?.source) ?? own;
   const exception = after === undefined ? '' : ', unless the tasks of --after are changes: then only their commits are the base';
   if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}${exception}`);
-  if (served.length === 0 || (own !== undefined && served.includes(own.repository))) return;
-  if (own?.hadWorkers === true && registered.every(({ repository }) => repository !== own.repository))
+  const isOwn = (id: string | undefined): boolean => id !== undefined && own !== undefined && mayBeSame(id, own.repository);
+  if (served.length === 0 || served.some(isOwn)) return;
+  if (own?.hadWorkers === true && !registered.some(({ repository }) => isOwn(repository)))
     return printer.note(`They wait for a worker of ${own.name}. To change another repository, submit in its checkout`);
   const why =
     own === undefined

@@ -12,6 +12,12 @@ export const commitSchema = z.string().regex(commitPattern);
 /** The name of a worktree. It is safe in a path and in a ref. */
 export const slugSchema = z.string().regex(/^[A-Za-z\d][\w-]{0,119}$/);
 
+export const slugOf = (text: string): string => text.replaceAll(/[^\w-]/g, '-').replace(/^[-_]+/, '');
+
+/** The name of a task's worktree. If that is taken, the worker appends `_2`, `_3` and so on. */
+export const plainSlugOf = (id: string, createdIndex: number | undefined): string =>
+  slugOf(`${id.replaceAll(/[{}]/g, '').slice(0, 80)}-${createdIndex}`);
+
 /** A name of a commit that git can't take for a flag. */
 export const baseSchema = z.string().regex(/^(?![-^])[^\s\p{Cc}]{1,255}$/u);
 

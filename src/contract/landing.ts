@@ -59,6 +59,7 @@ const progressFields = {
         .optional(),
       of: commitSchema.optional().describe('the version of the change that the branch has'),
       head: commitSchema.optional().describe("the branch's commit for that version"),
+      base: commitSchema.optional().describe('the newest commit that the branch shared with the target then'),
     })
     .optional(),
 };
@@ -77,7 +78,7 @@ export const progressBody = z.strictObject({ ...ofChange, progress: landingProgr
 export const returnBody = z.strictObject({
   ...ofChange,
   cause: z.enum(returnCauses),
-  request: z.string().min(1).max(maxReviewLength),
+  request: z.string().min(1).max(maxReviewLength).describe('only feedback reaches the tool; the node words the other causes'),
   newBase: commitSchema.optional(),
   answers: answeredSchema.optional(),
 });
@@ -93,6 +94,8 @@ const itemAnswer = named(
     task: text.describe('its newest revision, or else the same'),
     state: z.enum([...progressFields.state.options, 'revising', 'unapproved', 'rejected']),
     change: changeSchema.optional().describe('of the newest task that has ended'),
+    hasLanded: z.boolean().optional().describe('a landing has once put this version on some target, so its refs may be gone'),
+    mayBePushed: z.boolean().optional().describe('a landing was about to push it when it lost its approval'),
     roundsLeft: count.describe('turns that its tool has left for resolutions and feedback'),
     answered: z.array(text).describe('the comments and failures of its pull request for which it was revised'),
     after: z.array(text).describe("the changes on which it builds, and which haven't landed"),
@@ -110,6 +113,7 @@ export const landingAnswer = z.object({ onto: text, items: z.array(itemAnswer) }
 
 export const startedLandingAnswer = z.object({
   id: text.optional().describe('the landing; absent if all changes have landed before'),
+  isUnconfirmed: z.boolean().optional().describe('no worker has looked yet whether the target still has the merged changes'),
   ...landingAnswer.shape,
   skipped: z.array(z.object({ id: text, why: text })).describe("the rows of the batch that aren't approved"),
 });

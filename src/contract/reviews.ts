@@ -40,7 +40,7 @@ export const changeSummary = changeSchema
     check: changeSchema.shape.check.unwrap().omit({ command: true }).optional(),
     verdict: z
       .enum([...judgements, 'unreviewed', 'voting', 'no_consensus', 'unknown'])
-      .describe("the decision of its vote, or else its newest review; unknown: this node doesn't have the vote"),
+      .describe("the decision of its vote, or else its newest review; unknown: its vote doesn't count, or this node lacks it"),
     revision: text.optional().describe('the newest task that revises it'),
     landing: landingNoteSchema.optional().describe('how far it, or its newest revision, has come on the way to a target'),
   });
@@ -54,7 +54,12 @@ export const changeAnswer = named(
     task: text.describe('the task that has its files and output; of a race, the winner'),
     fence: int.describe('read them with this attemptFence'),
     patchBytes: count.optional().describe('of change.patch; absent if that was too large to attach'),
-    resolutionBytes: count.optional().describe('of resolution.patch'),
+    resolutionBytes: count.optional().describe('of resolution.patch; only if a landing has asked for it, after an approval'),
+    voteObjection: text.optional().describe("why its vote doesn't count"),
+    landsOn: z
+      .array(z.object({ landing: text, onto: text, pullRequest: z.boolean() }))
+      .optional()
+      .describe('the unfinished landings that take it as soon as it is approved'),
     checkBytes: count.optional().describe('of check.log'),
     reviews: z.array(reviewAnswer).describe('the newest 100 of this commit, the oldest first'),
     gaps,

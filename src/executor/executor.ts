@@ -39,8 +39,8 @@ export async function createExecutor(given: ExecutorOptions): Promise<Executor> 
   // Commands start at the folder's path, so it may be deleted and made again.
   if (worktree === undefined) return executorOf(host, [], (execution) => checkedAnswer(driver, execution, { folder }));
   const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host, given.env);
-  const capability = repositoryCapability(await parts.repository.head());
-  return executorOf(host, [capability, ...landingCapabilitiesOf(parts, host.env)], (execution) =>
+  const capabilities = parts.repository.ids.map((repository) => repositoryCapability({ repository }));
+  return executorOf(host, [...capabilities, ...landingCapabilitiesOf(parts, host.env)], (execution) =>
     (execution.task.type === landingType ? runLandingTask : makeChange)(parts, execution),
   );
 }

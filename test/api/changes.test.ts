@@ -119,6 +119,19 @@ describe('api: changes and their reviews', () => {
     ]);
   });
 
+  it('approves no dead task, and gives the other tasks of one command their verdicts', async () => {
+    const { code, err } = await cli('task', 'review', 'night-2', 'night-4', '--approve');
+    const mistyped = await cli('task', 'review', 'night-7', 'nothing', '--approve');
+
+    expect([code, mistyped.code]).to.deep.equal([5, 3]);
+    expect(err).to.contain('task night-2 is dead');
+    expect(await Promise.all(['night-2', 'night-4', 'night-7'].map(async (id) => (await changeOf(id)).verdict))).to.deep.equal([
+      'unreviewed',
+      'approved',
+      'unreviewed',
+    ]);
+  });
+
   it('refuses a review of another commit, and a request without words', async () => {
     const other = await fetch(api('tasks/night-2/reviews'), posting({ commit: base, verdict: 'approved' }));
 

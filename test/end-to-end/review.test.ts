@@ -5,6 +5,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
+import { createClient, createWorker } from '../../src/client/index.ts';
 import type { ChangeAnswer } from '../../src/contract/reviews.ts';
 import { startBrowser } from '../../tools/browser.ts';
 import { Tab } from './dashboard-tab.ts';
@@ -247,10 +248,38 @@ describe('end to end: reviews and signed approvals of changes', function () {
 
     expect((await land()).stderr).to.contain('quorate vote cast');
     expect(sh('remote.git', 'git rev-parse main^2')).to.equal(first);
-    const resolution = await approve((await changeOf('rival-2')).revision ?? '');
+    const { revision = '' } = await changeOf('rival-2');
+    await tab.go(`/tasks/${revision}`);
+    await tab.sees('A landing waits for this change. It lands on main, as soon as it is approved.');
+    const resolution = await approve(revision);
 
     expect(await land()).to.include({ code: 0 });
     expect(sh('remote.git', 'git rev-parse main')).to.equal(resolution);
+  });
+
+  it('counts a vote only as `vote verify --approves` does', async () => {
+    await using client = createClient({ endpoints: cluster.endpoints });
+    const { repository, worktree, base, commit } = await changeOf('good');
+    const facts = { repository, worktree, base, commit, files: 1, added: 1, removed: 0 };
+    const right = { kind: 'change', timeoutMs: 3_600_000, payload: JSON.stringify({ repository, commit, check: 'none' }) };
+    const wrongs = { kind: { kind: 'deploy' }, payload: { payload: '{}' }, late: { validMs: 1000 }, right: {} };
+    const worker = createWorker({ client, agent: { id: 'forger', capabilities: [] } }).onTask('forge', async ({ id, payload }, context) => {
+      const opened = await served(api('votes'), posting({ ...right, subject: `change:${id}@${commit}`, ...(payload as object) }));
+      const vote = String(opened['id']);
+      await castOn(vote, 'approve', 0, 1, 2);
+      await context.attach('change.json', JSON.stringify({ ...facts, vote }));
+    });
+    await worker.start();
+    for (const [name, payload] of Object.entries(wrongs)) await client.tasks.submit({ id: `vote-${name}`, type: 'forge', payload });
+    await changeOf('vote-right', 'approved');
+    const objectionTo = (name: string) => until('an objection', async () => (await changeOf(`vote-${name}`)).voteObjection);
+
+    const objections = await Promise.all(['kind', 'payload', 'late'].map((name) => objectionTo(name)));
+    await worker.drain();
+
+    expect(objections.join('\n')).to.match(/^its kind is deploy.*\nits payload .*\nit expired/);
+    for (const name of ['kind', 'payload', 'late'])
+      expect((await cli('land', `vote-${name}`, '--onto', 'main')).stderr).to.contain("doesn't count");
   });
 
   it('lets a finished change wait while too many votes are open, at the cost of no attempt', async () => {

@@ -36,11 +36,17 @@ export const ChangeSize = ({ change }: { readonly change: Pick<ChangeSummary, 'f
 export const CheckPill = ({ change }: { readonly change: ChangeSummary }) => <Pill state={checkOutcomeOf(change) ?? 'not_run'} />;
 
 /** The way back from a revision to the task that it revises. */
-export function RevisionNote({ task: { payload } }: { readonly task: Task }) {
-  const [of, request] = ['of', 'request'].map((name) => textOf(fieldOf(fieldOf(payload, 'revision'), name)));
-  return of === undefined || request === undefined ? null : (
+export function RevisionNote({ task: { id, payload } }: { readonly task: Task }) {
+  const of = textOf(fieldOf(fieldOf(payload, 'revision'), 'of'));
+  return of === undefined ? null : <Request id={id} of={of} />;
+}
+
+/** Any submitter can write such a payload, so the review must name the revision. */
+function Request({ id, of }: { readonly id: string; readonly of: string }) {
+  const review = useChange(of).data?.reviews.find(({ revision }) => revision === id);
+  return review === undefined ? null : (
     <p class="remark prose" tabIndex={0}>
-      Revises <a href={linkTo('tasks', of)}>{of}</a>: {request}
+      Revises <a href={linkTo('tasks', of)}>{of}</a>: {review.reason}
     </p>
   );
 }
@@ -54,7 +60,7 @@ export const ChangeView = ({ task, change, onReviewed }: Reviewed & { readonly t
         {change.resolutionBytes === undefined ? <WholePatch change={change} /> : <Resolution change={change} />}
       </div>
       <div>
-        <Review change={change} onReviewed={onReviewed} />
+        <Review change={change} onReviewed={onReviewed} hasSucceeded={task.state === 'succeeded'} />
         <Check change={change} />
         <Transcript change={change} />
       </div>

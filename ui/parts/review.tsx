@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { ChangeAnswer, ChangeSummary, ReviewRequest } from '../../src/contract/reviews.ts';
+import { approvalEffectOf } from '../../src/core/approval-effect.ts';
 import { changeVotePayload, changeVoteSubject, votedChangeOf } from '../../src/core/change-vote.ts';
 import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
@@ -26,7 +27,10 @@ export const VerdictPill = ({ change: { verdict, landing } }: { readonly change:
   <Pill state={landing?.state === 'merged' ? 'merged' : verdict} />
 );
 
-export const Review = ({ change, onReviewed }: Reviewed) => (
+/** Only the change of a task that has succeeded can be approved. */
+type Reviewable = Reviewed & { readonly hasSucceeded: boolean };
+
+export const Review = ({ change, onReviewed, hasSucceeded }: Reviewable) => (
   <Card title="Review" aside={<VerdictPill change={change} />}>
     {change.vote !== undefined && <ChangeVote change={change} id={change.vote} />}
     {change.reviews.map(({ verdict, at, by, token, reason, revision }) => (
@@ -49,11 +53,15 @@ export const Review = ({ change, onReviewed }: Reviewed) => (
         {[change.landing.state, change.landing.detail].filter(Boolean).join(' · ')}
       </p>
     )}
-    {!isReadOnly && change.landing?.state !== 'merged' && <ReviewForm change={change} onReviewed={onReviewed} />}
+    {!isReadOnly && change.landing?.state !== 'merged' && (
+      <ReviewForm change={change} onReviewed={onReviewed} hasSucceeded={hasSucceeded} />
+    )}
   </Card>
 );
 
-function ReviewForm({ change: { task, commit, vote }, onReviewed }: Reviewed) {
+function ReviewForm({ change, onReviewed, hasSucceeded }: Reviewable) {
+  const { task, commit, vote } = change;
+  const effect = approvalEffectOf(change);
   const [reason, setReason] = useState('');
   const [name, setName] = useState(localStorage.getItem(nameKey) ?? '');
   const give = (verdict: ReviewRequest['verdict']) => async (): Promise<void> => {
@@ -76,7 +84,7 @@ function ReviewForm({ change: { task, commit, vote }, onReviewed }: Reviewed) {
       />
       <input aria-label="Your name" placeholder="Your name" value={name} onInput={({ currentTarget }) => setName(currentTarget.value)} />
       <Actions>
-        {vote === undefined && (
+        {vote === undefined && hasSucceeded && (
           <Action label="Approve" shortcut={onReviewed && 'a'} run={give('approved')} done={`${task} is approved.`} isMain />
         )}
         {vote === undefined && <Action label="Reject" run={give('rejected')} done={`${task} is rejected.`} />}
@@ -88,8 +96,9 @@ function ReviewForm({ change: { task, commit, vote }, onReviewed }: Reviewed) {
         />
       </Actions>
       <p class="quiet">
+        {effect !== undefined && `A landing waits for this change. It lands ${effect}. `}
         {vote === undefined
-          ? 'A verdict is only a record. It signs and merges nothing.'
+          ? effect === undefined && 'A verdict signs nothing. An approved change lands once a landing names it.'
           : 'Asking casts no ballot, and revokes no approval.'}
       </p>
     </div>
@@ -116,6 +125,7 @@ function ChangeVote({ change, id }: OfChange & { readonly id: string }) {
               ? `has ${vote.ballots.filter(({ choice }) => choice === 'approve').length} of the ${vote.minSupport} approvals that it needs.`
               : `has ended with a certificate: ${vote.outcome}.`}
           </p>
+          {change.voteObjection !== undefined && <p>The vote doesn't count for this change: {change.voteObjection}.</p>}
           {own !== undefined && lacksBallot(vote) && isVoteOn(vote, change) && (
             <>
               <p class="quiet">The operator of {own.name} may cast its one ballot on this commit.</p>

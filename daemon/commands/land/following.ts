@@ -39,9 +39,13 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
       say(id, `The landing waits for a worker; see \`quorate explain task ${taskArgument(id)}\``);
     const hasEnded = isTerminal(state);
     if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
-      printLanding({ ...started, items }, session);
-      if (state === 'succeeded') return;
-      throw hasEnded ? new CliError(exitCodes.error, error ?? `the landing is ${state}`) : approvalsNeeded(items);
+      // A landing compares its notes with the target before it waits, and before it succeeds or gives up on a change.
+      const isUnconfirmed = hasEnded && !items.every((item) => isFinal(item)) && items.some((item) => item.state === 'merged');
+      printLanding({ ...started, items, isUnconfirmed: isUnconfirmed || undefined }, session);
+      if (state === 'succeeded' && items.every((item) => item.state === 'merged')) return;
+      throw hasEnded
+        ? new CliError(exitCodes.error, error ?? `the landing is ${state}, but not all changes have landed`)
+        : approvalsNeeded(items);
     }
     if (performance.now() > endMs) throw new CliError(exitCodes.error, 'not all changes have landed within --timeout', goesOn);
   }
@@ -50,11 +54,11 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
 
 const lineOf = ({ id, state, detail }: LandingItem): string => `${id}  ${state}${detail === undefined ? '' : `  ${detail.split('\n')[0]}`}`;
 
+export const isFinal = ({ state }: LandingItem): boolean => ['merged', 'failed', 'rejected'].includes(state);
+
 const needsOnlyApprovals = (items: readonly LandingItem[]): boolean =>
   items.some(({ state }) => state === 'unapproved') &&
-  items.every(
-    ({ state, after }) => ['merged', 'failed', 'rejected', 'unapproved'].includes(state) || (state === 'queued' && after.length > 0),
-  );
+  items.every((item) => isFinal(item) || item.state === 'unapproved' || (item.state === 'queued' && item.after.length > 0));
 
 function approvalsNeeded(items: readonly LandingItem[]): CliError {
   const waiting = items.filter(({ state }) => state === 'unapproved');
@@ -77,7 +81,10 @@ export function printLanding(landing: ShownLanding, { printer }: Session): void 
   ]);
   if (printer.format !== 'table') return;
   const ownBranch = items.find((item) => item.ownBranch !== undefined)?.ownBranch;
-  printer.line(`${items.filter(({ state }) => state === 'merged').length} of ${items.length} landed on ${ownBranch ?? onto}`);
+  const count = `${items.filter(({ state }) => state === 'merged').length} of ${items.length}`;
+  if (landing.isUnconfirmed === true)
+    return printer.line(`${count} were merged earlier; no worker has looked yet whether ${ownBranch ?? onto} still has them`);
+  printer.line(`${count} landed on ${ownBranch ?? onto}`);
   if (ownBranch !== undefined)
     printer.line(`To take them, run this on ${onto} in the worker's checkout:\ngit merge --ff-only ${quoted(ownBranch)}`);
 }

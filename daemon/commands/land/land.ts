@@ -13,7 +13,7 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
 import { sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { few } from '../explain/explanations.ts';
-import { followLanding, printLanding } from './following.ts';
+import { followLanding, isFinal, printLanding } from './following.ts';
 
 interface LandFlags {
   readonly batch?: string;
@@ -72,7 +72,9 @@ async function land(choice: Choice, { onto, wait, acceptResolutions, pullRequest
     printer.note(`Left out (${why}): ${few(skipped.flatMap((row) => (row.why === why ? row.id : [])))}`);
   if (items.length === 0)
     throw new CliError(exitCodes.error, 'no change is approved', 'review them in `quorate ui`, or with `quorate task review ID --approve`');
-  if (id !== undefined && wait === true) return await followLanding({ ...started, id }, session);
+  // A repeated landing that has found changes missing has ended already.
+  const hasFailed = items.every((item) => isFinal(item)) && items.some(({ state }) => state === 'failed');
+  if (id !== undefined && (wait === true || hasFailed)) return await followLanding({ ...started, id }, session);
   printLanding(started, session);
   if (id !== undefined && printer.format === 'table')
     printer.note(`The landing is task ${id}. To follow it, repeat this command with --wait.`);

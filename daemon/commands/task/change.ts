@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { changeFiles } from '../../../src/contract/change.ts';
+import { approvalEffectOf } from '../../../src/core/approval-effect.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { checkText, type ShownChange, shownChangeSchema, sizeText, verdictText } from '../../cli/answers/changes.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
@@ -9,8 +10,8 @@ import { example } from '../../cli/example.ts';
 import { type Fact, factLines } from '../../cli/facts.ts';
 import { ApiError } from '../../cli/http.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
-import type { Session } from '../../cli/session.ts';
-import { onTask } from '../../cli/short-ids.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { onTask, withTask } from '../../cli/short-ids.ts';
 import { readAttached } from './attached-files.ts';
 import { noteGaps } from './output.ts';
 
@@ -46,8 +47,9 @@ export function addChangeVerbs(task: Command, context: Context): void {
     .action(onTask(context, 'reads', printDiff));
   task
     .command('review')
-    .description("approve or reject a task's change, or ask for changes; without these flags, show it with its verdict")
+    .description('approve or reject the changes of tasks, or ask for changes; without these flags, show each with its verdict')
     .argument('<id>')
+    .argument('[ids...]', 'further tasks, which get the same verdict')
     .addOption(new Option('--approve', 'record an approval; `quorate land` merges approved changes').conflicts(['reject', 'ask']))
     .addOption(new Option('--reject', 'record a rejection').conflicts('ask'))
     .addOption(new Option('--ask <text>', 'submit a task that makes these changes in the same worktree').conflicts('reason'))
@@ -62,7 +64,9 @@ export function addChangeVerbs(task: Command, context: Context): void {
     .option(...byFlag)
     .option(...commitFlag)
     .addHelpText('after', example(`quorate task review night-7 --ask 'Keep the old name as an alias.'`))
-    .action(onTask(context, 'changes', review));
+    .action((id: string, others: readonly string[], flags: ReviewFlags, command: Command) =>
+      reviewAll([id, ...others], openSession(command, context), flags),
+    );
 }
 
 /** @throws CliError if the task has no change, or another commit. */
@@ -110,27 +114,43 @@ function coloured(patch: string, { bold, dim, green, red }: Session['printer']['
   return patch.replaceAll(/[^\n]+/g, (line) => colourOf(line)?.(line) ?? line);
 }
 
-async function review(id: string, session: Session, flags: ReviewFlags): Promise<void> {
+async function reviewAll(ids: readonly string[], session: Session, flags: ReviewFlags): Promise<void> {
   const { approve, reject, base, ask = base && `Make sure that the change still works on ${base}.`, reason = ask, by, commit } = flags;
-  const { http, context } = session;
+  const { http, context, printer } = session;
   const verdict = approve === true ? 'approved' : reject === true ? 'rejected' : ask === undefined ? undefined : 'changes_requested';
   if (verdict === undefined && (reason ?? by) !== undefined) throw usageError('no verdict is given', 'add --approve, --reject or --ask');
   if (ask?.trim() === '') throw usageError('--ask is empty', 'say what to change');
-  const change = await readChange(id, session, commit);
-  if (verdict === undefined) return show(change, session);
-  const body = { commit: change.commit, verdict, by: personOf(by, context.env), reason, base };
-  return show(shownChangeSchema.parse(await http.request('POST', `${taskPath(id)}/reviews`, { body, isRepeatable: true })), session);
+  if (commit !== undefined && ids.length > 1) throw usageError('--commit names the change of one task', 'review the tasks one by one');
+  // All are read first, so that a mistyped id leaves no verdict half given.
+  const changes: ShownChange[] = [];
+  for (const given of new Set(ids)) changes.push(await withTask(given, 'changes', session, (id) => readChange(id, session, commit)));
+  const shown: ShownChange[] = [];
+  const refusals: ApiError[] = [];
+  for (const change of changes) {
+    const body = { commit: change.commit, verdict, by: personOf(by, context.env), reason, base };
+    try {
+      const path = `${taskPath(change.task)}/reviews`;
+      shown.push(verdict === undefined ? change : shownChangeSchema.parse(await http.request('POST', path, { body, isRepeatable: true })));
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 'wrong_state' || ids.length === 1) throw error;
+      printer.note(`${change.task}: ${error.message}`);
+      refusals.push(error);
+    }
+  }
+  printer.value(ids.length === 1 ? shown[0] : { items: shown }, () => shown.map((change) => factsOf(change)).join('\n\n'));
+  if (refusals.length > 0) throw new CliError(exitCodes.conflict, `${refusals.length} of ${changes.length} reviews were refused`);
 }
 
-function show(change: ShownChange, { printer }: Session): void {
+function factsOf(change: ShownChange): string {
   const { check, reviews, landing, resolution } = change;
-  const facts = factLines([
+  return factLines([
     ['task', change.task],
     ['verdict', verdictText(change)],
     ['landing', landing && [landing.state, `onto ${landing.onto}`, `task ${landing.id}`, landing.detail].filter(Boolean).join('  ')],
     ['resolves', resolution && `${resolution.of}  ${sizeText(resolution)}`],
     ['revision', change.revision],
-    ['vote', change.vote],
+    ['vote', change.vote && [change.vote, change.voteObjection && `doesn't count: ${change.voteObjection}`].filter(Boolean).join('  ')],
+    ['lands', change.verdict === 'approved' ? undefined : approvalEffectOf(change)],
     ['size', sizeText(change)],
     ['check', `${checkText(change)}${check === undefined ? '' : ` in round ${check.rounds}: ${check.command}`}`],
     ['answer', change.answer && JSON.stringify(change.answer)],
@@ -144,6 +164,5 @@ function show(change: ShownChange, { printer }: Session): void {
         [at, verdict, by && `by ${by}`, token && `token ${token}`, reason && JSON.stringify(reason)].filter(Boolean).join('  '),
       ],
     ),
-  ]);
-  printer.value(change, () => facts.join('\n'));
+  ]).join('\n');
 }

@@ -16,12 +16,13 @@ import { instructionsOf } from '../../tasks/instructions.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import { findTask, unlessUnknown } from '../find-task.ts';
-import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
+import type { ReadBounds } from '../past/task-records.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sha256, submissionFor } from '../submitting.ts';
 import { taskView } from '../views.ts';
 import { changeOf, type FoundChange } from './find-change.ts';
-import { lineageOf, mergeOf, verdictOf } from './lineage.ts';
+import { lineageOf, mergeOf } from './lineage.ts';
+import { verdictOf } from './verdict.ts';
 
 const conflict = (detail: string): QuorateError => new QuorateError(failure('wrong_state', detail));
 
@@ -39,11 +40,16 @@ export async function review(
   if (commit !== facts.commit) throw conflict(`the change of task ${task.id} is commit ${facts.commit}, not ${commit}; read it again`);
   if (!isRequest && facts.vote !== undefined)
     throw conflict(`a vote decides on this change; cast a ballot with: quorate vote cast ${facts.vote} CHOICE`);
+  // A retry may replace the files of any other task, also under the same commit.
+  if (verdict === 'approved' && task.state !== 'succeeded')
+    throw conflict(`task ${task.id} is ${task.state}, so its change can't land; retry the task, or ask for changes`);
   const last = reviews.at(-1);
   if (last?.verdict === verdict && last.reason === reason && last.who === who && last.token === by) return;
   const merge = mergeOf((await lineageOf(node, found, context)).newest);
   if (merge !== undefined && verdict !== 'approved')
-    throw conflict(`this change is merged into ${merge.onto}; submit a new task to change or undo it`);
+    throw conflict(
+      `this change is merged into ${merge.onto}; submit a new task to change or undo it, or repeat \`land\` if ${merge.onto} has lost it`,
+    );
   // A landing gives back only the version that counts, so a person has set any earlier revision aside.
   if (isRequest && landing === undefined && request?.revision !== undefined) await refuseIfRevised(node, request.revision, context);
   const revisions = isRequest
@@ -73,7 +79,7 @@ async function refuseIfRevised(node: NodeService, revision: string, bounds: Read
   if (earlier === undefined) return;
   if (!isTerminal(earlier.state))
     throw conflict(`task ${revision} revises this change already, in the same worktree; wait for it, or cancel it`);
-  const found = earlier.state === 'cancelled' ? undefined : await changeOf(earlier, new TaskRecords(node, bounds));
+  const found = earlier.state === 'cancelled' ? undefined : await changeOf(node, earlier, bounds);
   if (found !== undefined && verdictOf(node, found) !== 'rejected')
     throw conflict(`this change goes on as task ${revision}; ask for changes there, or reject that one to drop its work`);
 }

@@ -1,10 +1,11 @@
-import type { LandingItem, LandingOrder } from '../../contract/landing.ts';
+import type { LandingItem, LandingNote, LandingOrder } from '../../contract/landing.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { landingLimits } from '../../core/landing.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isTerminal, type Task } from '../../tasks/task.ts';
 import { findChange, type FoundChange } from '../changes/find-change.ts';
-import { type Lineage, lineageOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
+import { type Lineage, lineageOf, wholeLineageOf } from '../changes/lineage.ts';
+import { verdictOf, voteObjectionTo } from '../changes/verdict.ts';
 import { keptRunner } from '../races.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 
@@ -25,7 +26,7 @@ export const changeOrWhyNot = (node: NodeService, id: string, bounds: ReadBounds
 export async function landingItemOf(node: NodeService, id: string, terms: LandingTerms, bounds: ReadBounds): Promise<LandingItem> {
   const first = await changeOrWhyNot(node, id, bounds);
   if (typeof first === 'string') return { id, task: id, state: 'failed', detail: first, roundsLeft: 0, after: [], answered: [] };
-  return await itemOfLineage(node, id, await lineageOf(node, first, bounds), terms, bounds);
+  return await itemOfLineage(node, id, await wholeLineageOf(node, first, bounds), terms, bounds);
 }
 
 export async function itemOfLineage(
@@ -35,45 +36,57 @@ export async function itemOfLineage(
   terms: LandingTerms,
   bounds: ReadBounds,
 ): Promise<LandingItem> {
-  const { newest, next } = lineage;
-  const [first = newest] = lineage.versions;
+  const { first, newest, next } = lineage;
   const after = await unlandedBefore(node, first, terms, bounds);
+  const standing = itemStateOf(node, lineage, terms);
   return {
     id,
     task: (next ?? newest.task).id,
-    ...itemStateOf(node, lineage, terms),
+    ...standing,
     change: newest.facts,
+    hasLanded: newest.hasLanded || undefined,
+    mayBePushed: (!['queued', 'checking'].includes(standing.state) && noteOn(newest, terms.onto)?.state === 'checking') || undefined,
     roundsLeft: roundsLeftOf(lineage),
     after,
-    answered: lineage.versions.flatMap(({ task }) => revisionOfTask(task)?.landing?.answers ?? []),
+    answered: lineage.versions.flatMap(({ revises }) => revises?.revision.landing?.answers ?? []),
     pullRequest: pullRequestOf(lineage, terms.onto),
   };
 }
 
 /** A revision that a person has asked for begins a new count. */
 export function roundsLeftOf({ versions }: Lineage): number {
-  const since = versions.slice(versions.findLastIndex(({ task }) => revisionOfTask(task)?.landing === undefined) + 1);
+  const since = versions.slice(versions.findLastIndex(({ revises }) => revises?.revision.landing === undefined) + 1);
   return Math.max(0, landingLimits.rounds - since.reduce((sum, { facts }) => sum + (facts.resolution?.rounds ?? 1), 0));
 }
 
+export const noteOn = ({ landings }: FoundChange, target: string): LandingNote | undefined => landings.find(({ onto }) => onto === target);
+
 export const pullRequestOf = ({ versions }: Lineage, target: string): LandingItem['pullRequest'] =>
-  versions.flatMap(({ landings }) => landings.find(({ onto }) => onto === target)?.pullRequest ?? []).at(-1);
+  versions.flatMap((version) => noteOn(version, target)?.pullRequest ?? []).at(-1);
 
 export const wasVotedOn = ({ versions }: Lineage): boolean => versions.some(({ facts }) => facts.vote !== undefined);
 
 export function itemStateOf(node: NodeService, lineage: Lineage, terms: LandingTerms): ItemState {
-  const { newest, next } = lineage;
-  const { id, onto: _onto, ...noted } = newest.landings.find(({ onto }) => onto === terms.onto) ?? { state: 'queued' as const };
+  const { id, onto: _onto, ...noted } = noteOn(lineage.newest, terms.onto) ?? { state: 'queued' as const };
   if (noted.state === 'merged') return noted;
+  // Another landing tries again what an earlier one has failed at.
+  const isOwn = id === terms.id;
+  const hasLost = isOwn && noted.state === 'failed' && lineage.newest.hasLanded;
+  return (hasLost ? undefined : obstacleOf(node, lineage, terms)) ?? (isOwn ? noted : { state: 'queued' });
+}
+
+/** Undefined if the newest version may land. No note of a landing's holder has a say in this. */
+export function obstacleOf(node: NodeService, lineage: Lineage, terms: LandingTerms): ItemState | undefined {
+  const { newest, next } = lineage;
   if (next !== undefined)
     return isTerminal(next.state) ? failedBy(next) : { state: 'revising', detail: newest.request?.reason?.split('\n')[0]?.slice(0, 200) };
   const url = pullRequestOf(lineage, terms.onto)?.url;
   if (verdictOf(node, newest) === 'rejected') return { state: 'rejected', detail: url && `close ${url} if it is open` };
   if (newest.task.state !== 'succeeded') return failedBy(newest.task);
+  const objection = voteObjectionTo(node, newest);
+  if (objection !== undefined) return { state: 'failed', detail: `its vote doesn't count: ${objection}` };
   const detail = lackOfApproval(node, lineage, terms);
-  if (detail !== undefined) return { state: 'unapproved', detail };
-  // Another landing tries again what an earlier one has failed at.
-  return id === terms.id ? noted : { state: 'queued' };
+  return detail === undefined ? undefined : { state: 'unapproved', detail };
 }
 
 const failedBy = ({ id, state, error }: Task): ItemState => ({
@@ -81,7 +94,6 @@ const failedBy = ({ id, state, error }: Task): ItemState => ({
   detail: `task ${id} is ${state}${error === undefined ? '' : `: ${error}`}`.slice(0, landingLimits.detailLength),
 });
 
-/** Undefined if the newest version may land. */
 function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions, pullRequest }: LandingTerms): string | undefined {
   const { newest, versions } = lineage;
   const { vote, resolution, files } = newest.facts;
@@ -91,11 +103,11 @@ function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions
   if (verdict === 'approved') return undefined;
   if (vote !== undefined) return `the vote ${vote} has not approved it`;
   const approved = versions.findLastIndex(({ reviews }) => reviews.some((review) => review.verdict === 'approved'));
-  const causes = versions.slice(approved + 1).map(({ task }) => revisionOfTask(task)?.landing?.cause);
+  const causes = versions.slice(approved + 1).map(({ revises }) => revises?.revision.landing?.cause);
   // The answer to a pull request's feedback is reviewed there, and so may go nowhere else.
   const isCovered = approved >= 0 && causes.every((cause) => cause !== undefined && (pullRequest || cause !== 'feedback'));
   if (!isCovered || verdict !== 'unreviewed') return `it is ${verdict.replace('_', ' ')}`;
-  if (resolution === undefined) return pullRequest ? undefined : 'it is unreviewed';
+  if (resolution === undefined) return causes.at(-1) === 'feedback' ? undefined : 'it is unreviewed';
   // A deleted or binary file has no markers, so a tool that does nothing would pass.
   if (resolution.untouched !== undefined) return 'its tool has left a conflicting file as it was, so it needs your approval';
   if (files === 0) return 'its resolution drops the whole change, so it needs your approval';

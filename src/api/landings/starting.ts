@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type LandingItem, type LandingOrder, landingOrderSchema, type LandingRequest } from '../../contract/landing.ts';
+import { type LandingItem, type LandingOrder, type LandingRequest } from '../../contract/landing.ts';
+import { familyOf, idInFamily, isSamePlace, mayBeSame } from '../../contract/repository.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
 import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { taskId } from '../../core/ids.ts';
 import { landingCapabilities, landingLimits, landingType } from '../../core/landing.ts';
-import { jsonIn } from '../../core/parse-json.ts';
 import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
@@ -14,16 +15,18 @@ import type { NodeService } from '../../node/service.ts';
 import { upgradeNeeded } from '../../state/versions.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { idOfRow } from '../../tasks/rows.ts';
-import type { Task } from '../../tasks/task.ts';
+import { isTerminal, type Task } from '../../tasks/task.ts';
 import { batchNamed } from '../batches/batch-view.ts';
 import { readRows } from '../batches/read-rows.ts';
-import { findChange, type FoundChange } from '../changes/find-change.ts';
-import { firstVersionOf, type Lineage, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
+import { findChange, type FoundChange, revisionOfTask } from '../changes/find-change.ts';
+import { type Lineage, mergeOf, wholeLineageOf } from '../changes/lineage.ts';
+import { verdictOf, voteObjectionTo } from '../changes/verdict.ts';
 import { unfinishedTask } from '../find-task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sourceOfRequest } from '../sources.ts';
 import { sha256, submissionFor } from '../submitting.ts';
-import { changeOrWhyNot, itemOfLineage, rowOfChange, itemStateOf } from './items.ts';
+import { changeOrWhyNot, itemOfLineage, itemStateOf, landingItemOf, rowOfChange } from './items.ts';
+import { type SubmittedOrder, unfinishedLanding } from './orders.ts';
 import { wakeLanding } from './waking.ts';
 
 interface Chosen {
@@ -35,7 +38,10 @@ interface Chosen {
 /** A landing is safe to repeat, so it may outlast many workers. */
 const maxAttempts = 10;
 
-/** Submits the landing of the approved changes, unless the same is under way or all have landed. */
+/** The time for which a repeated request waits for a worker to find the merged changes in the target. */
+const confirmationMs = 10_000;
+
+/** Submits the landing of the approved changes, unless the same is under way. */
 export async function startLanding(node: NodeService, { batch, tasks, ...terms }: LandingRequest, context: RouteContext): Promise<object> {
   const { version } = node.state();
   if (version < versionWith.landings) throw new QuorateError(upgradeNeeded('a landing', versionWith.landings, version));
@@ -49,11 +55,27 @@ export async function startLanding(node: NodeService, { batch, tasks, ...terms }
     else if (tasks === undefined) skipped.push({ id, why: choice });
     else throw new QuorateError(failure('wrong_state', `the change of task ${id} is not approved (${choice})`));
   }
-  const isDone = [...chosen.values()].every(({ lineage }) => itemStateOf(node, lineage, terms).state === 'merged');
-  const id = isDone ? undefined : await submitLanding(node, { changes: [...chosen.keys()], ...terms }, [...chosen.values()], context);
+  const order = { changes: [...chosen.keys()], ...terms };
+  const all = [...chosen.values()];
+  const isRepeat = all.every(({ lineage }) => itemStateOf(node, lineage, terms).state === 'merged');
+  const mayRun = all.length > 0 && (!isRepeat || hasWorker(node, order, all, context, 'up'));
+  const id = mayRun ? await submitLanding(node, order, all, context) : undefined;
+  // Only git knows whether the target still has them: a person may have reset it.
+  const ended = isRepeat && id !== undefined ? await endOf(node, id, context) : undefined;
   const items: LandingItem[] = [];
-  for (const [change, { lineage }] of chosen) items.push(await itemOfLineage(node, change, lineage, { ...terms, id }, context));
-  return { id, onto: terms.onto, items, skipped };
+  for (const [change, { lineage }] of chosen)
+    items.push(
+      await (ended === undefined
+        ? itemOfLineage(node, change, lineage, { ...terms, id }, context)
+        : landingItemOf(node, change, { ...terms, id }, context)),
+    );
+  const isUnconfirmed = ended === undefined && items.some(({ state }) => state === 'merged');
+  return { id: ended?.state === 'succeeded' ? undefined : id, isUnconfirmed: isUnconfirmed || undefined, onto: terms.onto, items, skipped };
+}
+
+async function endOf(node: NodeService, id: string, { signal }: RouteContext): Promise<Task | undefined> {
+  const task = await node.waitForTask(taskId(id), confirmationMs, signal);
+  return task !== undefined && isTerminal(task.state) ? task : undefined;
 }
 
 /** @throws QuorateError if it has more rows than a landing may. */
@@ -71,21 +93,28 @@ export async function idsOfBatch(node: NodeService, id: string, context: RouteCo
 
 /** A change stays chosen while a landing has it revised. Otherwise this returns the verdict that keeps it out. */
 async function choose(node: NodeService, found: FoundChange, context: RouteContext): Promise<Chosen | string> {
-  const first = await firstVersionOf(node, found, context);
-  const lineage = await lineageOf(node, first, context);
-  const { versions, newest, next } = lineage;
+  const lineage = await wholeLineageOf(node, found, context);
+  const { first, versions, newest, next } = lineage;
   if (versions.every(({ task }) => task.id !== found.task.id)) return 'set aside';
   const verdict = next === undefined ? verdictOf(node, newest) : 'being revised';
-  const isReturned = (next !== undefined || newest !== first) && revisionOfTask(next ?? newest.task)?.landing !== undefined;
-  const isChosen = verdict === 'approved' || mergeOf(newest) !== undefined || (isReturned && verdict !== 'rejected');
-  return isChosen ? { first, lineage, row: await rowOfChange(node, first.task, context) } : verdict.replace('_', ' ');
+  const isReturned = (next === undefined ? newest.revises?.revision : revisionOfTask(next))?.landing !== undefined;
+  if (verdict === 'approved' || mergeOf(newest) !== undefined || (isReturned && verdict !== 'rejected'))
+    return { first, lineage, row: await rowOfChange(node, first.task, context) };
+  const objection = next === undefined ? voteObjectionTo(node, newest) : undefined;
+  return objection === undefined ? verdict.replace('_', ' ') : `its vote doesn't count: ${objection}`;
+}
+
+function hasWorker(node: NodeService, order: LandingOrder, chosen: readonly Chosen[], context: RouteContext, state?: 'up'): boolean {
+  const all = needsOf(order, chosen, repositoryOf(node, chosen, context));
+  const agents = node.state().registry.query({ all, any: [], none: [], swarm: chosen[0]?.row.swarm }, undefined);
+  return [...agents].some((agent) => agent.state === (state ?? agent.state));
 }
 
 async function submitLanding(node: NodeService, order: LandingOrder, chosen: readonly Chosen[], context: RouteContext): Promise<string> {
   const { queue, swarm, priority } = defined(chosen[0], 'a landing has a change').row;
-  const repository = repositoryOf(chosen, context);
-  const key = `land ${repository ?? '-'} ${order.onto.length <= 50 ? order.onto : sha256(order.onto).slice(0, 16)}`;
-  const alike = landingsLike(node, order, { queue, extras: { key } });
+  const repository = repositoryOf(node, chosen, context);
+  const key = `land ${familyOf(repository ?? '-')} ${order.onto.length <= 50 ? order.onto : sha256(order.onto).slice(0, 16)}`;
+  const alike = landingsLike(node, order, { queue, extras: { key } }, repository);
   const same = alike.find(({ changes }) =>
     order.pullRequest ? order.changes.every((id) => changes.includes(id)) : isDeepStrictEqual(changes, order.changes),
   );
@@ -97,9 +126,8 @@ async function submitLanding(node: NodeService, order: LandingOrder, chosen: rea
   const joined = [...new Set([...alike.flatMap(({ changes }) => changes), ...order.changes])];
   const replaced = order.pullRequest && joined.length <= landingLimits.changes ? alike : [];
   const payload = replaced.length === 0 ? order : { ...order, changes: joined };
-  const requires = [...needsOf(order, chosen), ...(repository === undefined ? [] : [repositoryCapability({ repository })])];
-  const [opener] = node.state().registry.query({ all: requires, any: [], none: [], swarm }, undefined);
-  if (order.pullRequest && opener === undefined)
+  const requires = needsOf(order, chosen, repository);
+  if (order.pullRequest && !hasWorker(node, order, chosen, context))
     throw new QuorateError(
       failure('wrong_state', 'no worker can open these pull requests; start one with --push origin --forge github, or --forge gitea'),
     );
@@ -107,17 +135,17 @@ async function submitLanding(node: NodeService, order: LandingOrder, chosen: rea
   const id = newLandingId(node, 'land');
   const body = { id, type: landingType, payload, title, key, queue, swarm, priority, requires, maxAttempts };
   resultOf(await context.submit(submissionFor(node, parsePart(taskBody, body, 'the landing'), undefined)));
-  for (const earlier of replaced) await context.submit({ op: 'CancelTask', task: earlier.id });
+  for (const earlier of replaced) await context.submit({ op: 'CancelTask', task: taskId(earlier.id) });
   return id;
 }
 
-/** The unfinished landings with this key and the same terms. */
-function landingsLike(node: NodeService, order: LandingOrder, keyed: Pick<Task, 'queue' | 'extras'>): (LandingOrder & Pick<Task, 'id'>)[] {
-  return [...node.state().tasks.keys.lineOf(keyed)].flatMap(({ id, type, state, payload }) => {
-    const other = type === landingType && state !== 'cancelling' ? landingOrderSchema.safeParse(jsonIn(payload)).data : undefined;
+/** The unfinished landings of this repository, with this key and the same terms. */
+function landingsLike(node: NodeService, order: LandingOrder, keyed: Pick<Task, 'queue' | 'extras'>, repository = ''): SubmittedOrder[] {
+  return [...node.state().tasks.keys.lineOf(keyed)].flatMap(({ id, requires }) => {
+    const other = mayBeSame(repositoryAmong(requires) ?? '', repository) ? unfinishedLanding(node, id) : undefined;
     const isAlike =
       other?.onto === order.onto && other.pullRequest === order.pullRequest && other.acceptResolutions === order.acceptResolutions;
-    return isAlike ? { ...other, id } : [];
+    return isAlike ? other : [];
   });
 }
 
@@ -126,18 +154,26 @@ export function newLandingId({ cells }: NodeService, verb: 'land' | 'prune'): st
   return cells === undefined ? id : drawnId(id, cells);
 }
 
-/** A change of release 1.1.0 names none. Then the checkout in which the command runs counts. */
-function repositoryOf(chosen: readonly Chosen[], { header }: RouteContext): string | undefined {
-  const named = [...new Set(chosen.flatMap(({ first }) => repositoryAmong(first.task.requires) ?? []))];
-  if (named.length > 1)
+/** The id of the repository whose workers land the changes. @throws QuorateError if they are of several. */
+function repositoryOf(node: NodeService, chosen: readonly Chosen[], { header }: RouteContext): string | undefined {
+  const names = [...new Set(chosen.map(({ first }) => first.facts.repository))];
+  if (names.some((one) => names.some((other) => !isSamePlace(one, other))))
     throw new QuorateError(
-      failure('invalid_argument', `the changes are of several repositories (${named.join(', ')}); name the tasks of one`),
+      failure('invalid_argument', `the changes are of several repositories (${names.join(', ')}); name the tasks of one`),
     );
-  return named[0] ?? sourceOfRequest(header)?.repository;
+  // A change of release 1.1.0 names none. Then the checkout in which the command runs counts.
+  const [bound = sourceOfRequest(header)?.repository] = chosen.flatMap(({ first }) => repositoryAmong(first.task.requires) ?? []);
+  if (bound === undefined) return undefined;
+  const exact = idInFamily(bound, names[0] ?? '');
+  const isServed = (repository: string): boolean =>
+    [...node.state().registry.query({ all: [repositoryCapability({ repository })], any: [], none: [], swarm: undefined }, undefined)]
+      .length > 0;
+  // A worker of release 1.2.0 has only the id of the family.
+  return exact !== familyOf(exact) && isServed(exact) ? exact : bound;
 }
 
 /** A landing goes to a worker like those that have made its changes: with a check if they had one, and so on. */
-function needsOf({ pullRequest }: LandingOrder, chosen: readonly Chosen[]): string[] {
+function needsOf({ pullRequest }: LandingOrder, chosen: readonly Chosen[], repository: string | undefined): string[] {
   const [needs = [], ...others] = chosen.map(({ row }) => withoutBuiltIn(ownNeedsOf(row)));
   const { check, push, forge } = landingCapabilities;
   return [
@@ -145,5 +181,6 @@ function needsOf({ pullRequest }: LandingOrder, chosen: readonly Chosen[]): stri
     ...(chosen.some(({ first }) => first.facts.check !== undefined) ? [check] : []),
     ...(chosen.some(({ first }) => first.facts.pushed === true) ? [push] : []),
     ...(pullRequest ? [forge] : []),
+    ...(repository === undefined ? [] : [repositoryCapability({ repository })]),
   ];
 }

@@ -1,4 +1,4 @@
-import { landingOrderSchema } from '../../contract/landing.ts';
+import { changeFiles } from '../../contract/change.ts';
 import { splitPayload } from '../../contract/prompt.ts';
 import type { OpenChange } from '../../contract/reviews.ts';
 import { jsonIn } from '../../core/parse-json.ts';
@@ -7,18 +7,19 @@ import type { NodeService } from '../../node/service.ts';
 import { rowOf } from '../../tasks/rows.ts';
 import { unfinishedTask } from '../find-task.ts';
 import { landingItemOf } from '../landings/items.ts';
+import { unfinishedLanding } from '../landings/orders.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { keptRunner } from '../races.ts';
 import type { FoundChange } from '../changes/find-change.ts';
-import { firstVersionOf, lineageOf, mergeOf, revisionOfTask, verdictOf } from '../changes/lineage.ts';
+import { mergeOf, wholeLineageOf } from '../changes/lineage.ts';
+import { verdictOf } from '../changes/verdict.ts';
 
 /** Undefined unless the change has passed, is the version that counts, and is neither merged nor rejected. */
 export async function openChangeOf(node: NodeService, found: FoundChange, bounds: ReadBounds): Promise<OpenChange | undefined> {
   const { task, facts, landings } = found;
   const { repository, files, added, removed, resolution } = facts;
   if (task.state !== 'succeeded' || mergeOf(found) !== undefined || (files === 0 && resolution === undefined)) return undefined;
-  const first = await firstVersionOf(node, found, bounds);
-  const { newest, next } = await lineageOf(node, first, bounds);
+  const { first, newest, next } = await wholeLineageOf(node, found, bounds);
   if (newest.task.id !== task.id || next !== undefined) return undefined;
   const parent = await keptRunner(node, first.task.extras?.parent?.id, bounds);
   const race = parent?.extras?.runners?.includes(first.task.id) === true ? parent : undefined;
@@ -40,7 +41,7 @@ export async function openChangeOf(node: NodeService, found: FoundChange, bounds
       files,
       added,
       removed,
-      resolution,
+      resolution: found.sizes.has(changeFiles.resolution) ? resolution : undefined,
       landing: landings[0],
     }
   );
@@ -56,9 +57,7 @@ async function stageOf(
   if (verdict === 'voting') return verdict;
   if (verdict !== 'approved' && verdict !== 'unreviewed') return undefined;
   if (note?.state === 'open' || (note?.state !== 'failed' && unfinishedTask(node, note?.id) !== undefined)) return 'landing';
-  const returned = first === found ? undefined : revisionOfTask(found.task)?.landing;
-  const landing = unfinishedTask(node, returned?.id);
-  const order = landing && landingOrderSchema.safeParse(jsonIn(landing.payload)).data;
+  const order = unfinishedLanding(node, found.revises?.revision.landing?.id);
   if (order === undefined || note?.state === 'failed') return verdict;
   // Its landing may take it without an approval, or have it reviewed in a pull request.
   return (await landingItemOf(node, first.task.id, order, bounds)).state === 'unapproved' ? verdict : 'landing';

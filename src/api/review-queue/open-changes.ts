@@ -9,7 +9,6 @@ import { changesGroup, type HistoryRecord, type RecordPosition } from '../../tas
 import { unfinishedTask } from '../find-task.ts';
 import { changeOrWhyNot } from '../landings/items.ts';
 import type { ReadBounds } from '../past/task-records.ts';
-import { revisionOfTask } from '../changes/lineage.ts';
 import { openChangeOf } from './open-change.ts';
 
 /** All that may alter the assessment of a change, besides its own records. */
@@ -103,7 +102,7 @@ export class OpenChanges {
     if (assessed !== undefined && assessed.stamp === this.#stampOf(assessed.ties)) return assessed.change;
     const found = await changeOrWhyNot(this.#node, id, bounds);
     if (typeof found === 'string') return void this.#candidates.delete(id);
-    const revision = revisionOfTask(found.task);
+    const revision = found.revises?.revision;
     const ties = {
       tasks: [found.task.extras?.parent?.id, found.landings[0]?.id, revision?.landing?.id],
       vote: found.facts.vote,

@@ -4,6 +4,7 @@ import { changeAnswer, reviewBody } from '../../contract/reviews.ts';
 import type { NodeService } from '../../node/service.ts';
 import { changeView } from '../changes/change-views.ts';
 import { findChange } from '../changes/find-change.ts';
+import { wholeLineageOf } from '../changes/lineage.ts';
 import { review } from '../changes/reviewing.ts';
 import { wakeLandingsOf } from '../landings/waking.ts';
 import { route, type Route } from '../route.ts';
@@ -37,7 +38,7 @@ export const changeRoutes = (node: NodeService): Route[] => [
       await request.read('linearizable');
       const found = await find();
       await review(node, found, request.body, request);
-      await wakeLandingsOf(node, found);
+      await wakeLandingsOf(node, await wholeLineageOf(node, found, request));
       return { body: await changeView(node, await find(), request) };
     },
   }),

@@ -1,14 +1,12 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
+import { plainSlugOf } from '../../contract/change.ts';
 import {
   fateAnswer,
   holderBody,
   landingAnswer,
   landingBody,
   type LandingItem,
-  type LandingOrder,
-  landingOrderSchema,
   landingQuery,
-  mayLand,
   progressBody,
   pruneBody,
   pruningAnswer,
@@ -19,19 +17,21 @@ import { noQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
-import { cloneAmong, landingType } from '../../core/landing.ts';
-import { jsonIn } from '../../core/parse-json.ts';
+import { cloneAmong } from '../../core/landing.ts';
 import { isRepositoryCapability, repositoryCapability } from '../../core/source.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Task } from '../../tasks/task.ts';
 import { findChange } from '../changes/find-change.ts';
-import { firstVersionOf, type Lineage, lineageOf, mergeOf, verdictOf } from '../changes/lineage.ts';
+import { type Lineage, mergeOf, wholeLineageOf } from '../changes/lineage.ts';
 import { review } from '../changes/reviewing.ts';
+import { verdictOf } from '../changes/verdict.ts';
 import { findTask } from '../find-task.ts';
-import { itemOfLineage, landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
+import { checkProgress, movedOn, requestOfReturn } from '../landings/holder.ts';
+import { landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
+import { orderOf, type SubmittedOrder } from '../landings/orders.ts';
 import { submitPruning } from '../landings/pruning.ts';
 import { idsOfBatch, startLanding } from '../landings/starting.ts';
-import { parsePart, resultOf, route, type Route, type RouteContext, type Submit } from '../route.ts';
+import { resultOf, route, type Route, type RouteContext, type Submit } from '../route.ts';
 import { taskHeldBy } from '../saved-steps.ts';
 import { sourceOfRequest } from '../sources.ts';
 
@@ -94,11 +94,13 @@ export const landingRoutes = (node: NodeService): Route[] => [
     answers: { 200: fateAnswer },
     handle: async (request) => {
       await request.read('linearizable');
-      const first = await firstVersionOf(node, await findChange(node, request.params.id, request), request);
-      const { versions, newest, next } = await lineageOf(node, first, request);
+      const { first, versions, newest, next } = await wholeLineageOf(node, await findChange(node, request.params.id, request), request);
+      const { task, facts } = first;
+      // A task that names the worktree of another must not have that task's refs removed.
+      const isOwn = facts.worktree.replace(/_\d+$/, '') === plainSlugOf(task.id, task.createdIndex);
       const isRejected = next === undefined && verdictOf(node, newest) === 'rejected';
       const fate = mergeOf(newest) === undefined ? (isRejected ? 'rejected' : 'undecided') : 'merged';
-      return { body: { fate, worktree: first.facts.worktree, commits: versions.map(({ facts }) => facts.commit) } };
+      return { body: { fate: isOwn ? fate : 'undecided', worktree: facts.worktree, commits: versions.map((each) => each.facts.commit) } };
     },
   }),
   ...holderRoutes(node),
@@ -119,6 +121,7 @@ const holderRoutes = (node: NodeService): Route[] => [
       const lineage = await lineageIn(node, order, change, request);
       const version = lineage.versions.findLast(({ facts }) => facts.commit === commit);
       if (version === undefined) throw movedOn(change);
+      checkProgress(node, order, lineage, version, progress);
       const { id, createdIndex, queue } = version.task;
       const note = JSON.stringify({ pullRequest: pullRequestOf(lineage, order.onto), ...progress, id: order.id, onto: order.onto });
       const { index } = resultOf(
@@ -134,11 +137,10 @@ const holderRoutes = (node: NodeService): Route[] => [
     body: returnBody,
     answers: { 200: indexAnswer },
     handle: async (request) => {
-      const { change, commit, cause, request: reason, newBase: base, answers } = request.body;
+      const { change, commit, cause, newBase: base, answers } = request.body;
       const order = orderOf(await heldLanding(node, request));
       const lineage = await lineageIn(node, order, change, request);
-      // A resolution may land without an approval, so only a change that may land itself can have one.
-      if (!mayLand(await itemOfLineage(node, change, lineage, order, request)) || roundsLeftOf(lineage) === 0) throw movedOn(change);
+      const reason = requestOfReturn(node, order, lineage, request.body);
       const landing = { id: order.id, cause, rounds: roundsLeftOf(lineage), vote: wasVotedOn(lineage), answers };
       const asked = { commit, verdict: 'changes_requested', by: order.id, reason, base, landing } as const;
       await review(node, lineage.newest, asked, { ...request, submit: forLanding(node, request) });
@@ -168,9 +170,6 @@ const forLanding =
   (command) =>
     node.submit(command, { signal });
 
-const movedOn = (change: string): QuorateError =>
-  new QuorateError(failure('wrong_state', `the change of task ${change} has moved on; read it again`));
-
 async function heldLanding(
   node: NodeService,
   { params, body, read, check }: RouteContext & { readonly params: { readonly id: string }; readonly body: { readonly fence: number } },
@@ -181,12 +180,7 @@ async function heldLanding(
   return taskHeldBy(node, held);
 }
 
-function orderOf({ id, type, payload }: Task): LandingOrder & { readonly id: string } {
-  if (type !== landingType) throw new QuorateError(failure('not_found', `task ${id} is no landing`));
-  return { ...parsePart(landingOrderSchema, jsonIn(payload), 'the payload'), id };
-}
-
-async function lineageIn(node: NodeService, { changes }: LandingOrder, change: string, context: RouteContext): Promise<Lineage> {
+async function lineageIn(node: NodeService, { changes }: SubmittedOrder, change: string, context: RouteContext): Promise<Lineage> {
   if (!changes.includes(change)) throw new QuorateError(failure('not_found', `the landing has no change ${change}`));
-  return await lineageOf(node, await findChange(node, change, context), context);
+  return await wholeLineageOf(node, await findChange(node, change, context), context);
 }

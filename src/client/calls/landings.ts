@@ -6,7 +6,7 @@ const pathOf = (id: string, rest: string): string => `/v1/tasks/${encodeURICompo
 
 /** Each call waits out an outage. The caller checks the answers, because this library loads no schemas. */
 export const landingCalls = (via: Requester) => ({
-  read: (id: string, what: 'landing' | 'change/fate', query: HttpQuery, signal: AbortSignal): Promise<unknown> =>
+  read: (id: string, what: 'landing' | 'change' | 'change/fate', query: HttpQuery, signal: AbortSignal): Promise<unknown> =>
     via.patiently(signal, () => via.get(pathOf(id, what), { signal, timeoutMs: via.timeoutMs + lookupsMs }, query)),
   send: (id: string, what: 'progress' | 'returns' | 'prune', body: object, signal: AbortSignal): Promise<unknown> =>
     via.patiently(signal, () => via.send('POST', pathOf(id, `landing/${what}`), body, { signal })),

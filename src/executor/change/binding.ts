@@ -1,4 +1,6 @@
+import { familyOf, isSamePlace } from '../../contract/repository.ts';
 import type { Execution } from '../execution/execution.ts';
+import { unavailable } from '../execution/unavailable.ts';
 import type { Repository } from '../git/repository.ts';
 import { unlessPaused } from './run-step.ts';
 
@@ -18,9 +20,17 @@ export interface BoundTask {
 export async function bindToRepository(execution: Execution, repository: Repository): Promise<BoundTask> {
   const { task, context, host, note, ended: signal } = execution;
   const offer = await repository.head();
-  const bind = (adopt: boolean) => host.client.sources.bind(task.id, { fence: context.fence, offer, adopt }, { signal });
+  const bind = (adopt: boolean, id = offer.repository) =>
+    host.client.sources.bind(task.id, { fence: context.fence, offer: { ...offer, repository: id }, adopt }, { signal });
   const wait = (name: string, ms: number): Promise<void> => unlessPaused(execution, () => context.sleep(name, ms));
   let binding = await bind(false);
+  if (binding !== undefined && binding.outcome !== 'here' && repository.ids.includes(binding.source.repository)) {
+    const { repository: id, name } = binding.source;
+    // The id of a family brings its tasks to the workers of all forks.
+    if (id === familyOf(id) && !isSamePlace(name, offer.name))
+      throw unavailable(task, `the task is for ${name}, and this is ${offer.name}`);
+    binding = await bind(false, id);
+  }
   if (binding?.outcome === 'unserved') {
     await wait('find-repository', registrationMs);
     const submittedIn = binding.source.name;

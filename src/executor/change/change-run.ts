@@ -24,7 +24,7 @@ import { revisionOf } from './origin.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
 import { resolutionOf } from './resolution.ts';
 import { stepOf } from './run-step.ts';
-import type { TrialOutcome } from './trial.ts';
+import { runTrial, type TrialOutcome, tryBase, undisturbed } from './trial.ts';
 
 /** The value of a check's step. Its fence names the branch, so a run that repeats the end makes no second one. */
 interface Verdict extends TrialOutcome {
@@ -83,6 +83,7 @@ export class ChangeRun {
       const verdict = (this.#verdict = await this.#check());
       if (verdict.failure === undefined) return await this.#finish(summary, verdict);
       this.#execution.note(`the check has failed: ${verdict.failure}`);
+      if (await this.#isOnRedTarget(verdict)) return await this.#finish(summary, verdict);
       const death =
         round % ((this.#isResolution && this.#revision?.landing?.rounds) || roundsOfTry) === 0 ? await this.#deathBy(verdict) : undefined;
       // A retry by hand also grants another `--budget`.
@@ -91,6 +92,14 @@ export class ChangeRun {
       await this.#keeper.becomeWorking(checkFeedback(verdict, wasFresh ? await this.#opened.snapshots.files.leftOut() : []));
       if (death !== undefined) throw death;
     }
+  }
+
+  /** No further turn can make such a resolution pass. Its landing checks it once the target is mended. */
+  async #isOnRedTarget({ failedAt }: Verdict): Promise<boolean> {
+    if (!this.#isResolution || failedAt !== 'check') return false;
+    const isRed = (await tryBase(this.#parts, this.#execution, this.#base, 'check')).failedAt === 'check';
+    if (isRed) this.#execution.note('the target fails the check without this change too, so the landing will check it later');
+    return isRed;
   }
 
   async #deathBy(verdict: Verdict): Promise<FatalTaskError> {
@@ -102,7 +111,8 @@ export class ChangeRun {
   }
 
   /** Gives the tool its turn, and returns the summary of the whole change. */
-  async #work({ request, summary: earlier }: ChangeProgress['phase'] & { is: 'working' }): Promise<string> {
+  async #work({ request: asked, summary: earlier }: ChangeProgress['phase'] & { is: 'working' }): Promise<string> {
+    const request = asked && `${asked}${await this.#failureOnTarget()}`;
     const { options, repository, driver } = this.#parts;
     const { stop } = this.#execution.host;
     const { worktree, snapshots } = this.#opened;
@@ -125,6 +135,18 @@ export class ChangeRun {
       await baseAfterTurn(repository, worktree.folder, this.#base, await snapshots.files.tree());
     await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary), this.#revision && findBase);
     return summary;
+  }
+
+  /** A landing only says that a change fails the check on its target. The tool gets the output of this worker's check. */
+  async #failureOnTarget(): Promise<string> {
+    const { replayed: commit, commit: base, conflicts = [] } = this.#opened.origin;
+    if (this.#revision?.landing?.cause !== 'check' || this.#keeper.progress.round > 1 || commit === undefined || conflicts.length > 0)
+      return '';
+    const subject = { commit, base, shownFolder: this.#opened.worktree.folder, upTo: 'check' } as const;
+    const outcome = await stepOf(this.#execution, `check-0-${commit.slice(0, 12)}`, () =>
+      undisturbed(this.#parts, this.#execution, () => runTrial(this.#parts, this.#execution, subject)),
+    );
+    return outcome.failure === undefined ? '' : `\n\n${checkFeedback(outcome, [])}`;
   }
 
   async #workspaceFor(request: string | undefined): Promise<Workspace> {
@@ -217,9 +239,12 @@ export class ChangeRun {
   }
 
   async #handIn(change: Change, verdict: Verdict | undefined): Promise<void> {
-    const { git } = this.#parts.repository;
-    const resolution = await resolutionOf(git, this.#revision, this.#opened.origin, change.commit, this.#keeper.progress.round);
-    await handIn(this.#execution, git, { ...change, resolution: resolution?.facts }, verdict, resolution?.patch);
+    const { repository } = this.#parts;
+    const earlier = this.#isResolution ? this.#revision : undefined;
+    const hasEarlier = earlier !== undefined && (await repository.find(earlier.commit, earlier.worktree)) !== undefined;
+    const { size, patch } = hasEarlier ? await resolutionOf(repository, earlier, change) : {};
+    const resolution = earlier && size && { of: earlier.of, rounds: this.#keeper.progress.round, ...size };
+    await handIn(this.#execution, repository.git, { ...change, resolution }, verdict, patch);
   }
 
   get #isResolution(): boolean {

@@ -4,6 +4,7 @@ import type { Revision } from '../../contract/change.ts';
 import { splitPayload } from '../../contract/prompt.ts';
 import { someOf } from '../git/diff.ts';
 import type { Repository } from '../git/repository.ts';
+import { withoutDirectives } from './directives.ts';
 import type { CommandEnd } from './flag-command.ts';
 
 // The texts that a worker writes for the tool and into commits.
@@ -50,15 +51,20 @@ export const summaryIn = (message: string): string =>
   /^[^\n]*\n\n(?:(?:>[^\n]*\n)+\n)?(.*)Quorate-Task: /s.exec(message)?.[1]?.trim() ?? '';
 
 /** The subject is the prompt's first line. If the prompt is longer than the subject, the body quotes it. */
-export function commitMessage(task: WorkerTask, summary: string): string {
-  const { payload, type } = task;
-  const prompt = ((task.prompt ?? splitPayload(payload).prompt).trim() || type).replaceAll(/\r\n?/g, '\n');
+export function commitMessage(task: Pick<WorkerTask, 'id' | 'type' | 'payload' | 'prompt'>, summary: string): string {
+  const prompt = promptOf(task);
   const subject = subjectOf(prompt.replace(/\s*\n.*/s, ''));
   const quote = subject === prompt ? '' : shortenedText(prompt, maxPromptLength).replaceAll(/^/gm, '> ').replaceAll(/ +$/gm, '');
-  const parts = [subject, quote, summary, `Quorate-Task: ${task.id}`];
-  // `git log` prints control characters as they are.
-  return parts
-    .filter((part) => part !== '')
-    .join('\n\n')
-    .replaceAll(/[^\P{Cc}\n\t]/gu, '');
+  return inertMessage(task, [subject, quote, summary].filter((part) => part !== '').join('\n\n'));
 }
+
+/** Returns a message that names its task in the last line, and gives a forge only the submitter's orders. */
+export function inertMessage(task: Pick<WorkerTask, 'id' | 'type' | 'payload' | 'prompt'>, message: string): string {
+  const line = `\n\nQuorate-Task: ${task.id}`;
+  // `git log` prints control characters as they are. They go first, because one may stand within a phrase.
+  const printable = message.replaceAll(/[^\P{Cc}\n\t]/gu, '');
+  return `${withoutDirectives(printable.endsWith(line) ? printable.slice(0, -line.length) : printable, promptOf(task))}${line}`;
+}
+
+const promptOf = ({ prompt, payload, type }: Pick<WorkerTask, 'type' | 'payload' | 'prompt'>): string =>
+  ((prompt ?? splitPayload(payload).prompt).trim() || type).replaceAll(/\r\n?/g, '\n');

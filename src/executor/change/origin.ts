@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { FatalTaskError, type WorkerTask } from '../../client/index.ts';
-import { baseSchema, commitSchema, type Revision, revisionSchema, slugSchema } from '../../contract/change.ts';
+import { baseSchema, commitSchema, plainSlugOf, type Revision, revisionSchema, slugOf, slugSchema } from '../../contract/change.ts';
 import { inAnyCase } from '../../contract/prompt.ts';
 import { isThere } from '../../storage/files.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -10,8 +10,6 @@ import { mergeCommits, replayChange } from '../git/merge.ts';
 import { saveRef } from '../git/refs.ts';
 import type { Repository } from '../git/repository.ts';
 import { lacksCommit } from './messages.ts';
-
-const slugOf = (text: string): string => text.replaceAll(/[^\w-]/g, '-').replace(/^[-_]+/, '');
 
 /** The value of the step `base`: the commit from which a change begins, and the name of its worktree. */
 export const originSchema = z.object({
@@ -108,7 +106,7 @@ function baseNamesOf({ payload, after }: WorkerTask): string[] {
 
 /** An earlier cluster, or this task before `retry --from base`, may have used the plain name. */
 async function freeSlugFor({ id, createdIndex }: WorkerTask, repository: Repository): Promise<string> {
-  const plain = slugOf(`${id.replaceAll(/[{}]/g, '').slice(0, 80)}-${createdIndex}`);
+  const plain = plainSlugOf(id, createdIndex);
   for (let count = 1; ; count++) {
     const slug = count === 1 ? plain : `${plain}_${count}`;
     if (!(await isThere(join(repository.workFolder, slug))) && !(await repository.hasRefsOf(slug))) return slug;

@@ -4,22 +4,47 @@ import type { Git } from './git.ts';
 import { readablePath } from './quoted-path.ts';
 
 // `diff-tree` ignores the user's settings for colours, prefixes and drivers, any of which would break `git apply`.
+// It obeys `ignore` in `.gitmodules`, which would hide a submodule's new commit from reviewers.
+const diffTree = ['diff-tree', '-r', '--ignore-submodules=none'];
 
 export async function sizeOf(git: Git, from: string, to: string): Promise<Pick<Change, 'files' | 'added' | 'removed'>> {
-  const line = await git.run(['diff-tree', '-r', '-M', '--shortstat', from, to]);
+  const line = await git.run([...diffTree, '-M', '--shortstat', from, to]);
   const count = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(line)?.[1] ?? 0);
   return { files: count('file'), added: count('insertion'), removed: count('deletion') };
 }
 
 /** Undefined if it is too large to attach. */
 export async function patchOf(git: Git, from: string, to: string, ...filter: string[]): Promise<Uint8Array | undefined> {
-  const { bytes, droppedBytes } = await git.printed(['diff-tree', '-r', '-M', '--patch', '--binary', from, to, ...filter]);
+  const { bytes, droppedBytes } = await git.printed([...diffTree, '-M', '--patch', '--binary', from, to, ...filter]);
   return droppedBytes > 0 || bytes.length > fileBounds.bytes ? undefined : bytes;
 }
 
+/**
+ * Whether two patches show the same edits. This ignores only what differs between clones and versions of git: short
+ * hashes, the function names of hunks, the compression of binary files, and the labels of removed conflict markers.
+ */
+export const isSamePatch = (one: Uint8Array, other: Uint8Array): boolean => essenceOf(one) === essenceOf(other);
+
+function essenceOf(patch: Uint8Array): string {
+  // Only `\n` ends a line. A pattern with the flag `m` would also match after a `\r` within one.
+  const lines = Buffer.from(patch).toString('latin1').split('\n');
+  const kept: string[] = [];
+  let part: 'text' | 'binary' = 'text';
+  for (const [at, line] of lines.entries()) {
+    if (part === 'binary' && /^((literal|delta) \d+|[A-Za-z][!-~]+|)$/.test(line)) continue;
+    part = line === binaryMark ? 'binary' : 'text';
+    // The whole hash stands for the content of a binary file.
+    kept.push(lines[at + 1] === binaryMark ? line : line.replace(incidental, '$1$2$3'));
+  }
+  return kept.join('\n');
+}
+
+const binaryMark = 'GIT binary patch';
+const incidental = /^(index )[\da-f]+\.\.[\da-f]+|^(@@ [-+\d, ]+ @@).*|^(-[>|]{7,} )[\da-f]+(?=\r?$)/s;
+
 /** The paths that differ. A renamed file has both. `filter` has further flags, or `--` and pathspecs. */
 export const changedPaths = (git: Git, from: string, to: string, ...filter: string[]): Promise<string[]> =>
-  git.lines(['diff-tree', '-r', '--name-only', from, to, ...filter]);
+  git.lines([...diffTree, '--name-only', from, to, ...filter]);
 
 /** Reads globs as `.gitignore` does: one without a slash matches at any depth, and a folder stands for its files. */
 export const pathspecsOf = (globs: readonly string[]): string[] =>

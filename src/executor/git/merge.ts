@@ -2,6 +2,7 @@ import type { Change } from '../../contract/change.ts';
 import type { Git } from './git.ts';
 import { readablePath } from './quoted-path.ts';
 import type { Repository } from './repository.ts';
+import { plainMerges } from './user-drivers.ts';
 import { withScratchWorktree } from './worktree.ts';
 
 export interface MergedCommits {
@@ -14,12 +15,17 @@ export interface MergedCommits {
 const settings = ['rerere.enabled=false', 'merge.verifySignatures=false', 'merge.autoStash=false'];
 
 /** Returns a commit that has all these commits as ancestors. It is one of them if that has all the others. */
-export async function mergeCommits(repository: Repository, commits: readonly string[], message: string): Promise<MergedCommits> {
+export async function mergeCommits(
+  repository: Repository,
+  commits: readonly string[],
+  message: string,
+  further: readonly string[] = [],
+): Promise<MergedCommits> {
   const independent = await repository.git.lines(['merge-base', '--independent', ...commits]);
   const [first = '', ...others] = [...new Set(commits)].filter((each) => independent.includes(each));
   if (others.length === 0) return { commit: first, conflicts: [] };
   return await withScratchWorktree(repository, first, async ({ folder }) => {
-    const git = repository.exactGit.with(settings).in(folder);
+    const git = repository.exactGit.with([...settings, ...further]).in(folder);
     const conflicts = new Set<string>();
     let commit = first;
     for (const other of others) {
@@ -44,11 +50,15 @@ export async function replayChange(
   repository: Repository,
   { base, commit }: Pick<Change, 'base' | 'commit'>,
   onto: string,
+  further: readonly string[] = [],
 ): Promise<MergedCommits> {
   if (onto === base) return { commit, conflicts: [] };
   // A copy of `onto` as a child of the base makes that the merge base. Git 2.30 has no flag for it.
   const sibling = await repository.commit(`${onto}^{tree}`, [base], 'The target');
-  const merged = await mergeCommits(repository, [sibling, commit], 'The change on the target');
+  const merged = await mergeCommits(repository, [sibling, commit], 'The change on the target', [
+    ...(await plainMerges(repository.git)),
+    ...further,
+  ]);
   return { ...merged, commit: await repository.commit(`${merged.commit}^{tree}`, [onto], (await repository.read(commit)).message) };
 }
 

@@ -4,11 +4,11 @@ import { messageOf } from '../../client/answers.ts';
 import type { Environment } from '../../core/environment.ts';
 import { SetupError } from '../setup-error.ts';
 import { exactSettingsFor, isBelow } from './file-system.ts';
-import { Git, noGitPlace, withoutCredentials } from './git.ts';
+import { Git, noGitPlace } from './git.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
 import { Remote } from './remote.ts';
 import { type CommitSigning, Repository } from './repository.ts';
-import { sourceAt } from './source.ts';
+import { remoteNameOf, sourceAt } from './source.ts';
 import { driversElsewhere } from './user-drivers.ts';
 
 /** The first release in which `rev-parse` knows `--end-of-options`. */
@@ -42,7 +42,7 @@ export async function openRepository(folder: string, options: RepositoryOptions,
   const remoteName = push ?? 'origin';
   const url = (await git.ask(['config', '--get', `remote.${remoteName}.url`])) ?? push;
   const upstream = url === undefined ? undefined : new Remote(git, remoteName);
-  const name = url === undefined ? basename(root) : withoutCredentials(url);
+  const name = url === undefined ? basename(root) : remoteNameOf(url, root);
   const source = await sourceAt(git);
   if (source === undefined) throw refusal(`the repository ${root} has no commit`, 'commit the files from which tasks start');
   const { workFolder, settings } = await openWorkFolder(resolve(folder, options.worktreeDir ?? `${root}.work`), root);
@@ -107,14 +107,11 @@ async function signingOf(git: Git): Promise<CommitSigning> {
   );
 }
 
-async function checkPush({ git, target, name }: Repository, head: string): Promise<void> {
+async function checkPush({ target, name }: Repository, head: string): Promise<void> {
   if (target === undefined) return;
   await target.push(head, saveRef('trial', 0), '--dry-run').catch((error: unknown) => {
     throw refusal(`the remote ${name} takes no push: ${messageOf(error)}`, 'give --push a remote that git can push to without asking');
   });
-  // A hook uploads their contents, and no hook runs.
-  if ((await git.run(['ls-files', ':(attr:filter=lfs)'])) !== '')
-    throw refusal("--push can't send the files of Git LFS", 'leave out --push, and push the branches yourself');
 }
 
 /** Commits carry the user's name. A machine that has none gets one, because git would refuse to commit. */

@@ -1,4 +1,5 @@
 import { type Git, GitError } from './git.ts';
+import { hasLargeFiles, lacksLargeFile } from './large-files.ts';
 
 /** The remote doesn't answer, or doesn't let this machine in. No task is at fault. */
 export class RemoteDownError extends Error {}
@@ -13,7 +14,7 @@ function isRefusal(message: string): boolean {
   return /^ *! \[(remote )?rejected]/m.test(message) && !hostFault.test(words.replaceAll(/\S*\/\S*/g, ''));
 }
 
-/** Another repository. Nothing is pushed to it by force, and a fetch from it changes no ref. */
+/** Another repository. No push takes a commit off it, and a fetch from it changes no ref. */
 export class Remote {
   readonly #git: Git;
   readonly #name: string;
@@ -45,9 +46,18 @@ export class Remote {
       );
   }
 
-  /** @throws GitError if the remote refuses this commit or ref. */
-  async push(commit: string, ref: string, ...flags: '--dry-run'[]): Promise<void> {
+  /** Pushes a commit, after the contents of its files in Git LFS. @throws GitError if the remote refuses either. */
+  async push(commit: string, ref: string, ...flags: ('--dry-run' | `--force-with-lease=${string}`)[]): Promise<void> {
+    if ((await hasLargeFiles(this.#git, commit)) && !flags.includes('--dry-run'))
+      await this.#git.run(['lfs', 'push', '--', this.#name, commit]).catch((error: unknown) => {
+        throw error instanceof GitError && !lacksLargeFile(error) ? new RemoteDownError(error.message, { cause: error }) : error;
+      });
     await this.#call(['push', '--quiet', '--no-follow-tags', '--no-signed', '--recurse-submodules=no', ...flags], [`${commit}:${ref}`]);
+  }
+
+  /** Moves a branch to a descendant of `tip`, if the branch is still there. A plain push would undo a person's reset. */
+  advance(ref: string, tip: string, commit: string): Promise<void> {
+    return this.push(commit, ref, `--force-with-lease=${ref}:${tip}`);
   }
 
   async delete(refs: readonly string[]): Promise<void> {

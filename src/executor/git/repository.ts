@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
+import { familyOf, idInFamily } from '../../contract/repository.ts';
 import type { TaskSource } from '../../core/source.ts';
 import { withFolderLock } from '../process/folder-lock.ts';
 import type { Git } from './git.ts';
@@ -70,6 +71,15 @@ export class Repository {
     return { repository, name, commit: (await this.resolve('HEAD')) ?? commit };
   }
 
+  /**
+   * The ids under which tasks may ask for this repository: its own, that of its family, and that of the place where its
+   * changes land. A clone of this checkout has the last one too.
+   */
+  get ids(): readonly string[] {
+    const { repository } = this.#source;
+    return [...new Set([repository, familyOf(repository), idInFamily(repository, this.#upstream === undefined ? this.root : this.name)])];
+  }
+
   get recordsFolder(): string {
     return recordsFolderIn(this.gitFolder);
   }
@@ -77,6 +87,10 @@ export class Repository {
   /** The commit with this name in the clone. */
   resolve(name: string): Promise<string | undefined> {
     return this.git.ask(['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`]);
+  }
+
+  treeOf(commit: string): Promise<string> {
+    return this.git.run(['rev-parse', `${commit}^{tree}`]);
   }
 
   async isAncestor(ancestor: string, commit: string): Promise<boolean> {

@@ -1,5 +1,5 @@
-import { hash } from 'node:crypto';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
+import { familyIdOf, idInFamily } from '../../contract/repository.ts';
 import { maxSourceName, type TaskSource } from '../../core/source.ts';
 import { isThere } from '../../storage/files.ts';
 import { type Git, withoutCredentials } from './git.ts';
@@ -7,11 +7,14 @@ import { type Git, withoutCredentials } from './git.ts';
 /** The folder of the worktrees' records and locks. A worker makes it at its start. */
 export const recordsFolderIn = (gitFolder: string): string => join(gitFolder, 'quorate');
 
+/** A relative path is relative to the top of the checkout, and would hide the owner of the remote. */
+export const remoteNameOf = (url: string, top: string): string => (/^\.\.?(\/|$)/.test(url) ? resolve(top, url) : withoutCredentials(url));
+
 /**
  * The repository around the folder of `git`, with its `HEAD`. Undefined if there is no commit.
  *
- * The id covers the first commit and the last part of the name. So it is equal in clones that reach their remote by
- * different URLs, and differs between projects that began as copies of one template.
+ * The id covers the first commit, and the owner and project in the name. So it is equal in clones that reach their
+ * remote by different URLs. It differs between forks, and between projects that began as copies of one template.
  */
 export async function sourceAt(git: Git): Promise<TaskSource | undefined> {
   const [top, gitFolder = '', commit] = (await git.ask(['rev-parse', '--show-toplevel', '--absolute-git-dir', 'HEAD']))?.split('\n') ?? [];
@@ -22,11 +25,7 @@ export async function sourceAt(git: Git): Promise<TaskSource | undefined> {
   ]);
   const url = (/^remote\.origin\.url (.+)/m.exec(remotes) ?? / (.+)/.exec(remotes))?.[1];
   // A linked worktree has the name of its main checkout.
-  const name = url === undefined ? basename(/^(.*)\/\.git\/worktrees\/[^/]+$/.exec(gitFolder)?.[1] ?? top) : withoutCredentials(url);
-  const lastPart = name
-    .replace(/\/*(\.git|\/\.)?\/*$/, '')
-    .replace(/.*[/:]/, '')
-    .toLowerCase();
-  const repository = `${lastPart.replaceAll(/[^\w.-]/g, '-').slice(0, 40)}-${hash('sha256', `${firstCommit} ${lastPart}`).slice(0, 12)}`;
+  const name = url === undefined ? basename(/^(.*)\/\.git\/worktrees\/[^/]+$/.exec(gitFolder)?.[1] ?? top) : remoteNameOf(url, top);
+  const repository = idInFamily(familyIdOf(firstCommit, name), name);
   return { repository, name: name.slice(-maxSourceName) || '/', commit, hadWorkers: await isThere(recordsFolderIn(gitFolder)) };
 }

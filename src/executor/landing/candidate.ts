@@ -1,59 +1,49 @@
-import type { Change } from '../../contract/change.ts';
-import { changedPaths } from '../git/diff.ts';
 import { replayChange } from '../git/merge.ts';
 import type { Repository } from '../git/repository.ts';
+import { type ChangeEdits, type ChangePresence, claimsIn, presenceIn, trailerOf } from './presence.ts';
 
-/** A change on a tip of its target. */
-export type LandingCandidate =
-  /** The target has it, since this commit at the latest. */
-  | { readonly is: 'there'; readonly commit: string }
-  | { readonly is: 'conflicting'; readonly paths: readonly string[] }
-  /** The commit to check, and to which the target may then move. */
-  | { readonly is: 'new'; readonly commit: string };
+export interface LandableChange extends ChangeEdits {
+  /** The message of a copy. */
+  readonly message: string;
+  /**
+   * The form in which the target gets it. `signed`: the approved commit itself, by a merge if need be, because a
+   * certificate names it. `own`: that commit if its base is the tip. `copy`: never that commit.
+   */
+  readonly form: 'signed' | 'own' | 'copy';
+}
 
-/** Names the approved commit in its copy. So the target itself tells whether a push has happened before a crash. */
-const trailer = 'Quorate-Change';
+/** A change on a tip of its target. `new` has the commit to check, and to which the target may then move. */
+export type LandingCandidate = Exclude<ChangePresence, { is: 'absent' }> | { readonly is: 'new'; readonly commit: string };
 
-export async function candidateOn(repository: Repository, change: Change, tip: string): Promise<LandingCandidate> {
-  const { base, commit, vote } = change;
-  const landed = await landedAs(repository, change, tip);
-  if (landed !== undefined) return { is: 'there', commit: landed };
-  if (tip === base) return { is: 'new', commit };
-  const { commit: replayed, conflicts } = await replayChange(repository, change, tip);
-  if (conflicts.length > 0) return { is: 'conflicting', paths: conflicts };
-  if ((await changedPaths(repository.git, tip, replayed)).length === 0) return { is: 'there', commit: tip };
-  // A certificate names one commit, so that commit itself joins the target's history.
-  const isMerge = vote !== undefined && (await repository.isAncestor(base, tip));
-  const { message } = await repository.read(commit);
-  const text = `${isMerge ? `Merge: ${message.split('\n')[0]}\n` : message.trimEnd()}\n${trailer}: ${commit}`;
-  return {
-    is: 'new',
-    commit: await repository.signed(await repository.commit(`${replayed}^{tree}`, isMerge ? [tip, commit] : [tip], text)),
-  };
+/** `landing` is the id of the landing's task. */
+export async function candidateOn(repository: Repository, change: LandableChange, tip: string, landing: string): Promise<LandingCandidate> {
+  const { id, base, message, form } = change;
+  const presence = await presenceIn(repository, change, tip);
+  if (presence.is !== 'absent') return presence;
+  if (tip === base && form !== 'copy') return { is: 'new', commit: id };
+  const isMerge = form === 'signed' && (await repository.isAncestor(base, tip));
+  const text = `${isMerge ? `Merge: ${message.split('\n')[0]}\n` : message}\nQuorate-Landing: ${landing}\n${trailerOf(id)}`;
+  const commit = await repository.commit(`${presence.replayed}^{tree}`, isMerge ? [tip, id] : [tip], text);
+  return { is: 'new', commit: await repository.signed(commit) };
 }
 
 /**
  * The commit that takes the branch of a pull request from an earlier version of a change to this one. It keeps what
  * people have pushed to that branch.
  */
-export async function successorOn(repository: Repository, change: Change, earlier: string, head: string): Promise<LandingCandidate> {
-  const landed = await landedAs(repository, change, head);
-  if (landed !== undefined) return { is: 'there', commit: landed };
+export async function successorOn(
+  repository: Repository,
+  change: LandableChange,
+  earlier: string,
+  head: string,
+): Promise<LandingCandidate> {
+  const [pushed] = await claimsIn(repository, change, head);
+  if (pushed !== undefined) return { is: 'there', commit: pushed };
   const step = await repository.commit(`${change.commit}^{tree}`, [earlier], 'The revision');
   const { commit: replayed, conflicts } = await replayChange(repository, { base: earlier, commit: step }, head);
   if (conflicts.length > 0) return { is: 'conflicting', paths: conflicts };
   // Otherwise the pull request would show a newer base as its own work.
   const parents = (await repository.isAncestor(change.base, earlier)) ? [head] : [head, change.base];
-  const text = `Revise: ${(await repository.read(change.commit)).message.trimEnd()}\n${trailer}: ${change.commit}`;
+  const text = `Revise: ${change.message}\n${trailerOf(change.id)}`;
   return { is: 'new', commit: await repository.signed(await repository.commit(`${replayed}^{tree}`, parents, text)) };
-}
-
-/** The commit of the target that is this change, or its copy. */
-async function landedAs(repository: Repository, { base, commit }: Change, tip: string): Promise<string | undefined> {
-  if (await repository.isAncestor(commit, tip)) return commit;
-  const line = `${trailer}: ${commit}`;
-  // Any other line may be a tool's own words.
-  for (const copy of await repository.git.lines(['rev-list', '--fixed-strings', `--grep=${line}`, `${base}..${tip}`, '--']))
-    if ((await repository.read(copy)).message.trimEnd().endsWith(`\n${line}`)) return copy;
-  return undefined;
 }

@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { failedWith } from '../../client/answers.ts';
+import type { TaskRecord, WorkerTask } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import {
+  fateAnswer,
   landingAnswer,
   type LandingItem,
   type LandingProgress,
@@ -9,6 +11,8 @@ import {
   type ReadyItem,
   type ReturnRequest,
 } from '../../contract/landing.ts';
+import { type ChangeAnswer, changeAnswer } from '../../contract/reviews.ts';
+import { renderTemplate } from '../../contract/template.ts';
 import { landingLimits } from '../../core/landing.ts';
 import { maxReviewLength } from '../../state/bounds.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -32,6 +36,38 @@ export class LandingLink {
     return (await this.items(id)).filter(mayLand).find((item) => item.change.commit === change.commit);
   }
 
+  /** The change of a task, as reviewers get it. */
+  async change(task: string): Promise<ChangeAnswer> {
+    const { host, ended } = this.#execution;
+    return changeAnswer.parse(await host.client.landings.read(task, 'change', {}, ended));
+  }
+
+  /** The commits of a change and of its revisions. */
+  async versions(task: string): Promise<readonly string[]> {
+    const { host, ended } = this.#execution;
+    return fateAnswer.parse(await host.client.landings.read(task, 'change/fate', {}, ended)).commits;
+  }
+
+  /** Undefined if its bytes don't have the hash that its uploader has named. Reviewers can't read it either then. */
+  file(task: string, name: string): Promise<Uint8Array | undefined> {
+    const { host, ended: signal } = this.#execution;
+    return host.client.tasks.file(task, name, { signal }).catch((error: unknown) => {
+      if (!failedWith(error, 'not_found')) throw error;
+      return undefined;
+    });
+  }
+
+  task(id: string): Promise<TaskRecord> {
+    const { host, ended: signal } = this.#execution;
+    return host.client.tasks.get(id, { signal });
+  }
+
+  /** The words of a task's submitter, as the task's tool has got them. */
+  async submitted(id: string): Promise<Pick<WorkerTask, 'type' | 'payload' | 'prompt'>> {
+    const { type, payload, prompt } = await this.task(id);
+    return { type, payload, ...(prompt !== undefined && { prompt: renderTemplate(prompt, payload) }) };
+  }
+
   /** Records the progress, unless the item has it already. */
   async report(item: ReadyItem, { detail: whole, ...progress }: LandingProgress): Promise<void> {
     const detail = whole && shortenedText(whole, landingLimits.detailLength);
@@ -51,6 +87,10 @@ export class LandingLink {
     if (roundsLeft === 0)
       return await this.report(item, { state: 'failed', detail: `its tool has used all ${landingLimits.rounds} rounds. ${request}` });
     await this.#send('returns', { change: id, commit: change.commit, ...why, request: shortenedText(request, maxReviewLength) });
+    // A revision has a known id, which a submitter may have taken first.
+    const still = await this.confirmed(item);
+    if (still !== undefined)
+      return await this.report(still, { state: 'failed', detail: `the cluster has not taken its revision. ${request.split('\n')[0]}` });
     return this.#execution.note(`${id} goes back to its tool. ${request.split('\n')[0]}`);
   }
 

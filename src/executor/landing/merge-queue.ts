@@ -1,15 +1,14 @@
 import * as z from 'zod';
-import { asWork } from '../../client/worker/handler-call.ts';
-import { type LandingItem, type LandingOrder, mayLand, type ReadyItem } from '../../contract/landing.ts';
+import { FatalTaskError } from '../../client/index.ts';
+import { type LandingItem, mayLand, type ReadyItem } from '../../contract/landing.ts';
 import { briefReasonOf } from '../change/flag-command.ts';
-import type { ChangeParts } from '../change/options.ts';
 import { runTrial, type TrialOutcome, undisturbed } from '../change/trial.ts';
-import type { Execution } from '../execution/execution.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
+import { GitError } from '../git/git.ts';
+import { undoneText } from './audit.ts';
 import { candidateOn } from './candidate.ts';
-import type { LandingLink } from './landing-link.ts';
-import { type LandingTarget, targetOf } from './target.ts';
-import { isHeldUp, type LandingWay, type PassEnd } from './way.ts';
+import type { AdmittedChange } from './gate.ts';
+import type { LandingRun, LandingWay, PassEnd } from './way.ts';
 
 /**
  * The last check of the bare target. It outlasts the waits of a landing, so that a red target isn't checked all day.
@@ -29,105 +28,134 @@ interface Misfit {
   readonly paths: readonly string[];
 }
 
+/** `flake` is the failure of a check that has passed when it was repeated. */
+type RepeatedTrial = TrialOutcome & { readonly flake?: string | undefined };
+
 /** Puts approved changes on a target, one after the other. Only git and the cluster remember how far it has come. */
 export class MergeQueue implements LandingWay {
   #tipVerdict: TipVerdict | undefined;
-  readonly #parts: ChangeParts;
-  readonly #execution: Execution;
-  readonly #link: LandingLink;
-  readonly #order: LandingOrder;
-  readonly #target: LandingTarget;
+  /** The pushes in a row that the remote has refused. */
+  #refusals = 0;
+  readonly #run: LandingRun;
 
-  constructor(parts: ChangeParts, execution: Execution, link: LandingLink, order: LandingOrder) {
-    [this.#parts, this.#execution, this.#link, this.#order] = [parts, execution, link, order];
-    this.#target = targetOf(parts.repository, order.onto);
+  constructor(run: LandingRun) {
+    this.#run = run;
   }
 
   /** Lands all that can land now. The misfits go back to their tools last, so that they get the newest tip. */
   async pass(items: readonly LandingItem[], memory: unknown): Promise<PassEnd> {
     this.#tipVerdict = tipVerdictSchema.safeParse(memory).data;
+    const redTree = this.#tipVerdict?.failure && this.#tipVerdict.tree;
     const misfits: Misfit[] = [];
     for (const listed of items.filter(mayLand)) {
-      const outcome = await this.#land(listed);
-      if (outcome === 'target-red') return { memory: this.#tipVerdict };
-      if (outcome !== 'next') misfits.push(outcome);
+      const misfit = await this.#land(listed, redTree);
+      if (misfit !== undefined) misfits.push(misfit);
     }
     if (misfits.length > 0) await this.#giveBack(misfits, items);
     return { memory: this.#tipVerdict };
   }
 
-  async #land(listed: ReadyItem): Promise<Misfit | 'next' | 'target-red'> {
-    const [{ repository }, { onto }, { ownBranch }, link] = [this.#parts, this.#order, this.#target, this.#link];
+  /** Any change may be the one that mends a red target, so each is tried once on it. Blocked ones were, on `redTree`. */
+  async #land(listed: ReadyItem, redTree: string | undefined): Promise<Misfit | undefined> {
+    const { parts, execution, link, target, gate, audit } = this.#run;
+    const { onto, ownBranch } = target;
     for (let item = await link.confirmed(listed); item !== undefined; item = await link.confirmed(listed)) {
-      const tip = await this.#target.tip();
-      if (await isHeldUp(repository, link, item, tip)) return 'next';
-      if (item.state === 'blocked' && (await this.#isRed(item, tip))) return 'target-red';
-      const candidate = await candidateOn(repository, item.change, tip);
+      const tip = await target.tip();
+      if (item.state === 'blocked' && (await parts.repository.treeOf(tip)) === redTree && (await this.#isRed(item, tip))) break;
+      const change = await gate.admit(item, tip);
+      if (change === undefined) break;
+      const form = (await target.takes(change.commit)) ? change.form : 'copy';
+      const candidate = await candidateOn(parts.repository, { ...change, form }, tip, execution.task.id);
       if (candidate.is === 'conflicting') {
         const { paths } = candidate;
-        return (await this.#isRed(item, tip))
-          ? 'target-red'
-          : { item, cause: 'conflict', paths, request: `The change conflicts with ${onto}, in ${someOf(paths)}.` };
+        return { item, cause: 'conflict', paths, request: `The change conflicts with ${onto}, in ${someOf(paths)}.` };
       }
+      if (candidate.is === 'undone') {
+        await link.report(item, { state: 'failed', detail: undoneText(onto, candidate.commit) });
+        break;
+      }
+      const short = candidate.commit.slice(0, 12);
+      let detail = `already in ${short}`;
       if (candidate.is === 'new') {
         await link.report(item, { state: 'checking' });
-        const { failure, output } = await this.#trial(candidate.commit, tip);
+        const { failure, output, flake } = await this.#trial(candidate.commit, tip);
         if (failure !== undefined) return await this.#blame({ ...item, state: 'checking' }, tip, `${failure}\n\n${output}`.trim());
-        if ((await link.confirmed(item)) === undefined || !(await this.#advance(tip, candidate.commit))) continue;
-        this.#tipVerdict = { tree: await this.#treeOf(candidate.commit), atMs: Date.now() };
+        if (!(await this.#advance(item, change, tip, candidate.commit))) continue;
+        this.#tipVerdict = { tree: await parts.repository.treeOf(candidate.commit), atMs: Date.now() };
+        detail = `as ${short}${flake === undefined ? '' : `; its check is flaky: it failed once, and passed when repeated. ${flake}`}`;
       }
-      const detail = `${candidate.is === 'new' ? 'as' : 'already in'} ${candidate.commit.slice(0, 12)}`;
       await link.report(item, { state: 'merged', detail, landedAs: candidate.commit, ownBranch });
+      audit.noteLanded(item, tip, candidate.is === 'new' ? candidate.commit : tip);
       break;
     }
-    return 'next';
+    return undefined;
+  }
+
+  /** A remote may refuse one change for its content. If it refuses two in a row, it refuses the branch. */
+  async #advance(item: ReadyItem, change: AdmittedChange, tip: string, commit: string): Promise<boolean> {
+    const { link, target } = this.#run;
+    try {
+      const hasMoved = (await change.whileApproved(() => target.advance(tip, commit))) === true;
+      if (hasMoved) this.#refusals = 0;
+      return hasMoved;
+    } catch (error) {
+      if (!(error instanceof GitError) || target.ownBranch !== undefined) throw error;
+      const why = error.message.replaceAll(/\s+/g, ' ');
+      const detail = `the remote refuses the push to ${target.onto}; if that is protected, use --pull-request. ${why}`;
+      await link.report(item, { state: 'failed', detail });
+      if (++this.#refusals > 1) throw new FatalTaskError(detail);
+      return false;
+    }
   }
 
   /** A failed check is the change's fault only if the bare target passes now. */
-  async #blame(item: ReadyItem, tip: string, failure: string): Promise<Misfit | 'target-red'> {
-    this.#tipVerdict = undefined;
-    if (await this.#isRed(item, tip)) return 'target-red';
-    const { onto } = this.#order;
-    await this.#link.report(item, { state: 'queued', detail: `it fails the check on ${onto}` });
+  async #blame(item: ReadyItem, tip: string, failure: string): Promise<Misfit | undefined> {
+    const { link, target } = this.#run;
+    if (this.#tipVerdict?.failure === undefined) this.#tipVerdict = undefined;
+    if (await this.#isRed(item, tip)) return undefined;
+    await link.report(item, { state: 'queued', detail: `it fails the check on ${target.onto}` });
     return {
       item,
       cause: 'check',
       paths: [],
-      request: `The change passes by itself, but fails the check on ${onto}.\nMend the cause: ${failure}`,
+      request: `The change passes by itself, but fails the check on ${target.onto}.\nMend the cause: ${failure}`,
     };
   }
 
   /** Checks the bare target unless that is known, and reports a failure on the change that waits for it. */
   async #isRed(item: ReadyItem, tip: string): Promise<boolean> {
-    const [tree, known] = [await this.#treeOf(tip), this.#tipVerdict];
+    const { parts, link, target } = this.#run;
+    const tree = await parts.repository.treeOf(tip);
+    const known = this.#tipVerdict;
     if (known?.tree !== tree || (known.failure !== undefined && Date.now() - known.atMs > redForMs)) {
       const outcome = await this.#trial(tip, tip);
       this.#tipVerdict = { tree, atMs: Date.now(), failure: outcome.failure && briefReasonOf(outcome) };
     }
     const failure = this.#tipVerdict?.failure;
     if (failure === undefined) return false;
-    const detail = `${this.#order.onto} is red: it fails the check without any change, so the queue waits for a fix. ${failure}`;
-    await this.#link.report(item, { state: 'blocked', detail });
+    const detail = `${target.onto} is red: it fails the check without any change, so the queue waits for a fix. ${failure}`;
+    await link.report(item, { state: 'blocked', detail });
     return true;
   }
 
   async #giveBack(misfits: readonly Misfit[], items: readonly LandingItem[]): Promise<void> {
-    const newBase = await this.#target.tip();
+    const { order, link, target } = this.#run;
+    const newBase = await target.tip();
     const away = items.filter(({ state }) => state === 'revising');
     for (const { item, cause, request, paths } of misfits) {
       // Each resolution that lands would void the others in the same file, and use up their rounds.
-      const rival = this.#order.acceptResolutions ? await this.#firstTouching(paths, away) : undefined;
+      const rival = order.acceptResolutions ? await this.#firstTouching(paths, away) : undefined;
       if (rival === undefined) {
-        await this.#link.giveBack(item, { cause, request, newBase });
+        await link.giveBack(item, { cause, request, newBase });
         away.push(item);
       } else {
-        await this.#link.report(item, { state: 'queued', detail: `it conflicts in a file of ${rival.id}, which is resolved first` });
+        await link.report(item, { state: 'queued', detail: `it conflicts in a file of ${rival.id}, which is resolved first` });
       }
     }
   }
 
   async #firstTouching(paths: readonly string[], items: readonly LandingItem[]): Promise<LandingItem | undefined> {
-    const { repository } = this.#parts;
+    const { repository } = this.#run.parts;
     for (const item of items) {
       const { change } = item;
       if (change === undefined || (await repository.find(change.commit, change.worktree)) === undefined) continue;
@@ -136,21 +164,13 @@ export class MergeQueue implements LandingWay {
     return undefined;
   }
 
-  /** Waits for a valid lease, because the landing may have been cancelled while a patient worker was cut off. */
-  #advance(tip: string, commit: string): Promise<boolean> {
-    const { context, ended } = this.#execution;
-    return asWork(context, () => {
-      ended.throwIfAborted();
-      return this.#target.advance(tip, commit);
-    });
-  }
-
-  #trial(commit: string, base: string): Promise<TrialOutcome> {
-    const [parts, execution] = [this.#parts, this.#execution];
-    return undisturbed(parts, execution, () => runTrial(parts, execution, { commit, base, shownFolder: '.', upTo: 'check' }));
-  }
-
-  #treeOf(commit: string): Promise<string> {
-    return this.#parts.repository.git.run(['rev-parse', `${commit}^{tree}`]);
+  /** A failed check is repeated, because a check costs less than a tool's turn and a person's review. */
+  async #trial(commit: string, base: string): Promise<RepeatedTrial> {
+    const { parts, execution } = this.#run;
+    const attempt = (): Promise<TrialOutcome> => runTrial(parts, execution, { commit, base, shownFolder: '.', upTo: 'check' });
+    const first = await undisturbed(parts, execution, attempt);
+    if (first.failure === undefined) return first;
+    execution.note(`the check of ${commit.slice(0, 12)} has failed, and is repeated`);
+    return { ...(await undisturbed(parts, execution, attempt)), flake: briefReasonOf(first) };
   }
 }

@@ -9,9 +9,15 @@ import { summaryIn } from '../change/messages.ts';
 const wordsIn = (text: string): string =>
   (text.toLowerCase().match(/[a-z\d]+/g) ?? []).join('-').replace(/^(?=.{41})(.{0,40}(?=-)|.{40}).*/, '$1');
 
+const endingOf = (commit: string, onto: string): string => `x${hash('sha256', `${commit} ${onto}`).slice(0, 4)}`;
+
+/** Whether `pullBranchOf` has made this name for one of these commits. */
+export const isPullBranchOf = (branch: string, commits: readonly string[], onto: string): boolean =>
+  branch !== onto && commits.some((commit) => branch.endsWith(endingOf(commit, onto)));
+
 /** Such as `quorate/night-7-raise-the-price-x3fa9`. The ending tells apart the nights that have had one id. */
 export const pullBranchOf = (prefix: string, { id, change }: ReadyItem, subject: string, onto: string): string =>
-  `${prefix}${[wordsIn(id), wordsIn(subject), `x${hash('sha256', `${change.commit} ${onto}`).slice(0, 4)}`].filter(Boolean).join('-')}`;
+  `${prefix}${[wordsIn(id), wordsIn(subject), endingOf(change.commit, onto)].filter(Boolean).join('-')}`;
 
 /** In a code block, the words of a user or a tool mention no one, close no issue and load no picture. */
 function block(text: string): string {

@@ -1,7 +1,10 @@
-import type { LandingItem, ReadyItem } from '../../contract/landing.ts';
-import { lacksCommit } from '../change/messages.ts';
-import type { Repository } from '../git/repository.ts';
+import type { LandingItem, LandingOrder } from '../../contract/landing.ts';
+import type { ChangeParts } from '../change/options.ts';
+import type { Execution } from '../execution/execution.ts';
+import type { TargetAudit } from './audit.ts';
+import type { LandingGate } from './gate.ts';
 import type { LandingLink } from './landing-link.ts';
+import type { LandingTarget } from './target.ts';
 
 /** A way into the target: the merge queue, or pull requests. */
 export interface LandingWay {
@@ -16,16 +19,13 @@ export interface PassEnd {
   readonly restMs?: number;
 }
 
-/** Reports what keeps the change from being tried at all. */
-export async function isHeldUp(repository: Repository, link: LandingLink, item: ReadyItem, tip: string): Promise<boolean> {
-  const { base, commit, worktree } = item.change;
-  if ((await repository.find(commit, worktree)) === undefined) {
-    await link.report(item, { state: 'failed', detail: lacksCommit(repository, commit) });
-    return true;
-  }
-  if (item.after.length === 0 || (await repository.isAncestor(base, tip))) return false;
-  const coming = (await link.items()).filter(({ state }) => state !== 'failed' && state !== 'rejected').map(({ id }) => id);
-  const state = item.after.every((id) => coming.includes(id)) ? 'queued' : 'failed';
-  await link.report(item, { state, detail: `it builds on ${item.after.join(' and ')}, which must land first` });
-  return true;
+/** The parts of one run of a landing. */
+export interface LandingRun {
+  readonly parts: ChangeParts;
+  readonly execution: Execution;
+  readonly order: LandingOrder;
+  readonly link: LandingLink;
+  readonly target: LandingTarget;
+  readonly gate: LandingGate;
+  readonly audit: TargetAudit;
 }

@@ -15,14 +15,16 @@ function readDescription() {
   const file = 'package/generated/api.github.com.json';
   execSync(`npm pack --silent --prefer-offline @octokit/openapi@24.0.0 && tar xzf *.tgz ${file}`, { cwd });
   // Ajv takes `nullable` only beside a type, and wants null among the values of an enum.
-  const description = JSON.parse(readFileSync(join(cwd, file), 'utf8'), (_key, value) =>
+  const parsed = JSON.parse(readFileSync(join(cwd, file), 'utf8'), (_key, value) =>
     value?.nullable === true ? { anyOf: [{ type: 'null' }, { ...value, nullable: undefined }] } : value,
   );
   rmSync(cwd, { recursive: true });
-  return description;
+  return parsed;
 }
 
 type Json = ReturnType<typeof JSON.parse>;
+
+let description: Json;
 
 /** An answer's fields that matter. The mock adds the others that GitHub requires. Lists have one item on each page. */
 export type GitHubHandler = (request: { readonly url: URL; readonly body: Json }) => Json;
@@ -35,7 +37,7 @@ export class GitHubMock {
   readonly calls: { readonly operation: string; readonly status: number; readonly atMs: number }[] = [];
   /** The seconds of a rate limit that the next request meets. */
   limit: number | undefined;
-  readonly #description = readDescription();
+  readonly #description = (description ??= readDescription());
   readonly #ajv = new Ajv({ strict: false, validateFormats: false, validateSchema: false });
   readonly #server = createServer((request, response) => {
     this.#serve(request, response).catch((error: unknown) => {

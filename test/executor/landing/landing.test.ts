@@ -27,10 +27,9 @@ async function worker(clone: string, ...flags: string[]) {
 
 async function approvedNight(...rows: string[]): Promise<void> {
   await quorate(shop.first, 'task submit fix --from - --format text --id night', rows.join('\n'));
-  for (let row = 1; row <= rows.length; row++) {
-    await resultOf(`night-${row}`);
-    await line(`task review night-${row} --approve`);
-  }
+  const ids = rows.map((_, at) => `night-${at + 1}`);
+  for (const id of ids) await resultOf(id);
+  await line(`task review ${ids.join(' ')} --approve`);
 }
 
 function personPushes(files: Record<string, string>): void {
@@ -55,7 +54,7 @@ describe('landing @slow', () => {
     expect(out).to.contain('4 of 4 landed on main');
     expect(subjects()).to.deep.equal(['Add files', 'echo 2 >> price.txt; touch cat', 'touch last', 'echo 3 >> price.txt', 'touch dog']);
     expect(shop.git(shop.remote, 'show', 'main:price.txt')).to.equal('1\n2\n3');
-    expect(feedback()).to.contain('conflicts in: price.txt').and.contain('passes by itself');
+    expect(feedback()).to.contain('conflicts in: price.txt').and.contain('passes by itself').and.contain('cat\ndog');
     expect((await land()).code).to.equal(0);
     expect(subjects()).to.have.length(5);
     expect((await line('batch changes night')).out.match(/merged/g)).to.have.length(4);
@@ -77,8 +76,62 @@ describe('landing @slow', () => {
     personPushes({ 'price.txt': '1\n' });
     await worker(shop.second, '--push', 'origin');
 
-    expect((await land()).code).to.equal(0);
+    expect((await land()).err).to.contain('main has undone it since');
     expect(subjects()).to.deep.equal(['Add files', 'echo 2 >> price.txt', 'Add files']);
+  });
+
+  it('says that a reset has taken landed changes away, and lands them again from their diffs in another clone', async () => {
+    const first = await worker(shop.first, '--push', 'origin');
+    await approvedNight('touch one', 'touch two', 'touch three');
+    await land();
+    await first.stop('SIGTERM');
+    shop.git(shop.second, 'push', '--force', 'origin', 'HEAD:main');
+    shop.git(shop.remote, 'gc', '--prune=now');
+
+    const unseen = await land();
+    await worker(shop.second, '--push', 'origin');
+    const lost = await land();
+    const again = await land();
+
+    expect(unseen.out).to.contain('3 of 3 were merged earlier; no worker has looked').and.not.contain('landed');
+    expect([lost.code, again.code], again.err).to.deep.equal([1, 0]);
+    expect(lost.out).to.contain('0 of 3 landed').and.contain('main no longer has it');
+    expect(again.out).to.contain('3 of 3 landed');
+    expect(subjects()).to.deep.equal(['touch one', 'touch two', 'touch three']);
+  });
+
+  it('gives a fresh clone the content of the first file of Git LFS', async () => {
+    shop.git(shop.root, 'lfs', 'install', '--skip-repo');
+    const first = await worker(shop.first, '--push', 'origin');
+    await approvedNight(`echo '*.bin filter=lfs -text' > .gitattributes; echo content > a.bin`);
+    await first.stop('SIGTERM');
+    personPushes({ person: '' });
+    await worker(shop.second, '--push', 'origin');
+
+    expect((await land()).code).to.equal(0);
+    shop.git(shop.root, 'clone', `file://${shop.remote}`, 'fresh');
+    expect(shop.git(shop.remote, 'show', 'main:a.bin')).to.contain('oid sha256:');
+    expect(readFileSync(join(shop.root, 'fresh', 'a.bin'), 'utf8')).to.equal('content\n');
+  });
+
+  it("repeats a check that fails by chance, lands past a refused change, and leaves a tool's orders to the forge inert", async () => {
+    await worker(shop.first, '--push', 'origin');
+    await approvedNight('touch secret', `touch a; printf 'Fix%s #12 [skip%sci]' es ' ' # Closes #7`);
+    script('remote.git/hooks/update', '[ $1 != refs/heads/main ] || ! git cat-file -e $3:secret');
+    script('meanwhile', 'mv $ROOT/later $ROOT/meanwhile');
+    script('later', 'touch red');
+
+    const { code, out, err } = await land();
+
+    expect([code, existsSync(join(shop.root, 'feedback'))], err).to.deep.equal([1, false]);
+    expect(out).to.match(/night-1 +failed .*refuses the push/);
+    expect((await changeOf('night-2')).landing)
+      .to.include({ state: 'merged' })
+      .and.have.property('detail')
+      .that.contains('flaky');
+    expect(shop.git(shop.remote, 'log', '-1', '--format=%B', 'main'))
+      .to.contain('Closes #7')
+      .and.contain('Fixes (see #12) (skip ci)');
   });
 
   it("has a resolution approved by its own diff, and without --push leaves the user's checkout alone", async () => {
@@ -101,6 +154,13 @@ describe('landing @slow', () => {
     expect([shop.git(shop.first, 'rev-parse', 'HEAD'), shop.git(shop.first, 'status', '--porcelain')]).to.deep.equal([head, '']);
     shop.git(shop.first, 'merge', '--ff-only', 'quorate/landed/main');
     expect(readFileSync(join(shop.first, 'price.txt'), 'utf8')).to.equal('1\n2\n3\n');
+
+    shop.git(shop.first, 'reset', '--hard', 'HEAD^');
+    await submit('other', { payload: 'touch other' }).then(() => resultOf('other'));
+    await line('task review other --approve');
+    await line('land other --onto main --wait');
+    shop.git(shop.first, 'merge', '--ff-only', 'quorate/landed/main');
+    expect(shop.git(shop.first, 'diff', '--name-only', 'HEAD@{1}'), 'the dropped commit stays out').to.equal('other');
   });
 
   it('shows a file that a resolution brings back, and has a person approve that', async () => {
@@ -114,21 +174,51 @@ describe('landing @slow', () => {
     expect(await diffOf((await changeOf('night-1')).revision)).to.match(/b\/price\.txt\nnew file/);
   });
 
-  it('waits while the target is red, and gives a tool three rounds', async () => {
+  it('waits while the target is red, and gives a tool three rounds for its conflict', async () => {
     await worker(shop.first, '--push', 'origin');
     await approvedNight('echo 2 >> price.txt', 'touch last');
     personPushes({ red: '', 'price.txt': '1\n9\n' });
     script('mend', 'echo called >> $ROOT/feedback');
 
     await line('land --batch night --onto main --accept-resolutions');
-    await until('the queue to wait', async () => /main is red/.exec((await changeOf('night-1')).landing?.detail) ?? undefined);
-    expect(existsSync(join(shop.root, 'feedback'))).to.equal(false);
+    await until('the queue to wait', async () => /main is red/.exec((await changeOf('night-2')).landing?.detail) ?? undefined);
     shop.git(shop.second, 'rm', 'red');
     personPushes({});
     const { code, err } = await land('--accept-resolutions');
 
     expect([code, feedback().match(/called/g)?.length, subjects().at(-1)], err).to.deep.equal([1, 3, 'touch last']);
     expect(err).to.contain('1 of 2 changes have not landed').and.contain('conflict markers');
+  });
+
+  it('has the conflict of the change that mends a red target resolved, and spends one turn on any other', async () => {
+    personPushes({ 'other.txt': '1\n' });
+    shop.git(shop.first, 'pull', '--ff-only');
+    await worker(shop.first, '--push', 'origin');
+    await approvedNight('echo 2 >> other.txt', 'echo 2 >> price.txt');
+    personPushes({ red: '', 'price.txt': '1\n9\n', 'other.txt': '1\n9\n' });
+    script('mend', `echo called >> $ROOT/feedback; ! grep -q '^<' price.txt || rm red; sed -i '/^[<=>]/d' *.txt`);
+
+    const { code, err } = await land('--accept-resolutions');
+
+    expect([code, feedback().match(/called/g)?.length], err).to.deep.equal([0, 2]);
+    expect(subjects().slice(-2)).to.deep.equal(['echo 2 >> price.txt', 'echo 2 >> other.txt']);
+  });
+
+  it('keeps changes in their repository beside the worker of a fork', async () => {
+    const fork = join(shop.root, 'bob', 'remote.git');
+    const clone = join(shop.root, 'bob', 'shop');
+    shop.git(shop.root, 'clone', '--bare', shop.remote, fork);
+    shop.git(shop.root, 'clone', fork, clone);
+    await Promise.all([worker(clone, '--push', 'origin'), worker(shop.first, '--push', 'origin')]);
+
+    await approvedNight('touch one', 'touch two');
+
+    expect((await land()).out).to.contain('2 of 2 landed');
+    expect([subjects(), shop.refs(fork, 'refs'), shop.git(fork, 'rev-parse', 'main')]).to.deep.equal([
+      ['touch one', 'touch two'],
+      ['refs/heads/main'],
+      shop.base,
+    ]);
   });
 
   it('lands nothing unapproved: neither a predecessor, nor a change that is rejected during its check', async () => {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
@@ -114,8 +114,8 @@ describe('pull requests at a real Gitea @slow', () => {
 
 describe("pull requests at a mock that follows GitHub's description @slow", () => {
   let github: GitHubMock;
-  before(() => void (github = new GitHubMock()));
-  after(() => github.close());
+  beforeEach(() => void (github = new GitHubMock()));
+  afterEach(() => github.close());
   useWorkshop();
 
   it('opens one despite a crash, waits out a rate limit, and revises three times', async () => {
@@ -159,6 +159,7 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
     const second = worker('secret-token', ...flags);
     for (const round of [1, 2, 3]) await until(`round ${round}`, () => second.log.split('goes back')[round]);
     await second.says('is left to you after 3 rounds');
+    shop.git(shop.remote, 'update-ref', 'refs/heads/main', branches[0] ?? '');
     end = { state: 'closed', merged_at: '2020-01-02T00:00:00Z' };
 
     expect((await line(`${land} --wait`)).out).to.contain('1 of 1 landed');
@@ -168,5 +169,36 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
     expect(next?.atMs).to.be.at.least((limited?.atMs ?? Infinity) + 5000);
     expect(github.calls.filter(({ operation }) => operation === 'pulls/list-reviews')).to.have.length(1);
     expect(github.calls.map(({ status }) => status)).to.include(304);
+  });
+
+  it('opens the others if the remote refuses one branch, and opens another after a reset has undone a merge', async () => {
+    worker('secret-token', '--forge', 'github', '--forge-url', `${await github.listen()}/repos/acme/shop`);
+    const pulls: { number: number; state: string; head: { ref: string; sha: string }; merged_at?: string }[] = [];
+    const shown = (pull: (typeof pulls)[number] | undefined) => ({
+      ...pull,
+      html_url: `https://github.example/acme/shop/pull/${pull?.number}`,
+      base: { ref: 'main' },
+    });
+    github.handlers = {
+      'pulls/create': ({ body: { head: ref } }) =>
+        shown(
+          pulls[pulls.push({ number: pulls.length + 1, state: 'open', head: { ref, sha: shop.git(shop.remote, 'rev-parse', ref) } }) - 1],
+        ),
+      'pulls/list': () => pulls.filter(({ state }) => state === 'open').map((pull) => shown(pull)),
+      'pulls/get': ({ url }) => shown(pulls[Number(url.pathname.split('/').at(-1)) - 1]),
+    };
+    await approvedNight(2);
+    writeFileSync(join(shop.remote, 'hooks', 'update'), '#!/bin/sh\ncase $1 in *night-1-raise*) exit 1; esac\n', { mode: 0o755 });
+
+    await line(land);
+    const { head } = await pullOf('night-2');
+    shop.git(shop.remote, 'update-ref', 'refs/heads/main', head);
+    Object.assign(pulls[0] ?? {}, { state: 'closed', merged_at: '2020-01-02T00:00:00Z' });
+    expect((await line(`${land} --wait`)).out).to.match(/night-1 +failed .*is refused[^]*night-2 +merged/);
+
+    shop.git(shop.remote, 'update-ref', 'refs/heads/main', shop.base);
+    expect((await line('land night-2 --onto main --pull-request --wait')).err).to.contain('no longer has it');
+    await line('land night-2 --onto main --pull-request');
+    expect(await pullOf('night-2')).to.include({ number: 2 });
   });
 });

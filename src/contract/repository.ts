@@ -1,0 +1,41 @@
+import { hash } from 'node:crypto';
+
+// The identity of a git repository (docs/reference/changes.md). Its *family* is the repository with all its forks: they
+// share the first commit and the name. Releases before 1.3.0 know only families, and stored tasks have such ids.
+
+/** The last parts of a remote's URL or path. All ways to one remote share them, whatever the protocol and host name. */
+function placeOf(name: string): { readonly owner: string | undefined; readonly project: string } {
+  const path = name
+    .toLowerCase()
+    .replace(/\/*(\.git|\/\.)?\/*$/, '')
+    .replace(/^[a-z+]+:\/\/[^/]*|^[^/]*:/, '');
+  // Azure DevOps has `_git` only in its HTTPS URLs. Homes are `~user` by SSH.
+  const [project = '', owner] = path
+    .split('/')
+    .filter((part) => !['', '.', '..', '~', '_git'].includes(part))
+    .toReversed();
+  return { owner: owner?.replace(/^~/, ''), project };
+}
+
+/** A name without an owner, such as that of a folder, stands for any owner. */
+export function isSamePlace(one: string, other: string): boolean {
+  const a = placeOf(one);
+  const b = placeOf(other);
+  return a.project === b.project && (a.owner ?? b.owner) === (b.owner ?? a.owner);
+}
+
+export function familyIdOf(firstCommit: string, name: string): string {
+  const { project } = placeOf(name);
+  return `${project.replaceAll(/[^\w.-]/g, '-').slice(0, 40)}-${hash('sha256', `${firstCommit} ${project}`).slice(0, 12)}`;
+}
+
+export const familyOf = (id: string): string => id.replace(/\.[\da-f]{6}$/, '');
+
+/** The id of the repository with this name in the family of `id`. Without an owner, it is the family's. */
+export function idInFamily(id: string, name: string): string {
+  const { owner } = placeOf(name);
+  return owner === undefined ? familyOf(id) : `${familyOf(id)}.${hash('sha256', owner).slice(0, 6)}`;
+}
+
+/** The id of a family stands for each of its repositories. */
+export const mayBeSame = (one: string, other: string): boolean => one === other || familyOf(one) === other || one === familyOf(other);

@@ -1,0 +1,85 @@
+import type { LandingItem, ReadyItem } from '../../contract/landing.ts';
+import type { Repository } from '../git/repository.ts';
+import type { LandingLink } from './landing-link.ts';
+import { type ChangePresence, claimsIn, type NotedLanding, presenceIn } from './presence.ts';
+import { ShownChanges } from './shown-change.ts';
+import type { LandingTarget } from './target.ts';
+
+export const undoneText = (onto: string, commit: string): string =>
+  `it landed as ${commit.slice(0, 12)}, and ${onto} has undone it since; to bring it back, revert that, or submit a new task`;
+
+/**
+ * Compares the cluster's notes with the target. A note says that a change has landed, but a person may have reset the
+ * branch since, or the note's writer may have lied. The audit never lands a change again: the reset may have been meant.
+ */
+export class TargetAudit {
+  /** The changes that this tip is known to have. */
+  #known: { readonly tip: string; readonly ids: Set<string> } | undefined;
+  readonly #repository: Repository;
+  readonly #link: LandingLink;
+  readonly #target: LandingTarget;
+
+  constructor(repository: Repository, link: LandingLink, target: LandingTarget) {
+    this.#repository = repository;
+    this.#link = link;
+    this.#target = target;
+  }
+
+  /**
+   * Corrects the notes, and returns the items as they are then, with the tip at which they hold.
+   *
+   * @param confirmedAt The tip at which an earlier audit has confirmed these very items.
+   */
+  async run(
+    items: readonly LandingItem[],
+    confirmedAt?: string,
+  ): Promise<{ readonly items: readonly LandingItem[]; readonly tip?: string }> {
+    const doubtful = items.flatMap(({ change, ...item }) =>
+      change !== undefined && (item.state === 'merged' || item.mayBePushed === true) ? { ...item, change } : [],
+    );
+    if (doubtful.length === 0) return { items };
+    const tip = await this.#target.tip();
+    if (this.#known?.tip !== tip) this.#known = { tip, ids: new Set(tip === confirmedAt ? doubtful.map(({ id }) => id) : []) };
+    const { ids } = this.#known;
+    const open = doubtful.filter(({ id }) => !ids.has(id));
+    for (const item of open) if (await this.#correct(item, tip)) ids.add(item.id);
+    return { items: open.length === 0 ? items : await this.#link.items(), tip };
+  }
+
+  /** Records that this worker has taken the target from one commit to the next with this change. */
+  noteLanded({ id }: LandingItem, from: string, to: string): void {
+    this.#known = { tip: to, ids: new Set([...(this.#known?.tip === from ? this.#known.ids : []), id]) };
+  }
+
+  /** The presence of a change whose refs may have been pruned. */
+  async presenceOf(item: ReadyItem, tip: string, noted: NotedLanding | undefined): Promise<ChangePresence | undefined> {
+    const repository = this.#repository;
+    const { commit: id, base, worktree } = item.change;
+    const commit =
+      (await repository.resolve(id)) ??
+      (await new ShownChanges(repository, this.#link).rebuilt(await this.#link.change(item.task))) ??
+      (await repository.find(id, worktree));
+    if (commit !== undefined && (await repository.resolve(base)) !== undefined)
+      return await presenceIn(repository, { id, base, commit }, tip, noted);
+    // Without its edits, only the target's history can tell.
+    const [claim = noted?.commit] = await claimsIn(repository, { id, base }, tip);
+    return claim !== undefined && (await repository.isAncestor(claim, tip)) ? { is: 'there', commit: claim } : undefined;
+  }
+
+  /** Returns whether the target has the change. */
+  async #correct(item: ReadyItem, tip: string): Promise<boolean> {
+    const { onto, ownBranch } = this.#target;
+    const { landedAs, pullRequest } = item;
+    const noted = landedAs === undefined ? undefined : ({ commit: landedAs, by: pullRequest === undefined ? 'worker' : 'forge' } as const);
+    const presence = await this.presenceOf(item, tip, noted);
+    if (presence?.is === 'there') {
+      const detail = `as ${presence.commit.slice(0, 12)}, before it lost its approval`;
+      if (item.state !== 'merged') await this.#link.report(item, { state: 'merged', detail, landedAs: presence.commit, ownBranch });
+      return true;
+    }
+    const lost = `it had landed, but ${onto} no longer has it; repeat \`quorate land\` to land it again, or reject it`;
+    if (item.state === 'merged')
+      await this.#link.report(item, { state: 'failed', detail: presence?.is === 'undone' ? undoneText(onto, presence.commit) : lost });
+    return false;
+  }
+}
