@@ -2,7 +2,7 @@
 
     from quorate import Client, Worker
 
-    worker = Worker("http://127.0.0.1:7401", name="reviewer-1", capabilities=["python", "review"])
+    worker = Worker(name="reviewer-1", capabilities=["python", "review"])
 
     @worker.on("review")
     def review(task, ctx):
@@ -13,7 +13,7 @@
 
 Another program submits the work:
 
-    client = Client("http://127.0.0.1:7401")
+    client = Client()
     print(client.wait(client.submit("review", {"file": "a.py"}).id).result)
 
 AsyncClient and AsyncWorker are the same for asyncio. Times are in seconds, unless a name ends in _ms.

@@ -72,6 +72,17 @@ describe('links', () => {
     expect(linksOf('docs/README.md', textOf('docs/README.md'))).to.include.members(pages);
   });
 
+  it('lead from the index of decisions to every decision', () => {
+    const pages = files.filter((file) => /^docs\/decisions\/\d/.test(file));
+    const listed = linksOf('docs/decisions/README.md', textOf('docs/decisions/README.md'));
+
+    expect(pages).to.include('docs/decisions/0001-sans-io-cores.md');
+    expect(
+      pages.filter((page) => !listed.includes(page)),
+      'add a line to docs/decisions/README.md',
+    ).to.deep.equal([]);
+  });
+
   it('count as broken if the file or the heading is missing', () => {
     const good = '[a](../README.md#quick-start) [b](#next-steps) [c](https://example.org/gone.md) `[d](gone.md)`';
     const bad = '![a](gone.png) [b](../README.md#gone) [c](#gone)\n[d]: gone.md';

@@ -22,7 +22,7 @@ const tools = {
   fare: async (city) => 20 * String(city).length,
 };
 
-const client = createClient({ endpoints: (process.env.QUORATE_ENDPOINTS ?? 'http://127.0.0.1:7401').split(',') });
+const client = createClient();
 const worker = createWorker({ client, agent: { id: 'assistant', capabilities: [] } });
 
 worker.onTask('assist', async ({ payload }, ctx) => {

@@ -19,7 +19,7 @@ async function charge(cents, key) {
 
 const order = defineTask({ type: 'order', payload: z.object({ cents: z.int().positive() }), result: z.string() });
 
-const client = createClient({ endpoints: (process.env.QUORATE_ENDPOINTS ?? 'http://127.0.0.1:7401').split(',') });
+const client = createClient();
 const worker = createWorker({ client, agent: { id: 'shop', capabilities: [] } });
 
 worker.onTask(order, async ({ payload }, ctx) => {

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -62,38 +62,57 @@ describe('end to end: the package, installed in an empty folder', function () {
     expect(await run('npx', '--offline', 'quorate', 'sdk', 'python')).to.equal(await readFile(join(root, 'sdk/quorate.py'), 'utf8'));
   });
 
-  it('runs the quick start of the README, and each line prints what its comment says', async () => {
-    const readme = await readFile(join(app, 'node_modules/quorate/README.md'), 'utf8');
-    const lines = /^## Quick start$[^]*?^## /m.exec(readme)?.[0].match(/^quorate .*/gm) ?? [];
-    const first = await freePorts(8);
-    const background: ChildProcess[] = [];
+  describe('the way in', () => {
+    const pageOf = (path: string): Promise<string> => readFile(join(app, 'node_modules/quorate', path), 'utf8');
+    const commandsIn = (page: string): string => [...page.matchAll(/^```sh\n([^`]*)```/gm)].map(([, block = '']) => block).join('');
+    let ports: string;
 
-    try {
-      for (const line of lines) {
-        const [command = '', comment] = line.replace('dev up', `$& --http-port ${first} --peer-port ${first + 4}`).split(/ +# /);
-        const script = `exec node_modules/.bin/${command}`;
-        if (script.endsWith('&')) {
-          background.push(execFile('sh', ['-c', script.slice(0, -1)], { cwd: app }));
-          continue;
-        }
-        const output = await run('sh', '-c', script);
-        if (comment !== undefined) expect(output.replaceAll(/ +/g, ' '), line).to.include(comment);
-      }
-    } finally {
-      for (const child of background) child.kill();
+    /** Runs a page's commands in one shell, as a reader would, but on free ports. Returns what they print. */
+    async function follow(commands: string): Promise<string> {
+      const script = `trap 'kill $(jobs -p) 2>/dev/null || :' EXIT
+        PATH=$PWD/node_modules/.bin:$PATH
+        ${commands.replace('dev up', `$& ${ports}`)}`;
+      return (await run('bash', '-ec', script)).replaceAll(/ +/g, ' ');
     }
 
-    expect(lines.join('\n')).to.match(/dev up[^]*task submit[^]*agent query[^]*vote open[^]*sim run/);
-    expect(await readFile(join(app, 'split.svg'), 'utf8')).to.match(/^<svg /);
-    expect(await readFile(join(app, devDirectory, '.gitignore'), 'utf8')).to.equal('*\n');
-    expect(await quorate('status'))
-      .to.match(/node-1 .*no answer/)
-      .and.match(/node-[234] .*leader/);
-    expect(await run('ls', 'node_modules/quorate/dist/bundle')).to.match(/^daemon\.js\.\d+\.cache$/m);
+    before(async () => {
+      const first = await freePorts(8);
+      ports = `--http-port ${first} --peer-port ${first + 4}`;
+    });
+
+    it('begins with the quick start of the README, each line of which prints what its comment says', async () => {
+      const commands = commandsIn(/^## Quick start$[^]*?^## /m.exec(await pageOf('README.md'))?.[0] ?? '');
+      const marked = commands.replaceAll(/^(.*?) +# (.*)$/gm, `echo '<<$2'; $1; echo '>>'`).replace('kill %1', 'quorate dev status; $&');
+
+      const output = await follow(marked);
+
+      const parts = [...output.matchAll(/^<<(.*)\n([^]*?)^>>$/gm)];
+      expect(commands).to.match(/dev up[^]*task submit[^]*agent query[^]*vote open[^]*sim run[^]*dev down/);
+      expect(parts).to.have.length(commands.split(' # ').length - 1);
+      for (const [, comment = '', printed] of parts) expect(printed).to.include(comment);
+      expect(output).to.match(/node-[234] running .*leader[^]*stopped 3 nodes/);
+      expect(await readFile(join(app, 'split.svg'), 'utf8')).to.match(/^<svg /);
+      expect(await readFile(join(app, devDirectory, '.gitignore'), 'utf8')).to.equal('*\n');
+      expect(await run('ls', 'node_modules/quorate/dist/bundle')).to.match(/^daemon\.js\.\d+\.cache$/m);
+    });
+
+    it('goes on with docs/start.md in the same folder, which leaves no task for the agents of a guide', async () => {
+      const commands = commandsIn(await pageOf('docs/start.md'));
+
+      // The page tells its reader to wait a few seconds there.
+      const output = await follow(commands.replace('quorate task list', 'quorate batch wait page; $&'));
+
+      expect(output.match(/^page-\d count succeeded 1 (ada|bob) /gm)).to.have.length(6);
+      expect(output).to.match(/gate after: waits for draft \(pending\)[^]*publish is approved, but is still blocked[^]*stopped 4 nodes/);
+      await quorate('dev', 'up', '--detach');
+      const { items } = JSON.parse(await quorate('task', 'list', '-o', 'json')) as { items: { state: string }[] };
+      expect([...new Set(items.map(({ state }) => state))]).to.have.members(['succeeded', 'cancelled']);
+    });
   });
 
-  it('gives programs a client', async () => {
-    const program = `
+  describe('with that cluster running', () => {
+    it('gives programs a client', async () => {
+      const program = `
       import { createClient } from 'quorate';
       import { readFileSync } from 'node:fs';
       const { members } = JSON.parse(readFileSync('.quorate/dev/genesis.json', 'utf8'));
@@ -101,29 +120,28 @@ describe('end to end: the package, installed in an empty folder', function () {
       await client.kv.put('greeting', 'hello');
       console.log((await client.kv.get('greeting')).value);
       client.close();`;
-    await writeFile(join(app, 'program.js'), program);
+      await writeFile(join(app, 'program.js'), program);
 
-    expect(await run(process.execPath, 'program.js')).to.equal('hello\n');
-  });
-
-  for (const [page, output] of [
-    ['README.md', '6\n'],
-    ['docs/guide/workers.md', 'HELLO\n'],
-  ] as const) {
-    it(`runs the worker of ${page}`, async () => {
-      const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(app, 'node_modules/quorate', page), 'utf8')) ?? [];
-      const { members } = JSON.parse(await readFile(join(app, devDirectory, 'genesis.json'), 'utf8')) as { members: { http: string }[] };
-      const program = example.replace(/endpoints: \[.*?\]/, `endpoints: ${JSON.stringify(members.map(({ http }) => http))}`);
-      await writeFile(join(app, 'worker.js'), program);
-
-      expect(await run(process.execPath, 'worker.js')).to.equal(output);
+      expect(await run(process.execPath, 'program.js')).to.equal('hello\n');
     });
-  }
 
-  it('stops the cluster also by another name of its directory', async () => {
-    await symlink(app, join(folder, 'link'));
+    for (const [page, output] of [
+      ['README.md', '6\n'],
+      ['docs/guide/workers.md', 'HELLO\n'],
+    ] as const) {
+      it(`runs the worker of ${page}`, async () => {
+        const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(app, 'node_modules/quorate', page), 'utf8')) ?? [];
+        await writeFile(join(app, 'worker.js'), example);
 
-    expect(await quorate('dev', 'down', '--dir', join(folder, 'link', devDirectory))).to.include('stopped 3 nodes');
+        expect(await run(process.execPath, 'worker.js')).to.equal(output);
+      });
+    }
+
+    it('stops the cluster also by another name of its directory', async () => {
+      await symlink(app, join(folder, 'link'));
+
+      expect(await quorate('dev', 'down', '--dir', join(folder, 'link', devDirectory))).to.include('stopped 4 nodes');
+    });
   });
 
   describe('quorate/testing', () => {

@@ -5,7 +5,7 @@ import { backoffMs } from '../../src/tasks/task.ts';
 
 const task = taskId('t');
 
-describe('tasks: backoff (protocols 5.3, row 9)', () => {
+describe('tasks: backoff', () => {
   it('grows by its factor up to its bound, less at most a quarter', () => {
     const waits = [1, 2, 3, 4, 5, 1_000_000].map((attempt) => backoffMs(task, attempt, { baseMs: 1_000, factor: 2.5, maxMs: 20_000 }));
 

@@ -697,7 +697,7 @@ const successDespiteCancel = (['RegisterAgent', 'SubmitTask', 'Schedule', 'Cance
 
 const retryAfterCancel = (['SubmitTask', 'CancelTask', 'RetryTask'] as const).map((op): Step => Object.assign({ op }, plainStep));
 
-describe('tasks: invariants T1 to T8 (protocols 5.3) @slow', () => {
+describe('tasks: invariants T1 to T8 @slow', () => {
   it('hold after every entry of random logs', () => {
     const reached = new Set<string>();
     fc.assert(

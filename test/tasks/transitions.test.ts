@@ -8,7 +8,7 @@ import { a1, a2, Log, registration, submission, t1, t2, t3, taskIn } from '../st
 const held = ['assigned', 'running'] as const;
 const waiting = ['pending', 'retry_wait'] as const;
 
-describe("tasks: a client's commands (protocols 5.3)", () => {
+describe("tasks: a client's commands", () => {
   it('row 1: a submission makes a pending task, due after its delay', () => {
     const log = new Log();
 
@@ -175,7 +175,7 @@ describe("tasks: a client's commands (protocols 5.3)", () => {
   });
 });
 
-describe("tasks: the leader's assignments (protocols 5.3, row 3)", () => {
+describe("tasks: the leader's assignments", () => {
   it('an assignment raises fence, attempt and load', () => {
     const log = taskIn('pending');
 
@@ -293,7 +293,7 @@ describe("tasks: the leader's assignments (protocols 5.3, row 3)", () => {
   });
 });
 
-describe("tasks: a holder's commands (protocols 5.3)", () => {
+describe("tasks: a holder's commands", () => {
   it('row 4: the holder starts the task, once or again', () => {
     const log = taskIn('assigned');
     const { fence } = log.task();
@@ -548,7 +548,7 @@ describe("tasks: a holder's commands (protocols 5.3)", () => {
   });
 });
 
-describe('tasks: loss and time (protocols 5.3)', () => {
+describe('tasks: loss and time', () => {
   for (const state of held) {
     it(`row 11: a lease that ran out requeues an ${state} task and marks its agent`, () => {
       const log = taskIn(state);

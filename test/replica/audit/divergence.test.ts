@@ -120,7 +120,7 @@ class Cluster {
 const first = entry(1);
 const upTo = (last: number): Entry[] => Array.from({ length: last }, (_, i) => entry(i + 1));
 
-describe('node: a log that is not the cluster’s (RAFT_DIVERGENCE, protocols 1.9)', () => {
+describe('node: a log that is not the cluster’s (RAFT_DIVERGENCE)', () => {
   it('nodes at rest compare their last applied index, each with each, once a second', () => {
     const cluster = new Cluster(3);
     cluster.applyAll([first, entry(2)]);

@@ -22,7 +22,7 @@ function chainOf(...ends: readonly number[]): LogChain {
 
 const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
 
-describe('node: the chain over the log (protocols 1.9)', () => {
+describe('node: the chain over the log', () => {
   it('is SHA-256 over the chain before, index, term, kind, count and data, little endian', () => {
     const one: Entry = { index: 2 ** 32 + 5, term: 2 ** 33 + 7, count: 3, kind: 'configuration', data: Uint8Array.of(1, 2) };
     const numbers = '050000000100000007000000020000000203000000';
