@@ -26,6 +26,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import dataclasses
 import hashlib
 import heapq
 import http.client
@@ -46,13 +47,17 @@ import traceback
 import unicodedata
 import uuid
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Coroutine, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError, Future, ThreadPoolExecutor
 from contextvars import ContextVar, copy_context
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
+from datetime import time as time_of_day
 from decimal import Decimal
+from enum import Enum
+from errno import EHOSTUNREACH
 from functools import partial
 from itertools import accumulate
+from pathlib import PurePath
 from typing import Any, Callable, NoReturn
 from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
@@ -90,6 +95,7 @@ _RERUN_FIELDS = (
 )
 _BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields")
 _NAME = r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,256}"
+_LOCAL_NETWORK = "; macOS may be blocking it: allow Python in System Settings > Privacy & Security > Local Network"
 _NAME_RULE = "one line of 1 to 256 characters"
 _SECONDS_IN = {"ms": 0.001, "s": 1, "min": 60, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
 _MAX_CAPABILITIES = 64
@@ -709,7 +715,8 @@ class _Nodes:
         except (OSError, http.client.HTTPException) as error:
             if connection is not None:
                 connection.close()
-            raise QuorateError(code, f"no answer from {url.geturl()}: {error}") from error
+            hint = _LOCAL_NETWORK if sys.platform == "darwin" and getattr(error, "errno", 0) == EHOSTUNREACH else ""
+            raise QuorateError(code, f"no answer from {url.geturl()}: {error}{hint}") from error
         with self._lock:
             if self._at == url and not response.will_close and len(self._idle) < _MAX_IDLE_CONNECTIONS:
                 self._idle.append(connection)
@@ -718,8 +725,32 @@ class _Nodes:
         return _answer_of(response, text, code)
 
 
+def _plain(value: Any) -> Any:
+    """The JSON form of a value that `json` doesn't know. A set has none, because its order differs between runs."""
+    if not isinstance(value, type):
+        if hasattr(type(value), "model_dump_json"):
+            return json.loads(value.model_dump_json())
+        # Pydantic 1
+        if hasattr(type(value), "__fields__") and hasattr(type(value), "json"):
+            return json.loads(value.json())
+        if dataclasses.is_dataclass(value):
+            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, (date, time_of_day)):
+        return value.isoformat()
+    if isinstance(value, (Decimal, PurePath, uuid.UUID)):
+        return str(value)
+    if isinstance(value, Awaitable):
+        raise TypeError(f"{value!r} lacks an await")
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+
+
+_json_text = partial(json.dumps, ensure_ascii=False, allow_nan=False, default=_plain)
+
+
 def _json_body(body: Any) -> bytes:
-    data = json.dumps(body, ensure_ascii=False, allow_nan=False).encode()
+    data = _json_text(body).encode()
     if len(data) > _MAX_BODY_BYTES:
         raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
     return data
@@ -897,8 +928,8 @@ class Client:
         A repeat submits only what is missing, or raises `id_conflict` if earlier rows differ.
         `batch_budget` is the limit for all rows together, and `budget` the limit for each row.
         """
-        rows = list(payloads)
-        sizes = [len(json.dumps(row, ensure_ascii=False, allow_nan=False).encode()) for row in rows]
+        texts = [_json_text(row) for row in payloads]
+        rows, sizes = [json.loads(text) for text in texts], [len(text.encode()) for text in texts]
         if not rows or max(sizes) > _MAX_PAYLOAD_BYTES:
             raise ValueError(f"a batch needs payloads, each of at most {_MAX_PAYLOAD_BYTES // 1024} KiB")
         is_table = all(isinstance(row, dict) for row in rows)
@@ -1161,7 +1192,8 @@ class Context:
     earlier holder. `traceparent`, `baggage` and `correlation` may be None.
 
     A handler always starts at its top, and a step or wait whose name is saved returns its value at once. A wait without
-    an outcome raises `Paused`. An `async def` handler awaits these calls. `saved` is the checkpoint, or None.
+    an outcome raises `Paused`. An `async def` handler awaits these calls, or its task is dead. `saved` is the
+    checkpoint, or None.
     """
 
     def __init__(
@@ -1225,36 +1257,38 @@ class Context:
         With `attempts` or `timeout`, the last exception is saved like a `Fatal`. `backoff` is the pause after the first
         failure, by default 1 s. It doubles up to a minute.
         """
-        return _for_caller(self._steps.step(name, run, partial(_RetryPolicy, attempts, backoff, timeout)))
+        options = partial(_RetryPolicy, attempts, backoff, timeout)
+        return self._steps.begin("step", name, self._steps.step(name, run, options))
 
     def on_cancel(self, name: str, task: dict[str, Any] | None) -> Any:
         """Saves a task that the cluster submits once if this task is cancelled or expires. None withdraws it."""
-        return _for_caller(self._steps.on_cancel(name, task))
+        return self._steps.begin("on_cancel", name, self._steps.on_cancel(name, task))
 
     def save(self, value: Any, *, stay: bool = False) -> Any:
         """Replaces the task's one checkpoint. With `stay`, the task prefers this agent after a wait or a restart."""
-        return _for_caller(self._steps.save(value, stay))
+        return self._steps.begin("save", None, self._steps.save(value, stay))
 
     def wait_for(
         self, name: str, signals: str | Sequence[str] | None = None, *, timeout: float | str | timedelta | None = None
     ) -> Any:
         """Returns `name` and `value` of the oldest such signal, by default the step's own. None after the timeout."""
-        return _for_caller(self._steps.wait_for(name, name if signals is None else signals, timeout))
+        names = name if signals is None else signals
+        return self._steps.begin("wait_for", name, self._steps.wait_for(name, names, timeout))
 
     def ask(self, name: str, question: str) -> Any:
         """Returns a person's answer. Raises `Fatal` if the question is cancelled."""
-        return _for_caller(self._steps.ask(name, question))
+        return self._steps.begin("ask", name, self._steps.ask(name, question))
 
     def spawn(self, name: str, tasks: Iterable[dict[str, Any]], *, detached: bool = False) -> Any:
         """Submits all children or none, and returns their ids. Unless `detached`, they end with their parent."""
-        return _for_caller(self._steps.spawn(name, tasks, detached))
+        return self._steps.begin("spawn", name, self._steps.spawn(name, tasks, detached))
 
     def join(self, name: str, spawns: str | Sequence[str], *, first: bool = False) -> Any:
         """Returns `id`, `state`, and `result` or `error` for each child of these spawns, once all have ended.
 
         With `first`, the list has only the first success, if there is one, and the others are cancelled.
         """
-        return _for_caller(self._steps.join(name, spawns, first))
+        return self._steps.begin("join", name, self._steps.join(name, spawns, first))
 
     def sleep(self, name: str | float | None = None, seconds: float | str | timedelta | None = None) -> Any:
         """With a name it is a wait, which holds no slot: `ctx.sleep("cool-off", "1h")`.
@@ -1262,7 +1296,7 @@ class Context:
         With seconds alone it blocks, but no longer than until `cancelled`, and returns True after the whole time.
         """
         if isinstance(name, str):
-            return _for_caller(self._steps.sleep(name, seconds))
+            return self._steps.begin("sleep", name, self._steps.sleep(name, seconds))
         end = _now() + _seconds_of(seconds if name is None else name)
         while not self.cancelled and _now() < end:
             time.sleep(max(0.0, min(_LOOK, end - _now())))
@@ -1471,6 +1505,96 @@ class _StepOrder:
             self._loop.call_soon(self._hand_out, after_turns - 1 if after_turns else _REACTION_TURNS)
 
 
+class _Relay(Coroutine[Any, Any, Any]):
+    """A coroutine that runs another one, and calls `on_turn` whenever that has run."""
+
+    def __init__(self, inner: Coroutine[Any, Any, Any], on_turn: Callable[[], None]) -> None:
+        self._inner, self._on_turn = inner, on_turn
+        self.has_begun = False
+
+    def _resume(self, how: Callable[..., Any], *args: Any) -> Any:
+        self.has_begun = True
+        try:
+            return how(*args)
+        finally:
+            self._on_turn()
+
+    def send(self, value: Any) -> Any:
+        return self._resume(self._inner.send, value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._resume(self._inner.throw, *error)
+
+    def close(self) -> None:
+        self.has_begun = True
+        self._inner.close()
+
+    def __next__(self) -> Any:
+        return self.send(None)
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        return self  # type: ignore[return-value]
+
+
+class _Call(_Relay):
+    """A call of `Context` in an event loop. Taking it for its value raises `Fatal`, which names the missing `await`."""
+
+    def __init__(self, text: str, inner: Coroutine[Any, Any, Any], on_turn: Callable[[], None]) -> None:
+        super().__init__(inner, on_turn)
+        self._text, self._caller = text, asyncio.current_task()
+        # The task that runs the call, if that is not its caller's, as after `create_task`.
+        self._runner: asyncio.Task[Any] | None = None
+
+    def send(self, value: Any) -> Any:
+        if not self.has_begun and (task := asyncio.current_task()) is not self._caller:
+            self._runner = task
+        return super().send(value)
+
+    @property
+    def is_awaited(self) -> bool:
+        """True at the moments in which something waits for it. `asyncio.wait` leaves no trace on a race's loser."""
+        runner = self._runner
+        if runner is None or runner.done():
+            return self.has_begun
+        # asyncio has no public view of a task's waiters.
+        return bool(getattr(runner, "_callbacks", True))
+
+    @property
+    def is_held(self) -> bool:
+        """True if another task has the call in a variable, as while it waits for a semaphore."""
+        if self.has_begun or not _is_in_loop():
+            return False
+        for task in asyncio.all_tasks() - {asyncio.current_task()}:
+            coroutine: Any = task.get_coro()
+            while frame := getattr(coroutine, "cr_frame", None):
+                if any(value is self for value in frame.f_locals.values()):
+                    return True
+                coroutine = coroutine.cr_await
+        return False
+
+    def refuse(self, *_: object) -> NoReturn:
+        raise Fatal(f"{self._text} is never awaited; in an async handler, write: await {self._text}")
+
+    __bool__ = __getitem__ = __contains__ = refuse
+    __hash__ = _Relay.__hash__
+
+    def __eq__(self, other: object) -> bool:
+        return self.refuse() if isinstance(other, (str, int, float, list, dict)) else self is other
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        """Libraries ask `inspect.iscoroutine` whether to await a value."""
+        return type(self._inner)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith(("cr_", "__")):
+            return getattr(self._inner, name)
+        raise AttributeError(f"{self._text} has no {name} without await")
+
+    def __repr__(self) -> str:
+        return self._text
+
+
 class _Steps:
     """The steps of one run. A call returns what is saved under its name, or ends the run.
 
@@ -1497,6 +1621,8 @@ class _Steps:
         # True once the handler has got `Paused`. Its next run would not take the branches that it takes from then on.
         self._is_unwinding = False
         self._orders: dict[asyncio.AbstractEventLoop, _StepOrder] = {}
+        # The calls in an event loop for which nothing has waited so far.
+        self._unawaited: list[_Call] = []
         # Writes go one after the other, so that their positions are known. Those of an event loop need a thread.
         self._writing, self._writer = threading.Lock(), ThreadPoolExecutor(1, "quorate")
 
@@ -1517,6 +1643,27 @@ class _Steps:
     def _may_go_on(self) -> bool:
         """Whether an open step may begin an attempt."""
         return self._next == "continue" and not (self._has_failed or self._ctx._has_returned or self._ctx.cancelled)
+
+    def begin(self, verb: str, name: str | None, call: Coroutine[Any, Any, Any]) -> Any:
+        """In an event loop, returns the call for its caller to await. Elsewhere, runs it and returns its value."""
+        if not _is_in_loop():
+            return _for_caller(call)
+        watched = _Call(f"ctx.{verb}(…)" if name is None else f"ctx.{verb}({name!r}, …)", call, self.note_awaits)
+        with self._ctx._lock:
+            self._unawaited.append(watched)
+        return watched
+
+    def note_awaits(self) -> None:
+        with self._ctx._lock:
+            self._unawaited = [call for call in self._unawaited if not call.is_awaited]
+
+    def demand_awaits(self) -> None:
+        """Raises `Fatal` if the handler, which returns now, has left a call behind."""
+        self.note_awaits()
+        for call in self._unawaited:
+            # Once a step has ended, the other task may be the loser of a race.
+            if not (self._seen and call.is_held):
+                call.refuse()
 
     def load(self) -> None:
         ctx = self._ctx
@@ -1861,7 +2008,7 @@ async def _call_within(timeout_ms: int, step: Step, run: Callable[..., Any]) -> 
     else:
         call = Future()
         call.set_running_or_notify_cancel()
-        _start(copy_context().run, in_thread)
+        _start(in_thread)
     try:
         await _until(call.done, timeout_ms / 1000)
         if call.done():
@@ -1933,7 +2080,7 @@ def _after_json(what: str, value: Any) -> Any:
         return min(int(field[0]), last) if re.fullmatch("0|[1-9][0-9]{0,9}", field[0]) else last
 
     with _fatal_if_invalid(what):
-        text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+        text = _json_text(value, separators=(",", ":"))
         if (length := len(text.encode("utf-16-le")) // 2) > _MAX_VALUE_LENGTH:
             raise ValueError(f"the value has {length} characters of JSON; the limit is {_MAX_VALUE_LENGTH}")
         return json.loads(text, parse_float=number, object_pairs_hook=lambda fields: dict(sorted(fields, key=place)))
@@ -2324,9 +2471,10 @@ class Worker:
             task["after"] = [self._with_result(before, ctx) for before in task.after]
             ctx._steps.load()
             result = self._handlers.get(task.type, self._handlers.get("*"))(task, ctx)  # type: ignore[misc]
-            return "complete", {
-                "result": self._await(_until_stopped(result, ctx)) if inspect.isawaitable(result) else result
-            }
+            if inspect.isawaitable(result):
+                return "complete", {"result": self._await(_until_stopped(result, ctx))}
+            ctx._steps.demand_awaits()
+            return "complete", {"result": result}
         except BaseException as error:
             # `asyncio.run` cancels all that still runs when its program ends.
             if self._is_stopping and isinstance(error, CancelledError):
@@ -2394,7 +2542,7 @@ class AsyncWorker(Worker):
         """Like Worker.run. If it is cancelled, the worker stops first."""
         self._loop = asyncio.get_running_loop()
         with self._signals(), ThreadPoolExecutor(1, "quorate") as thread:
-            work = self._loop.run_in_executor(thread, self._work, grace)
+            work = self._loop.run_in_executor(thread, copy_context().run, self._work, grace)
             try:
                 await asyncio.shield(work)
             finally:
@@ -2413,9 +2561,16 @@ async def _without_exit(awaitable: Awaitable[Any]) -> Any:
         raise RuntimeError(f"the handler raised {error!r}") from error
 
 
+async def _with_awaits(handler: Awaitable[Any], steps: _Steps) -> Any:
+    """Judges the calls at the moment of the return, before asyncio begins or cancels the tasks that are left."""
+    result = await _Relay(_without_exit(handler), steps.note_awaits)
+    steps.demand_awaits()
+    return result
+
+
 async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
     loop = asyncio.get_running_loop()
-    running = asyncio.ensure_future(_without_exit(awaitable) if inspect.iscoroutine(awaitable) else awaitable)
+    running = asyncio.ensure_future(_with_awaits(awaitable, ctx._steps))
     if inspect.iscoroutine(awaitable):
         # If it is cancelled before its start, Python would warn that it was never awaited.
         running.add_done_callback(lambda _: awaitable.close())
@@ -2492,7 +2647,7 @@ def _is_forgotten(error: QuorateError) -> bool:
 
 
 def _start(job: Callable[..., object], *args: Any) -> threading.Thread:
-    """As a daemon, so that a handler that never ends doesn't keep the process."""
-    thread = threading.Thread(target=job, args=args, name="quorate", daemon=True)
+    """As a daemon, so that a handler that never ends doesn't keep the process. It inherits context variables."""
+    thread = threading.Thread(target=copy_context().run, args=(job, *args), name="quorate", daemon=True)
     thread.start()
     return thread

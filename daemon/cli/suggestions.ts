@@ -24,6 +24,7 @@ const gateSteps = [
   'task signal NAME NAME',
   "task signal NAME '\\w[\\w .:@-]*'",
   'task diff NAME',
+  'task output NAME',
   'task review NAME --approve',
   'task retry NAME',
   'task retry --batch NAME --from base',

@@ -1,7 +1,6 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskDefinition } from '../../src/client/task-definition.ts';
 import type { TaskHandler, WorkerTask } from '../../src/client/worker/handler.ts';
-import { checkedHandler } from '../../src/client/worker/typed-handler.ts';
 import { isTemporary } from '../../src/core/retry.ts';
 import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
@@ -200,22 +199,22 @@ export function workerOf(
   story: Story,
   launch: (main: (client: QuorateClient) => unknown) => Program,
 ): SimulatedWorker {
-  const handlers = new Map<string, TaskHandler>();
+  const handlers = new Map<string, (worker: Worker) => unknown>();
   let current: Worker | undefined;
   let drained: Promise<void> | undefined;
   const program = launch((client) => {
     const onError = (error: unknown): void => story.tell(agent.id, `reports: ${wordsOf(error)}`);
     current = new Worker({ client, agent: { ...agent, capabilities: agent.capabilities ?? [] }, onError });
-    for (const [type, handler] of handlers) current.onTask(type, handler);
+    for (const addTo of handlers.values()) addTo(current);
     return current.start();
   });
   const worker: SimulatedWorker = {
     id: agent.id,
     onTask(type: string | TaskDefinition, handler: TaskHandler) {
       if (typeof handler !== 'function') throw new TypeError("onTask takes a type and a handler: onTask('charge', async (task) => …)");
-      if (typeof type === 'object') return worker.onTask(type.type, checkedHandler(type, handler));
-      handlers.set(type, handler);
-      program.life.enter(() => current?.onTask(type, handler));
+      const addTo = (real: Worker): Worker => (typeof type === 'object' ? real.onTask(type, handler) : real.onTask(type, handler));
+      handlers.set(typeof type === 'object' ? type.type : type, addTo);
+      program.life.enter(() => current && addTo(current));
       return worker;
     },
     async drain(options) {

@@ -16,7 +16,7 @@ import { landingCapabilitiesOf, runLandingTask } from './landing/landing-task.ts
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,
-    Partial<Pick<ExecutorHost, 'maySpawn' | 'ready' | 'stop' | 'hurry' | 'log'>> {
+    Partial<Pick<ExecutorHost, 'maySpawn' | 'stallMs' | 'ready' | 'stop' | 'hurry' | 'log'>> {
   readonly driver: Driver;
   /** The folder in which the driver works. With `worktree`, it is any folder of the user's checkout. */
   readonly folder: string;
@@ -51,7 +51,7 @@ function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (
 
 function hostOf(options: ExecutorOptions): ExecutorHost {
   const never = new AbortController().signal;
-  const { client, env, worktree, ready, maySpawn = false, stop = never, hurry = never, log = () => {} } = options;
+  const { client, env, worktree, ready, stallMs, maySpawn = false, stop = never, hurry = never, log = () => {} } = options;
   const { format, kind = 'all' } = options.rules ?? {};
   // The output of a change is only its summary, which is no reason to fail it.
   const rules: ResultRules = worktree === undefined ? { format, kind } : { format: format ?? 'text', kind: 'tail' };
@@ -70,6 +70,7 @@ function hostOf(options: ExecutorOptions): ExecutorHost {
     isSandboxed: worktree?.sandbox !== undefined,
     workersFiles: worktree === undefined ? [] : Object.values(changeFiles),
     maySpawn,
+    stallMs,
     ready,
     stop,
     hurry,

@@ -245,6 +245,10 @@ export class LocalService implements NodeService {
     return this.#replica.progress.of(task);
   }
 
+  allProgress(): ReturnType<NodeService['allProgress']> {
+    return this.#replica.progress.all();
+  }
+
   readOutput(fence: number, from: number, { signal, by }: TokenBounds = {}): Promise<readonly OutputPiece[]> {
     return settle((done) => this.outputs.read(fence, from, done, by), signal, false);
   }

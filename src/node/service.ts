@@ -380,6 +380,8 @@ export interface NodeService {
   readonly history: NodeHistory;
   /** The progress that the task's agent last reported; undefined if none, or if it no longer has the task. */
   progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined;
+  /** The same for all tasks that have reported any. */
+  allProgress(): Iterable<{ readonly task: TaskId; readonly note?: string | undefined }>;
   /** The next piece of an attempt's output from an offset on, from the memory of each node that answers. */
   readOutput(fence: number, from: number, options?: TokenBounds): Promise<readonly OutputPiece[]>;
   /**

@@ -1,6 +1,8 @@
 import { createHmac } from 'node:crypto';
+import { once } from 'node:events';
 import { expect } from 'chai';
-import { createClient, type QuorateClient } from '../../src/client/index.ts';
+import { createClient, createWorker, type QuorateClient, type TaskContext } from '../../src/client/index.ts';
+import { stallNote } from '../../src/core/stalls.ts';
 import { forNewCluster, tellsSecret } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { runWith } from '../daemon/run.ts';
@@ -74,6 +76,27 @@ describe('api: summaries of batches @slow', function () {
     const bodies = hook.accepted.map(({ body }) => JSON.parse(body) as { text: string; mrkdwn: boolean });
     expect(bodies.map(({ mrkdwn }) => mrkdwn)).to.deep.equal([false]);
     expect(bodies[0]?.text).to.match(/^Batch stuck has stalled.*&lt;!channel&gt; &amp; \*all\*.*Next: quorate queue resume held$/s);
+  });
+
+  it('names a stalled command once, and lists it as waiting until it goes on', async () => {
+    const worker = createWorker({ client, agent: { id: 'night', capabilities: [] } });
+    const context = await new Promise<TaskContext>((resolve) => {
+      worker.onTask('hang', (_, ctx) => (resolve(ctx), once(ctx.signal, 'abort')));
+      void worker.start().then(() => client.tasks.submit({ id: 'hung', type: 'hang' }));
+    });
+    await cli('notify', 'set', 'webhook', url);
+    const stalls = () => hook.accepted.map(({ body }) => JSON.parse(body)).filter(({ type }) => type === 'task.stalled');
+
+    context.progress(0, stallNote('its command is silent'));
+    await until('the message', () => stalls()[0]);
+    await endBatch('after');
+    await until('the next summary', () => local.node.service.state().batches.get('after')?.notified);
+
+    expect(stalls().map(({ data }) => data.tasks)).to.deep.equal([['hung']]);
+    expect((await cli('waiting')).out).to.match(/task hung.*at agent night, but its command is silent.*quorate task output hung/s);
+    context.progress(0);
+    await until('the end of the stall', async () => ((await cli('waiting')).out.includes('hung') ? undefined : true));
+    await worker.drain({ deadlineMs: 0 });
   });
 
   it('says why a test has failed, refuses a URL without a topic, and turns off', async () => {

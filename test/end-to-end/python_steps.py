@@ -2,13 +2,16 @@
 
 import asyncio
 import contextlib
+import dataclasses
+import inspect
 import os
 import signal
 import subprocess
 import sys
 import threading
 import time
-from datetime import timedelta
+from contextvars import ContextVar
+from datetime import date, timedelta
 from pathlib import Path
 from typing import Any, Callable
 
@@ -321,6 +324,91 @@ def test_the_function_of_a_step_may_have_annotations_that_only_a_type_checker_kn
     annotation = "Unknown" if sys.version_info >= (3, 14) else "'Unknown'"
     exec(f"def call(step: {annotation}): return step.name", scope)
     equal(end_of("annotated", lambda task, ctx: ctx.step("a", scope["call"])).result, "a")
+
+
+def test_a_forgotten_await_kills_the_task() -> None:
+    paid: list[int] = []
+    slips: dict[str, Callable[[Context], Any]] = {
+        "ask('if', …)": lambda ctx: paid.append(1) if ctx.ask("if", "Pay?") else None,
+        "ask('unless', …)": lambda ctx: paid.append(1) if ctx.ask("unless", "Pay?") != "no" else None,
+        "wait_for('a', …)": lambda ctx: ctx.wait_for("a"),
+        "sleep('a', …)": lambda ctx: ctx.sleep("a", 1),
+        "save(…)": lambda ctx: ctx.save(1),
+        "step('task', …)": lambda ctx: asyncio.create_task(ctx.step("task", lambda: asyncio.sleep(0.5))),
+    }
+    worker = Worker(name="forgetting", concurrency=6)
+
+    @worker.on("forgetting")
+    async def forget(task: Record, ctx: Context) -> None:
+        slips[task.payload](ctx)
+        await asyncio.sleep(0.01)
+
+    tasks = {call: client.submit("forgetting", call) for call in slips}
+    with running(worker):
+        for call, task in tasks.items():
+            dead = client.wait(task.id)
+            assert dead.error.endswith(f"await ctx.{call}") and dead.attempt == 1, dead
+    equal(paid, [])
+
+
+def test_the_losers_of_a_race_are_awaited_enough() -> None:
+    async def race(task: Record, ctx: Context) -> Any:
+        late = asyncio.create_task(ctx.step("late", asyncio.Event().wait))
+        await asyncio.sleep(0.01)
+        await asyncio.wait([late], timeout=0.01)
+
+        async def in_line(call: Any) -> Any:
+            await asyncio.Event().wait()
+            return await call
+
+        calls = [ctx.step("slow", asyncio.Event().wait), ctx.step("quick", lambda: 1), in_line(ctx.step("last", int))]
+        assert inspect.iscoroutine(calls[0])
+        return await next(iter(asyncio.as_completed(calls)))
+
+    equal(end_of("losing", race).result, 1)
+
+
+def test_a_dataclass_and_a_model_become_json() -> None:
+    class Model:
+        """Has the method of Pydantic, which these cases can't import."""
+
+        def model_dump_json(self) -> str:
+            return '{"cents": 5}'
+
+    @dataclasses.dataclass
+    class Bill:
+        due: date
+        items: list[Model]
+
+    bill, plain = Bill(date(2027, 1, 4), [Model()]), {"due": "2027-01-04", "items": [{"cents": 5}]}
+    equal(end_of("billing", lambda task, ctx: [bill, ctx.step("a", lambda: bill)["due"]]).result, [plain, plain["due"]])
+
+
+def test_handlers_see_the_context_variables_of_run() -> None:
+    tenant: ContextVar[str] = ContextVar("tenant")
+
+    def plain(task: Record, ctx: Context) -> str:
+        seen = tenant.get()
+        tenant.set("changed")
+        return seen
+
+    async def awaiting(task: Record, ctx: Context) -> str:
+        return plain(task, ctx)
+
+    for worker in (Worker(name="tenant-1"), AsyncWorker(name="tenant-2")):
+        tenant.set(worker.name)
+        for handler in (plain, awaiting):
+            worker.on(f"{worker.name}-{handler.__name__}")(handler)
+        tasks = [client.submit(f"{worker.name}-{name}", max_attempts=1) for name in ("plain", "awaiting", "plain")]
+
+        def stop_after(worker: Worker = worker, tasks: list[Record] = tasks) -> None:
+            for task in tasks:
+                client.wait(task.id)
+            worker.stop()
+
+        threading.Thread(target=stop_after).start()
+        asyncio.run(worker.run()) if isinstance(worker, AsyncWorker) else worker.run()
+        equal([client.task(task.id).result for task in tasks], 3 * [worker.name])
 
 
 if __name__ == "__main__":

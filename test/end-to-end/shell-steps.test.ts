@@ -165,6 +165,41 @@ describe('end to end: quorate step', () => {
       expect((await endOf(`failure-${at}`, `quorate step run a -- ${command}; true`))['error']).to.contain(error);
     });
 
+  for (const [at, call] of [
+    'run a -- sleep 9 &',
+    'ask a Pay? >/dev/null 2>&1 &',
+    'run a -- sleep 9 & quorate step run b -- true',
+  ].entries())
+    it(`kills the task of a script that ends with "${call}"`, async () => {
+      const { state, error } = await endOf(`forgotten-${at}`, `quorate step ${call}`, { maxAttempts: 2 });
+
+      expect([state, error]).to.deep.equal([
+        'dead',
+        `the script has ended without awaiting \`quorate step ${call.slice(0, 5)}\`; remove the & after that call, or add \`wait\``,
+      ]);
+    });
+
+  it('lets the loser of a race run on', async () => {
+    const script = `quorate step run slow -- sh -c 'touch begun; until [ -e over ]; do sleep 0.1; done; touch lost' >/dev/null 2>&1 &
+      quorate step run quick -- sh -c 'until [ -e begun ]; do sleep 0.1; done; echo 1' &
+      wait $!; touch over`;
+
+    expect(await endOf('loser', script)).to.include({ state: 'succeeded', result: 1 });
+    expect(textIn('lost')).to.equal('');
+  });
+
+  it('ends a command that stalls, although it then exits with 0, and tries it again', async () => {
+    const strict = await start('strict', '--stall', '1s');
+    try {
+      const script = `trap 'exit 0' TERM; [ "$QUORATE_ATTEMPT" = 2 ] || { sleep 600 & wait; }; echo "$QUORATE_ATTEMPT"`;
+
+      expect(await endOf('stall', script, { type: 'strict', maxAttempts: 2 })).to.include({ state: 'succeeded', result: 2 });
+      await strict.says('printed nothing and changed no file for 1');
+    } finally {
+      await strict.stop();
+    }
+  });
+
   it('says that it needs agent run', async () => {
     const { code, err } = await run('step', 'run', 'a', '--', 'true');
 

@@ -22,6 +22,7 @@ const labels = {
   rest: 'Resting',
   review: 'Review',
   landing: 'Red target',
+  stall: 'Stalled',
 };
 
 /** Most characters of a payload in a list. */
@@ -79,6 +80,8 @@ export function WaitingNeed({ item }: { readonly item: Waiting }) {
         </a>
       </Need>
     );
+  if (gate === 'stall')
+    return <Need label={labels[gate]} title={shownTitle(item.title) ?? `${task}`} href={linkTo('tasks', task)} about={sentence(detail)} />;
   if (task !== undefined) return <TaskNeed item={item} id={task} />;
   const [title, href] = batch === undefined ? [`Queue ${queue}`, linkTo('queues', queue)] : [`Batch ${batch}`, linkTo('batches', batch)];
   return (

@@ -62,7 +62,11 @@ export const withChangeFlags = (command: Command): Command =>
       notEmpty,
     )
     .option('--check-in-worktree', "check in the tool's worktree, without a second setup; a change may then pass and still fail in a clone")
-    .option('--check-timeout <duration>', 'time after which the check fails (default 15m)', durationFrom('100ms', '1d'))
+    .option(
+      '--check-timeout <duration>',
+      'time after which a run of the setup or of the check fails (default 15m)',
+      durationFrom('100ms', '1d'),
+    )
     .option('--protect <glob...>', 'fail the check if such a file is changed, added or removed', glob)
     .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit')
     .optionsGroup('The sandbox:')

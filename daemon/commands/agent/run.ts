@@ -44,6 +44,7 @@ interface RunFlags extends RegisterFlags, ChangeFlags, ModelFlags {
   readonly types?: readonly string[];
   readonly queues?: readonly string[];
   readonly allowSpawn?: boolean;
+  readonly stall?: number;
   readonly grace?: number;
   readonly patience?: number;
 }
@@ -126,6 +127,14 @@ const withDriverFlags = (command: Command): Command =>
       '--unavailable-exit <codes>',
       'exit codes, such as 75, that give the task back without an attempt and let the agent and its account rest',
       wholeNumbers(1, 255),
+    )
+    .addOption(
+      new Option(
+        '--stall <duration>',
+        'fail the attempt of a command or tool that prints nothing and changes no file for this time, such as 20m',
+      )
+        .argParser(durationFrom('1s', '7d'))
+        .conflicts('model'),
     )
     .option('--allow-spawn', 'let commands submit tasks with `quorate step spawn`')
     .option(
@@ -262,6 +271,6 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   // Any text that a coding tool reads may steer it, and setup and check run the code that it writes.
   const access = (preset ?? worktree) === undefined ? undefined : new CommandAccess(session, log);
   const options = { settings, agent, patienceMs, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, access, log };
-  await forPeople(runCommands({ ...options, env: { ...env, ...access?.env } }, context));
+  await forPeople(runCommands({ ...options, stallMs: flags.stall, env: { ...env, ...access?.env } }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

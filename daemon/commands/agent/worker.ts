@@ -46,6 +46,7 @@ export interface CommandWorkerOptions {
   readonly worktree: ChangeOptions | undefined;
   readonly rules: ResultRules;
   readonly maySpawn: boolean;
+  readonly stallMs?: number | undefined;
   /** It claims only tasks of these types. Undefined: of all. */
   readonly types: readonly string[] | undefined;
   /** Time that a stopping worker gives its running tasks. */
@@ -86,7 +87,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   // Ends the executor's work in the background, whatever has ended the worker.
   const done = new AbortController();
   try {
-    const host = { client, rules, maySpawn, env, stop: anySignal(stop, done.signal), hurry, log };
+    const host = { client, rules, maySpawn, stallMs: options.stallMs, env, stop: anySignal(stop, done.signal), hurry, log };
     const executor = driver && (await createExecutor({ ...host, driver, folder: process.cwd(), worktree, ready: options.access?.opened }));
     await serve(options, executor, host);
   } catch (error) {

@@ -19,5 +19,8 @@ export function unreadStdin(): number | 'ended' | undefined {
   return stdout === 'ended' ? stdout : Number(stdout);
 }
 
+/** A script's own stdin is a pipe or socket. The shell gives `/dev/null` to a command with `&` (POSIX, 2.9.3). */
+export const hasNoStdin = (): boolean => fstatSync(0).isCharacterDevice();
+
 /** Uses `cat`, because Node.js would make a pipe non-blocking for the script too. */
 export const drainStdin = (): void => void spawnSync('cat', { stdio: ['inherit', 'ignore', 'ignore'] });

@@ -14,7 +14,7 @@ import { jsonOf, textOf, wordsOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { runStepCommand, stdoutOfValue, type StepCommand } from './step-command.ts';
 import { childSchema, replySchema, type StepCall, StepLink } from '../../../src/executor/steps/step-link.ts';
-import { drainStdin } from './step-stdin.ts';
+import { drainStdin, hasNoStdin } from './step-stdin.ts';
 
 /** `step`. */
 export function addStepCommands(program: Command, context: Context): void {
@@ -194,7 +194,7 @@ async function askWorker(call: StepCall, context: Context, command?: StepCommand
       throw new CliError(exitCodes.conflict, `this attempt has ended, or its worker can't be reached: ${messageOf(error)}`);
     });
   try {
-    link.send({ call, within });
+    link.send({ call, within, isBackground: hasNoStdin() });
     let reply = await read();
     while (reply.is === 'run') {
       link.send(await runStepCommand(defined(command, 'only a step with a command is run'), reply, context));

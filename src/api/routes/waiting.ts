@@ -4,6 +4,7 @@ import { type OpenChange, openChangesAnswer } from '../../contract/reviews.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { taskArgument } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
+import { stalledTasksOf } from '../../node/work/stalled-tasks.ts';
 import { waitingIn, type WaitingItem } from '../../node/work/waiting.ts';
 import { OpenChanges } from '../review-queue/open-changes.ts';
 import { gapsView } from '../history-views.ts';
@@ -18,7 +19,7 @@ export function waitingRoutes(node: NodeService): Route[] {
       path: '/v1/waiting',
       needs: 'read',
       summary:
-        'What waits for a person: pauses, empty budgets, outages, rests, approvals, questions, answers without agreement, failed predecessors, reviews and red targets',
+        'What waits for a person: pauses, empty budgets, outages, rests, stalled commands, approvals, questions, answers without agreement, failed predecessors, reviews and red targets',
       query: readQuery,
       answers: { 200: waitingAnswer },
       handle: async (request) => {
@@ -29,7 +30,10 @@ export function waitingRoutes(node: NodeService): Route[] {
           return { items: [], isCut: true };
         });
         const { items, isCut } = waitingIn(node.state(), node.logTs());
-        return { body: { items: [...items, ...redTargetsOf(open.items), ...open.items.flatMap(reviewOf)], isCut: isCut || open.isCut } };
+        const stalls = stalledTasksOf(node).map(({ item }) => item);
+        return {
+          body: { items: [...items, ...stalls, ...redTargetsOf(open.items), ...open.items.flatMap(reviewOf)], isCut: isCut || open.isCut },
+        };
       },
     }),
     route({

@@ -9,6 +9,7 @@ import type { QuorateClient } from '../client.ts';
 import type { TaskDefinition } from '../task-definition.ts';
 import { checkLimits, pause } from '../timers.ts';
 import type { AgentCommand, SeatState } from '../types.ts';
+import { demandingAwaits } from './awaited-calls.ts';
 import { Claimer } from './claimer.ts';
 import { Condition } from './condition.ts';
 import type { TaskHandler } from './handler.ts';
@@ -104,8 +105,10 @@ export class Worker {
   onTask(type: string, handler: TaskHandler): this;
   onTask(type: string | TaskDefinition, handler: TaskHandler): this {
     checkHandler(handler);
-    if (typeof type === 'object') return this.onTask(type.type, checkedHandler(type, handler));
-    this.#handlers.set(type, this.#client.surroundings.watched?.(handler) ?? handler);
+    const { surroundings } = this.#client;
+    const awaiting = demandingAwaits(handler, surroundings);
+    const [name, checked] = typeof type === 'object' ? [type.type, checkedHandler(type, awaiting)] : [type, awaiting];
+    this.#handlers.set(name, surroundings.watched?.(checked) ?? checked);
     // The open claims don't ask for this type.
     this.#claimer.withdraw();
     this.#claimWhereRegistered();

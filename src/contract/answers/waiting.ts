@@ -21,6 +21,7 @@ export const waitingAnswer = listOf(
         'review',
         'landing',
         'agreement',
+        'stall',
       ]),
       agent: text.optional().describe('the agent that rests'),
       queue: text,

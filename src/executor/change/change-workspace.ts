@@ -114,7 +114,7 @@ export class WorkspaceOpener {
       if (commit !== base) await files.restore(commit);
       if (setup === undefined) return { output: '' };
       note(`setup: ${setup}`);
-      return await runFlagCommand('setup', setup, this.#execution, this.#workspace);
+      return await runFlagCommand('setup', setup, this.#execution, this.#workspace, this.#parts.options.checkTimeoutMs);
     });
     if (setup === undefined) return bareBaseline;
     if (end.failure !== undefined && commit !== base) {

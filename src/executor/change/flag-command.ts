@@ -15,7 +15,6 @@ import type { ChangeParts } from './options.ts';
 
 /** The end of a command's output that is kept, and that goes back to the tool. */
 const tailBytes = 8192;
-const setupTimeoutMs = 3_600_000;
 
 export interface CommandEnd {
   /** Such as "exit 1". Undefined if it has succeeded. */
@@ -61,7 +60,7 @@ export async function runFlagCommand(
   command: string,
   owner: CommandOwner,
   { folder: cwd, env: own, onStart, sandbox }: Workspace,
-  timeoutMs = setupTimeoutMs,
+  timeoutMs: number,
 ): Promise<CommandEnd> {
   // A link in its place could lead out of the worktree.
   if ((await realpath(cwd).catch(() => undefined)) !== cwd) return { failure: `the folder ${cwd} is missing`, output: '' };
@@ -91,7 +90,8 @@ export async function runFlagCommand(
     .subarray(-tailBytes)
     .toString()
     .replace(/^\uFFFD+/, '');
-  if (ended === undefined) return { failure: `timed out after ${timeoutMs / 1000} s`, output, wasPaused };
+  if (ended === undefined)
+    return { failure: `timed out after ${timeoutMs / 1000} s${flag === 'setup' ? ' (--check-timeout)' : ''}`, output, wasPaused };
   return { failure: ended.exit === 0 ? undefined : exitText(ended.exit), output, wasPaused };
 }
 

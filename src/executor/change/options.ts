@@ -15,6 +15,7 @@ export interface ChangeOptions extends RepositoryOptions {
   readonly check: string | undefined;
   /** The place of the check that decides. In the tool's worktree, a check sees files that the commit lacks. */
   readonly checkIn: 'fresh-checkout' | 'worktree';
+  /** The time for each run of the setup, and for each run of the check. */
   readonly checkTimeoutMs: number;
   readonly protect: readonly string[];
   readonly saveEveryMs: number;

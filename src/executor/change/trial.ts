@@ -40,7 +40,7 @@ async function runCommandsIn(
 ): Promise<TrialOutcome> {
   const { setup, check } = parts.options;
   const workspace = workspaceIn(parts, worktree, base);
-  const end = setup === undefined ? undefined : await runFlagCommand('setup', setup, owner, workspace);
+  const end = setup === undefined ? undefined : await runFlagCommand('setup', setup, owner, workspace, parts.options.checkTimeoutMs);
   if (end?.failure !== undefined) return { ...end, failedAt: 'setup', failure: `the setup \`${setup}\`: ${end.failure}` };
   if (check === undefined || upTo === 'setup') return { output: '' };
   const filesWith = (baseline: Baseline): WorktreeFiles => worktree.snapshots(commit, 0, baseline).files;

@@ -11,9 +11,11 @@ import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { type Exit, ExitError } from '../process/exit-error.ts';
 import { type Printed, Subprocess, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
 import type { CommandSandbox } from '../sandbox/sandbox.ts';
+import { BackgroundSteps } from '../steps/background-steps.ts';
 import { CommandSteps } from '../steps/command-steps.ts';
 import { withStepSocket } from '../steps/step-socket.ts';
 import type { Workspace } from './driver.ts';
+import { StallWatch } from './stall-watch.ts';
 
 /** The process that a driver starts for a turn, and how its output is read. */
 export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'> {
@@ -54,12 +56,16 @@ export async function runTaskCommand(command: TaskCommand, execution: Execution,
 function runWithSteps(command: TaskCommand, execution: Execution, workspace: Workspace, files: TaskFiles): Promise<unknown> {
   const { task, context, checkpoint, spend, host, stepValues: values } = execution;
   let subprocess: Subprocess | undefined;
+  let watch: StallWatch | undefined;
   const errorOf = (exit: Exit['exit']): Error => {
     const ended = { exit, stderr: subprocess?.stderr };
     if (hasEndedWithWorker(host, ended)) return new WorkerBrokenError('the worker stops');
-    return command.errorOf?.(ended) ?? new ExitError(ended, task.id);
+    if (watch?.stalled.aborted === true) return new Error(messageOf(watch.stalled.reason));
+    return background.error() ?? command.errorOf?.(ended) ?? new ExitError(ended, task.id);
   };
+  const background = new BackgroundSteps(execution.ended);
   const steps = new CommandSteps({
+    background,
     context,
     checkpoint,
     values,
@@ -71,7 +77,10 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
     readUsage: () => files.readUsage(),
   });
   return withStepSocket(
-    (link) => steps.serve(link),
+    (link) => {
+      watch?.onActivity();
+      return steps.serve(link).finally(() => watch?.onActivity());
+    },
     async (path) => {
       const env = {
         ...execution.env,
@@ -87,14 +96,23 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
         ...started,
         stdin: command.stdin,
         cwd: workspace.folder,
-        onStart: workspace.onStart,
-        onStdout: (text) => command.onStdout(text),
+        onStart(family) {
+          workspace.onStart?.(family);
+          background.onStart(family);
+        },
+        onExit: () => background.onExit(),
+        onStdout(text) {
+          watch?.onActivity();
+          command.onStdout(text);
+        },
         onStderr(text) {
+          watch?.onActivity();
           context.output(text);
           command.onStderr?.(text);
         },
       });
-      return await supervise(subprocess, command, execution, workspace);
+      watch = new StallWatch(execution, workspace.folder);
+      return await supervise(subprocess, command, execution, workspace, { background, watch });
     },
   );
 }
@@ -104,11 +122,12 @@ async function supervise(
   command: TaskCommand,
   execution: Execution,
   { folder, leftovers }: Workspace,
+  { background, watch }: { readonly background: BackgroundSteps; readonly watch: StallWatch },
 ): Promise<unknown> {
   const { task, context, note, host } = execution;
   const kill = (): void => subprocess.kill(isCancelled(context.signal) ? command.cancelSignal : undefined);
   const killNow = (): void => subprocess.killNow();
-  for (const each of [execution.ended, command.stop]) each?.addEventListener('abort', kill, { once: true });
+  for (const each of [execution.ended, command.stop, watch.stalled]) each?.addEventListener('abort', kill, { once: true });
   host.hurry.addEventListener('abort', killNow);
   try {
     const ended = await subprocess.result.catch((error: unknown) => {
@@ -118,14 +137,18 @@ async function supervise(
     });
     if (command.stop?.aborted !== true && hasEndedWithWorker(host, ended)) throw new WorkerBrokenError('the worker stops');
     const value = valueOf(command.outputOf(ended), execution);
+    await background.demandAwaited();
+    // A command that is told to end may exit with 0.
+    watch.stalled.throwIfAborted();
     if ((leftovers ?? command.leftovers) === 'end') subprocess.kill();
     else if (ended.isCut) note('it left processes that still had its output open, and what they print is lost');
     return value;
   } catch (error) {
     // Children in the background would run beside the next attempt.
     subprocess.kill();
-    throw error;
+    throw watch.stalled.aborted ? watch.stalled.reason : error;
   } finally {
+    watch.close();
     await subprocess.gone().finally(() => host.hurry.removeEventListener('abort', killNow));
   }
 }

@@ -20,6 +20,8 @@ export interface ExecutorHost {
   readonly maySpawn: boolean;
   /** Resolves once the variables lead commands to the cluster, which is before the first task. */
   readonly ready?: Promise<void> | undefined;
+  /** A command that prints nothing and changes no file for this time fails its attempt. */
+  readonly stallMs?: number | undefined;
   /** Aborted once the worker is told to stop. */
   readonly stop: AbortSignal;
   /** Aborted once the worker is told to stop at once. */

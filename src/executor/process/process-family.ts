@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAwake } from '../../core/awake-timer.ts';
 import { backgroundTime } from '../../core/system-time.ts';
-import { listProcesses } from './process-list.ts';
+import { type ListedProcess, listProcesses } from './process-list.ts';
 
 /** Time that processes have to end after each signal. */
 const patienceMs = 2_000;
@@ -74,15 +74,25 @@ export class ProcessFamily {
   }
 
   async #groups(): Promise<ReadonlySet<number>> {
+    return new Set((await this.members())?.map(({ group }) => group) ?? [this.leader]);
+  }
+
+  /** Whether a process is left in the command's own group. It costs far less than `members`. */
+  get hasGroup(): boolean {
+    return signalGroup(this.leader, 0);
+  }
+
+  /** Undefined if the processes of this machine can't be read. */
+  async members(): Promise<readonly ListedProcess[] | undefined> {
     const all = await listProcesses();
-    if (all === undefined) return new Set([this.leader]);
+    if (all === undefined) return undefined;
     const found = new Set(all.filter((each) => each.residentLimitKiB === this.mark || this.#sessions.has(each.session)));
     // The loop also visits those that it adds.
     for (const { pid, session } of found) {
       this.#sessions.add(session);
       for (const other of all) if (other.parent === pid || other.session === session) found.add(other);
     }
-    return new Set([...found].map(({ group }) => group));
+    return [...found];
   }
 }
 

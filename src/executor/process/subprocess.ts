@@ -14,6 +14,8 @@ export interface SubprocessOptions {
   readonly cwd?: string;
   /** Called before the command begins. If it throws, the command never does. */
   readonly onStart?: ((family: ProcessFamily) => void) | undefined;
+  /** Called when the command itself has ended. Its descendants may keep its output open for longer. */
+  readonly onExit?: () => void;
   /** Called with the text as it arrives. */
   readonly onStdout?: (text: string) => void;
   readonly onStderr?: (text: string) => void;
@@ -57,7 +59,7 @@ export class Subprocess {
     this.result = this.#run(options);
   }
 
-  async #run({ command, stdin, env, cwd, onStart, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
+  async #run({ command, stdin, env, cwd, onStart, onExit, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
     const mark = newMark();
     const [program = '', ...args] = withMark(mark, argvOf(command));
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
@@ -78,6 +80,7 @@ export class Subprocess {
     child.stdin?.end(`\n${stdin}`);
     let isCut = false;
     child.once('exit', () => {
+      onExit?.();
       // A process that the command left in the background may keep the output open without end.
       const cancel = timeLimits.after(cutMs, () => {
         isCut = true;

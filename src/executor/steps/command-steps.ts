@@ -6,6 +6,7 @@ import { stepNotesOf } from '../../client/worker/handler-call.ts';
 import { withdrawalOf } from '../../core/steps.ts';
 import type { Checkpoint } from '../execution/checkpoint.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
+import type { BackgroundSteps } from './background-steps.ts';
 import { endSchema, type StepCall, type StepEnd, type StepLink, type StepReply, stepRequestSchema } from './step-link.ts';
 
 export interface CommandStepsParts {
@@ -15,6 +16,7 @@ export interface CommandStepsParts {
   readonly values: Map<string, Promise<unknown>>;
   /** Saves the command's files, because a run that skips a saved step needs them. */
   readonly saveFiles: (() => Promise<void>) | undefined;
+  readonly background: BackgroundSteps;
   readonly maySpawn: boolean;
   /** Matches the names that are the worker's own. */
   readonly workersSteps: RegExp | undefined;
@@ -47,7 +49,7 @@ export class CommandSteps {
   }
 
   async #replyOn(link: StepLink): Promise<StepReply> {
-    const { call, within = '' } = await link.read(stepRequestSchema);
+    const { call, within = '', isBackground = false } = await link.read(stepRequestSchema);
     if ((call.is === 'spawn' || call.is === 'on-cancel') && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
     if ('name' in call && this.#parts.workersSteps?.test(call.name) === true)
@@ -57,9 +59,10 @@ export class CommandSteps {
     const begin = (): Promise<unknown> => (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));
     if (!('name' in call)) return { is: 'value', value: await begin() };
     const name = call.is === 'on-cancel' && call.task === null ? withdrawalOf(call.name) : call.name;
+    if (!this.#parts.background.admits(`${call.is} ${call.name}`)) return { is: 'error', why: 'the script of this step has ended' };
     const outcome = this.#earlier.get(name) ?? begin();
     this.#parts.values.set(name, outcome);
-    const [end] = await Promise.allSettled([outcome]);
+    const [end] = await Promise.allSettled([this.#parts.background.track(outcome, isBackground)]);
     const hasDrained = stepNotesOf(this.#parts.context).get(name) === drainedNote;
     return end.status === 'fulfilled'
       ? { is: 'value', value: end.value, hasDrained }

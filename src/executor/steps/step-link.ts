@@ -28,8 +28,8 @@ const callSchema = z.discriminatedUnion('is', [
 ]);
 export type StepCall = z.infer<typeof callSchema>;
 
-/** `within` is the key of the step whose command calls. */
-export const stepRequestSchema = z.object({ call: callSchema, within: z.string().optional() });
+/** `within` is the key of the step whose command calls. `isBackground` is set for a call with `&`. */
+export const stepRequestSchema = z.object({ call: callSchema, within: z.string().optional(), isBackground: z.boolean().optional() });
 
 /** Set if the step's command has read its stdin to the end. */
 const hasDrained = z.boolean().optional();

@@ -10,12 +10,13 @@ import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import type { NodeService } from '../service.ts';
 import { askedMs, postJson } from '../telemetry/courier.ts';
 import type { WebhookSender } from '../telemetry/notifications.ts';
+import { stalledTasksOf } from '../work/stalled-tasks.ts';
 import { postingOf } from './formats.ts';
 import { stallOf } from './stalls.ts';
-import { type BatchSummary, occasionOf, summaryOfBatch, testSummary } from './summaries.ts';
+import { type BatchSummary, occasionOf, summaryOfBatch, summaryOfStalls, testSummary } from './summaries.ts';
 
 interface NotifierParts extends WebhookSender {
-  readonly service: Pick<NodeService, 'state' | 'leader' | 'logTs' | 'readPoint' | 'submit'>;
+  readonly service: Pick<NodeService, 'state' | 'allProgress' | 'leader' | 'logTs' | 'readPoint' | 'submit'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -46,6 +47,8 @@ export class Notifier {
   #failures = 0;
   /** Since when this leader has seen each batch unable to go on, by `keyOf`. */
   #stalls = new Map<string, number>();
+  /** The fences of the attempts whose stall this leader has told. */
+  #toldStalls = new Set<number>();
   /** An accepted summary whose record has yet to reach the log. */
   #unrecorded: BatchSummary | undefined;
 
@@ -78,6 +81,7 @@ export class Notifier {
     this.#setupIndex = setup?.index;
     this.#failures = this.#nextRoundMs = this.#nextLookMs = 0;
     this.#stalls.clear();
+    this.#toldStalls.clear();
     this.#unrecorded = undefined;
   }
 
@@ -93,6 +97,7 @@ export class Notifier {
     const summary = this.#owed(setup);
     if (summary === undefined) return;
     const failure = await this.#post(setup, summary);
+    if (failure === undefined) for (const fence of summary.fences ?? []) this.#toldStalls.add(fence);
     if (failure === undefined) this.#unrecorded = summary;
     else if (failure === setup.failure || this.#stopped.signal.aborted) return;
     await this.#record(setup, summary, failure);
@@ -123,10 +128,18 @@ export class Notifier {
         : nowMs - (this.#stalls.get(keyOf(batch)) ?? nowMs) >= setup.stalledAfterMs,
     );
     // They take turns, so that a summary which the receiver refuses holds up no other.
-    const batch = due[this.#failures % due.length];
-    if (batch === undefined) return undefined;
+    const stalls = this.#owedStalls(ts);
+    const batch = due[this.#failures % (due.length + (stalls === undefined ? 0 : 1))];
+    if (batch === undefined) return stalls;
     const stall = stallOf(service.state(), batch, ts);
     return stall !== undefined || stateOfBatch(batch) === 'ended' ? summaryOfBatch(batch, stall) : undefined;
+  }
+
+  #owedStalls(ts: number): BatchSummary | undefined {
+    const stalled = stalledTasksOf(this.#parts.service);
+    this.#toldStalls = new Set(stalled.map(({ task }) => task.fence).filter((fence) => this.#toldStalls.has(fence)));
+    const [first, ...others] = stalled.filter(({ task }) => !this.#toldStalls.has(task.fence));
+    return first && summaryOfStalls([first, ...others], ts);
   }
 
   /** Returns why it has failed, if it has. That is only a code, because messages and responses may quote the URL. */

@@ -3,10 +3,11 @@ import { escapeUnseen } from '../../core/unseen.ts';
 import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { type GateReason, spanText } from '../../tasks/gates/gate.ts';
+import type { StalledTask } from '../work/stalled-tasks.ts';
 
 /** A message for a person, in plain text. */
 export interface BatchSummary {
-  readonly type: 'batch.ended' | 'batch.stalled' | 'test';
+  readonly type: 'batch.ended' | 'batch.stalled' | 'task.stalled' | 'test';
   readonly batch: string | undefined;
   /** Tells it from other summaries of the batch. It is the same at every leader. */
   readonly occasion: string;
@@ -14,6 +15,8 @@ export interface BatchSummary {
   readonly title: string;
   readonly lines: readonly string[];
   readonly data: object;
+  /** The attempts whose stall it tells. */
+  readonly fences?: readonly number[];
 }
 
 /** Keeps a message within the 4,096 bytes of ntfy. */
@@ -48,6 +51,26 @@ export function summaryOfBatch(batch: StoredBatch, stall?: GateReason): BatchSum
     title: `Batch ${id} has ${event}`,
     lines: lines.map((line) => escapeUnseen(line, '').slice(0, maxLineLength)),
     data: { batch: id, queue, total, counts, usage: Object.fromEntries(usage), detail: stall?.detail, next },
+  };
+}
+
+/** The tasks that a message names. */
+const maxNamedTasks = 3;
+
+/** One message for all attempts that have stalled since the last one. It is recorded with no batch. */
+export function summaryOfStalls(stalled: readonly [StalledTask, ...StalledTask[]], ts: number): BatchSummary {
+  const [{ task: first, item }] = stalled;
+  const lines = stalled.slice(0, maxNamedTasks).map(({ task, item: { detail } }) => `${task.id}: ${detail}`);
+  const next = stalled.length === 1 ? item.next : 'quorate waiting';
+  return {
+    type: 'task.stalled',
+    batch: undefined,
+    occasion: `${first.fence} stalled ${stalled.length}`,
+    ts,
+    title: stalled.length === 1 ? `Task ${first.id} has stalled` : `${stalled.length} tasks have stalled`,
+    lines: [...lines, `Next: ${next}`].map((line) => escapeUnseen(line, '').slice(0, maxLineLength)),
+    data: { tasks: stalled.map(({ task }) => task.id), detail: item.detail, next },
+    fences: stalled.map(({ task }) => task.fence),
   };
 }
 

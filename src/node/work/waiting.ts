@@ -14,9 +14,9 @@ import { restAt } from '../../tasks/resting.ts';
 import { isPausedByBase } from '../../tasks/sources.ts';
 import { isDisputed, isFailure, type Task } from '../../tasks/task.ts';
 
-/** A closed gate that a person has to open, the rest of an agent, a change to review, or a landing's red target. */
+/** A closed gate that a person has to open, a resting agent, a stalled command, a review, or a red target. */
 export interface WaitingItem extends GateReason {
-  readonly gate: ClosedGate['gate'] | 'rest' | 'review' | 'landing';
+  readonly gate: ClosedGate['gate'] | 'rest' | 'review' | 'landing' | 'stall';
   readonly agent?: string;
   readonly queue: string;
   readonly batch?: string;

@@ -38,6 +38,14 @@ export class TaskProgress {
     return known?.fence === this.#context.applier.state.tasks.get(id)?.fence ? known : undefined;
   }
 
+  /** The reports of the tasks' current holders. */
+  *all(): Iterable<ToldProgress> {
+    for (const id of this.#known.keys()) {
+      const told = this.of(id);
+      if (told !== undefined) yield told;
+    }
+  }
+
   /** For the leader: records an agent's report. */
   hear(told: ToldProgress): void {
     const text = this.#untoldText + bytesIn(told) - bytesIn(this.#untold.get(told.task));

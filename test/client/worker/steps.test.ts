@@ -35,7 +35,8 @@ describe('client: the steps of a handler', () => {
     client = cluster.client();
     ran = [];
     worker = createWorker({ client, agent: { id: 'w', capabilities: ['person'] }, onError: (error) => ran.push(error) });
-    worker.onTask('t', (_, ctx) => handler(ctx));
+    // Unlike a function around it, a proxy keeps an async handler async.
+    worker.onTask('t', new Proxy(handler, { apply: (_, __, [, ctx]) => handler(ctx) }) as never);
     for (const type of ['echo', 'question']) worker.onTask(type, ({ payload }) => Promise.resolve(payload));
     await cluster.outcome(worker.start());
     await cluster.outcome(client.tasks.submit({ id: 'p', type: 't', ...fields }));
@@ -378,6 +379,64 @@ describe('client: the steps of a handler', () => {
 
       expect([task()?.state, task()?.attempt, ran]).to.deep.equal(['dead', 1, []]);
       expect(task()?.error).to.contain(error);
+    });
+
+  const slow = (ctx: TaskContext, name: string) => ctx.step(name, () => delay(500).then(() => ran.push(name)));
+  const slips: Record<string, (ctx: TaskContext) => Promise<unknown>> = {
+    'ask("ok")': async (ctx) => Boolean(ctx.ask('ok', 'Pay?')),
+    'sleep("nap")': async (ctx) => void ctx.sleep('nap', '1d'),
+    'waitFor("go")': async (ctx) => void ctx.waitFor('go').catch(() => {}),
+    'spawn("kids")': async (ctx) => void ctx.spawn('kids', [{ type: 'echo' }]),
+    'onCancel("undo")': async (ctx) => void ctx.onCancel('undo', { type: 'echo' }),
+    'step("ended")': async (ctx) => (ctx.step('ended', () => 1), await delay(500)),
+    'step("caught")': async (ctx) => (slow(ctx, 'caught').catch(() => {}), await delay(10)),
+    'step("all")': async (ctx) => void Promise.all([slow(ctx, 'all'), delay(1)]),
+    'step("each")': async (ctx) => (await ctx.step('list', () => ['each'])).forEach((name) => void (async () => await slow(ctx, name))()),
+    'step("beside")': async (ctx) => (slow(ctx, 'beside'), await Promise.race([ctx.step('a', () => 1), slow(ctx, 'b')])),
+  };
+  for (const [call, handler] of Object.entries(slips))
+    it(`kill the task if nothing awaits ${call}`, async () => {
+      await run(handler);
+
+      expect([task()?.state, task()?.attempt]).to.deep.equal(['dead', 1]);
+      expect(task()?.error).to.contain(`without awaiting ctx.${call}`);
+    });
+
+  /** Runs the steps one after the other, as a limiter does. Its next step begins `ticks` microtasks after the last. */
+  function inLine(ctx: TaskContext, ticks: number) {
+    let line: Promise<unknown> = Promise.resolve();
+    return ['a', 'b'].map((name) => {
+      line = line.then(() => slow(ctx, name));
+      const own = line;
+      for (let tick = 0; tick < ticks; tick++) line = line.then((value) => value);
+      return own;
+    });
+  }
+  const honest: Record<string, (ctx: TaskContext) => Promise<unknown>> = {
+    'is awaited later': async (ctx) => {
+      const [early, nap] = [slow(ctx, 'a'), ctx.sleep('nap', 1)];
+      return [await early, await nap];
+    },
+    'loses against a timer': async (ctx) => await Promise.race([slow(ctx, 'a'), delay(10)]),
+    'loses against a value': async (ctx) => await Promise.race([slow(ctx, 'a'), Promise.resolve(1)]),
+    'belongs to a loser that awaits it later': async (ctx) => {
+      const both = async () => {
+        const [a, b] = [slow(ctx, 'a'), slow(ctx, 'b')];
+        return [await a, await b];
+      };
+      return await Promise.any([both(), ctx.step('quick', () => 1)]);
+    },
+    'is a checkpoint': async (ctx) => void ctx.save(1),
+  };
+  for (const ticks of [0, 1, 2, 3]) {
+    honest[`is next in a line, ${ticks} ticks after the winner`] = async (ctx) => await Promise.any(inLine(ctx, ticks));
+    honest[`is next in the line of a plain function, after ${ticks} ticks`] = (ctx) => Promise.any(inLine(ctx, ticks));
+  }
+  for (const [what, handler] of Object.entries(honest))
+    it(`let the task succeed if a call ${what}`, async () => {
+      await run(handler);
+
+      expect([task()?.state, task()?.error]).to.deep.equal(['succeeded', undefined]);
     });
 
   it('may have typed payloads and results, whose flaws are named by their paths', async () => {

@@ -274,6 +274,18 @@ describe('agent run --worktree @slow', function () {
     expect(worker.log.match(/warning.{33}/gi)).to.deep.equal(['warning: this cluster asks for no token,']);
   });
 
+  it('ends a setup that hangs, at its start and in a worktree, and says why', async () => {
+    const worker = start(shop.first, 'true', '--setup', 'sleep 600', '--check-timeout', '300ms');
+
+    await submit('t');
+
+    await worker.says('tasks wait until it passes: the setup `sleep 600`: timed out after 0.3 s (--check-timeout)');
+    await until(
+      'the rest',
+      async () => JSON.stringify(await json(`${node.base}/v1/waiting`)).includes('timed out after 0.3 s') || undefined,
+    );
+  });
+
   it('fails an attempt whose setup fails only on its own base, before the command runs', async () => {
     shop.commit(shop.first, { lock: '' });
     start(shop.first, 'touch "$ROOT/ran"', '--setup', 'test -e lock || { echo no lock file >&2; exit 2; }');

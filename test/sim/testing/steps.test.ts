@@ -34,6 +34,17 @@ const chargedOnce =
     expect(charges.size).to.equal(1);
   };
 
+describe('quorate/testing: a forgotten await', () => {
+  it('kills the task as it does at a real worker', async () => {
+    await simulate(small, async (simulation) => {
+      await begin(simulation, async (_, ctx) => void ctx.ask('ok', 'Pay?'));
+      await simulation.until(async () => (await simulation.client.tasks.get('order-1')).state === 'dead');
+
+      expect((await simulation.client.tasks.get('order-1')).error).to.contain('without awaiting ctx.ask("ok")');
+    });
+  });
+});
+
 describe('quorate/testing with steps', () => {
   it('runs a race to one result, whatever fails @slow', () =>
     simulate({ seeds: 8 }, async (simulation) => {
