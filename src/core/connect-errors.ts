@@ -32,3 +32,6 @@ export const isDistrust = (error: unknown): boolean => error instanceof Error &&
 /** Whether a server of https wants another certificate of this client. Node.js then sends an alert, or hangs up. */
 export const isTurnedAway = (error: unknown): boolean =>
   error instanceof Error && (/^ERR_SSL_.*ALERT/.test(codeOf(error)) || error.message === 'socket hang up' || isTurnedAway(error.cause));
+
+/** From macOS 15 on, a program that lacks this right gets `EHOSTUNREACH` for the machines of its own network. */
+export const localNetworkAdvice = 'macOS may be blocking it: allow node in System Settings > Privacy & Security > Local Network';

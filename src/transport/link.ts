@@ -1,4 +1,5 @@
 import { assert, defined } from '../core/assert.ts';
+import { localNetworkAdvice } from '../core/connect-errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
 import type { Logger } from '../core/logger.ts';
@@ -213,9 +214,10 @@ export class PeerLink {
       const { peer, logger } = this.#parts;
       const reason = messageOf(error);
       logger.debug({ peer, reason }, 'could not open a link');
-      if (reason === fromTheFuture && !this.#hasWarned) {
+      const warning = warningOf(reason);
+      if (warning !== undefined && !this.#hasWarned) {
         this.#hasWarned = true;
-        logger.warn({ peer }, "this node's clock is more than an hour behind the peer's, so they can't connect; synchronise them");
+        logger.warn({ peer }, warning);
       }
       return false;
     }
@@ -281,3 +283,9 @@ export class PeerLink {
 }
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** For the causes of a failed dial that a person has to remove. */
+function warningOf(reason: string): string | undefined {
+  if (reason === fromTheFuture) return "this node's clock is more than an hour behind the peer's, so they can't connect; synchronise them";
+  return process.platform === 'darwin' && reason.includes('EHOSTUNREACH') ? `the peer is unreachable; ${localNetworkAdvice}` : undefined;
+}

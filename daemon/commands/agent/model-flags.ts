@@ -71,7 +71,7 @@ export function modelDriverOf(flags: ModelFlags, args: readonly string[], env: E
   if (key === undefined && apiKeyEnv !== undefined)
     throw usageError('the variable that --api-key-env names is not set', 'export the key, and give the name of its variable without $');
   if (/[^ -~]/.test(key ?? '')) throw usageError(`${keyVariable} has a line break, or a character that is not ASCII`, 'copy the key again');
-  return new ModelDriver({ model, baseUrl: url, key, keyVariable, prices: price, params, concurrency: flags.concurrency });
+  return new ModelDriver({ model, baseUrl: url, key, keyVariable, env, prices: price, params, concurrency: flags.concurrency });
 }
 
 /**

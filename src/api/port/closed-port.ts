@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { localNetworkHint } from '../../client/link/local-network.ts';
 import { codeOf } from '../../core/errors.ts';
 
 /** Leaves time for two lost packets. */
@@ -14,7 +15,8 @@ const causes: Readonly<Record<string, string>> = {
 };
 
 /** Says in words why a connection has failed. */
-export const dialFailureOf = (error: unknown): string => causes[codeOf(error)] ?? `the connection fails with ${codeOf(error)}`;
+export const dialFailureOf = (error: unknown): string =>
+  `${causes[codeOf(error)] ?? `the connection fails with ${codeOf(error)}`}${localNetworkHint(error)}`;
 
 /** Connects to a TCP port and sends nothing. Returns why that fails, or undefined if the port is open. */
 export async function whyClosed(host: string, port: number): Promise<string | undefined> {

@@ -7,6 +7,7 @@ import { fileIn, jsonOrNone, piecesOf } from './http-body.ts';
 import { HttpError, httpErrorOf } from './http-error.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import type { NodeWatch } from './node-watch.ts';
+import { localNetworkHint } from './local-network.ts';
 
 /** A request at one node. */
 interface Attempt extends RequestOptions {
@@ -128,7 +129,8 @@ export class HttpExchange {
     if (this.#options.signal?.aborted === true || ended?.code === 'aborted') return made('aborted', 'the caller aborted the request');
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     const code = codeOf(cause);
-    if (ended === undefined && isUnconnected(cause)) return made('unavailable', `no node answers at ${endpoint} (${code})`);
+    if (ended === undefined && isUnconnected(cause))
+      return made('unavailable', `no node answers at ${endpoint} (${code})${localNetworkHint(cause)}`);
     if (ended === undefined && isDistrust(error))
       return made('unavailable', `the certificate of ${endpoint} is refused: ${messageOf(cause)}`);
     const isClosed = code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code.startsWith('ERR_SSL');

@@ -42,15 +42,18 @@ async function* atMost(maxBytes: number, body: AsyncIterable<Uint8Array>): Async
 
 /**
  * `fetch` with certificates of the client's own choice. The built-in one has no option for that, and loading it takes
- * longer than a whole command of the executable.
+ * longer than a whole command of the executable. `own` makes all connections in place of Node's agents.
  */
-export function secureFetch({ maxTextBytes, ...tls }: HttpsOptions = {}): (url: string, init: HttpInit) => Promise<HttpAnswer> {
+export function secureFetch(
+  { maxTextBytes, ...tls }: HttpsOptions = {},
+  own?: Agent,
+): (url: string, init: HttpInit) => Promise<HttpAnswer> {
   const agents = new Map<string, Agent>();
   return async (url, { method, headers, body, signal }) => {
     const { protocol } = new URL(url);
     // Loaded here, because it would delay the start of every command.
     const { Agent: Pool, request } = await (protocol === 'https:' ? import('node:https') : import('node:http'));
-    const agent = agents.get(protocol) ?? new Pool({ keepAlive: true, ...tls });
+    const agent = own ?? agents.get(protocol) ?? new Pool({ keepAlive: true, ...tls });
     agents.set(protocol, agent);
     return new Promise<HttpAnswer>((resolve, reject) => {
       const asked = request(url, { agent, method, headers, signal }, (answer) => {

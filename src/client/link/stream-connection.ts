@@ -2,6 +2,7 @@ import { failure } from '../../core/errors.ts';
 import { decodeReplies, readFailure, requestMessages, type StreamReply, type StreamSocket } from '../../wire/stream.ts';
 import type { SessionReply } from './session.ts';
 import type { Surroundings } from '../surroundings.ts';
+import { localNetworkHint } from './local-network.ts';
 
 interface StreamHandlers {
   /** A reply to a request of ours. */
@@ -66,7 +67,7 @@ export class StreamConnection {
     });
     // The connection failed or was reset. The `close` event follows and handles it.
     this.#socket.on('error', (error) => {
-      trouble = error.message;
+      trouble = `${error.message}${localNetworkHint(error)}`;
     });
     this.#socket.on('close', (code) => {
       this.#endGoodbye();

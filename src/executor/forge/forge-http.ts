@@ -1,6 +1,10 @@
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
+import { localNetworkHint } from '../../client/link/local-network.ts';
+import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
+import type { Environment } from '../../core/environment.ts';
 import { jsonIn } from '../../core/parse-json.ts';
+import { outboundFetch } from '../network/outbound-fetch.ts';
 
 /** The forge has refused a request, and would refuse it again. */
 export class ForgeError extends Error {
@@ -29,21 +33,45 @@ interface ForgePage {
   readonly next: string | undefined;
 }
 
+export interface ForgeAccess {
+  readonly token: string;
+  /** The variables that name a proxy. */
+  readonly env: Environment;
+  readonly log: (text: string) => void;
+  /** Ends the message about a server that doesn't answer, if its URL may be wrong. */
+  readonly advice?: string | undefined;
+}
+
+interface ForgeAnswer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+}
+
+const redirects: ReadonlySet<number> = new Set([301, 302, 307, 308]);
+const [maxRedirects, maxAnswerBytes, maxFileEndBytes] = [5, 64 * 2 ** 20, 256 * 1024];
 const [timeoutMs, outageMs, unnamedLimitMs, maxKeptPages] = [30_000, 5000, 60_000, 1000];
 
 /** JSON requests below the URL of one repository, as GitHub and Gitea both take them. */
 export class ForgeHttp {
   /** The forge's own time at its last answer. */
   dateMs = 0;
-  readonly #url: string;
-  readonly #token: string;
+  #url: string;
+  readonly #access: ForgeAccess;
+  readonly #send: ReturnType<typeof outboundFetch>;
   /** For conditional requests, which GitHub doesn't count against the rate limit. */
   readonly #pages = new Map<string, ForgePage>();
   #restsUntilMs = 0;
 
-  constructor(url: string, token: string) {
-    this.#url = url;
-    this.#token = token;
+  constructor(url: string, access: ForgeAccess) {
+    this.#url = new URL(url).href;
+    this.#access = access;
+    this.#send = outboundFetch(access.env, { timeout: timeoutMs, maxTextBytes: maxAnswerBytes });
+  }
+
+  /** That of the repository. It changes if the repository is renamed. */
+  get url(): string {
+    return this.#url;
   }
 
   async get<T>(path: string, schema: z.ZodType<T>): Promise<T> {
@@ -65,10 +93,28 @@ export class ForgeHttp {
     return items;
   }
 
+  /** The end of a text that the forge keeps at another host, which gets no token. Empty if it can't be read. */
+  async endOfFile(path: string): Promise<string> {
+    try {
+      let answer = await this.#request('GET', `${this.#url}${path}`);
+      const location = redirects.has(answer.status) ? headersOf(answer).get('location') : null;
+      if (location !== null) {
+        await answer.text();
+        const init = { method: 'GET', headers: { 'user-agent': 'quorate' }, signal: AbortSignal.timeout(timeoutMs) };
+        answer = await this.#send(new URL(location, this.#url).href, init);
+      }
+      let end = Buffer.alloc(0);
+      for await (const piece of answer.body ?? []) end = Buffer.concat([end, piece]).subarray(-maxFileEndBytes);
+      return answer.ok ? end.toString().replaceAll(this.#access.token, '***') : '';
+    } catch {
+      return '';
+    }
+  }
+
   async #ask(method: 'GET' | 'POST', path: string, body?: object): Promise<ForgePage> {
     if (Date.now() < this.#restsUntilMs) throw this.#limited();
     const known = method === 'GET' ? this.#pages.get(path) : undefined;
-    const { status, headers, text } = await this.#fetch(path, { method, ...(body && { body: JSON.stringify(body) }) }, known?.etag);
+    const { status, headers, text } = await this.#follow(method, path, body && JSON.stringify(body), known?.etag);
     this.dateMs = Date.parse(headers.get('date') ?? '') || Date.now();
     const isLimited = status === 429 || (status === 403 && /rate limit/i.test(text));
     const restMs = restMsIn(headers, this.dateMs) ?? (isLimited ? unnamedLimitMs : undefined);
@@ -85,26 +131,53 @@ export class ForgeHttp {
     return page;
   }
 
-  async #fetch(
-    path: string,
-    init: RequestInit,
-    etag?: string | null,
-  ): Promise<Pick<Response, 'status' | 'headers'> & { readonly text: string }> {
+  /** A renamed repository answers with a redirect: Gitea's is a 301 also for a POST, which has to stay one. */
+  async #follow(method: string, path: string, body: string | undefined, etag?: string | null): Promise<ForgeAnswer> {
+    let url = `${this.#url}${path}`;
+    for (let hops = 0; ; hops++) {
+      const answer = await this.#fetch(method, url, body, etag);
+      const location = redirects.has(answer.status) ? answer.headers.get('location') : null;
+      if (location === null || hops === maxRedirects || !URL.canParse(location, url)) {
+        if (hops > 0 && answer.status < 400 && location === null) this.#onMoved(url, path);
+        return answer;
+      }
+      const { origin, pathname, href } = new URL(location, url);
+      if (origin !== new URL(url).origin)
+        throw new ForgeError(`${this.#url} leads to ${origin}${pathname}, which gets no token unless --forge-url names it`, answer.status);
+      url = href;
+    }
+  }
+
+  #onMoved(answering: string, path: string): void {
+    const [[place = ''], [rest = '']] = [answering.split('?'), path.split('?')];
+    const url = place.slice(0, place.length - rest.length);
+    if (!place.endsWith(rest) || url === this.#url || !/\/(repos\/[^/]+\/[^/]+|repositories\/\d+)$/.test(url)) return;
+    this.#access.log(`the repository ${this.#url} has moved to ${url}, which is used from now on`);
+    this.#url = url;
+  }
+
+  async #fetch(method: string, url: string, body: string | undefined, etag?: string | null): Promise<ForgeAnswer> {
+    const { token, advice } = this.#access;
+    try {
+      const answer = await this.#request(method, url, body, etag);
+      // Gitea repeats a wrong token in its message.
+      return { status: answer.status, headers: headersOf(answer), text: (await answer.text()).replaceAll(token, '***') };
+    } catch (error) {
+      const cause: unknown = error instanceof AggregateError ? error.errors[0] : error instanceof Error ? (error.cause ?? error) : error;
+      const why = `${messageOf(cause)}${localNetworkHint(cause)}${advice === undefined ? '' : `; ${advice}`}`;
+      throw new ForgeBusyError(`${this.#url} doesn't answer: ${why}`, Date.now() + outageMs);
+    }
+  }
+
+  #request(method: string, url: string, body?: string, etag?: string | null): Promise<HttpAnswer> {
     const headers = {
-      authorization: `Bearer ${this.#token}`,
+      authorization: `Bearer ${this.#access.token}`,
       accept: 'application/json',
       'content-type': 'application/json',
       'user-agent': 'quorate',
       ...(etag && { 'if-none-match': etag }),
     };
-    try {
-      const answer = await fetch(`${this.#url}${path}`, { ...init, headers, signal: AbortSignal.timeout(timeoutMs) });
-      // Gitea repeats a wrong token in its message.
-      return { status: answer.status, headers: answer.headers, text: (await answer.text()).replaceAll(this.#token, '***') };
-    } catch (error) {
-      const why = messageOf(error instanceof Error ? (error.cause ?? error) : error);
-      throw new ForgeBusyError(`${this.#url} doesn't answer: ${why}`, Date.now() + outageMs);
-    }
+    return this.#send(url, { method, headers, ...(body !== undefined && { body }), signal: AbortSignal.timeout(timeoutMs) });
   }
 
   #limited(): ForgeBusyError {
@@ -117,6 +190,11 @@ export class ForgeHttp {
     return status >= 500 ? new ForgeBusyError(said, Date.now() + outageMs) : new ForgeError(said, status);
   }
 }
+
+const headersOf = ({ rawHeaders = {} }: HttpAnswer): Headers =>
+  new Headers(
+    Object.entries(rawHeaders).flatMap(([name, value]): [string, string][] => (typeof value === 'string' ? [[name, value]] : [])),
+  );
 
 const problemSchema = z.object({ message: z.string(), errors: z.array(z.object({ message: z.string() })).catch([]) });
 

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import * as z from 'zod';
+import { CiFailures } from './ci-failures.ts';
 import { ForgeError, type ForgeHttp } from './forge-http.ts';
 
 const pullSchema = z.object({
@@ -39,27 +40,6 @@ const remarkSchema = z.object({
 });
 type Remark = z.infer<typeof remarkSchema> & { readonly kind: string };
 
-const statusesSchema = z
-  .object({
-    statuses: z
-      .array(z.object({ context: z.string(), state: maybeText, status: maybeText, description: maybeText, target_url: maybeText }))
-      .nullish(),
-  })
-  .transform(({ statuses }) => statuses ?? []);
-
-const checkRunsSchema = z
-  .object({
-    check_runs: z.array(
-      z.object({
-        name: z.string(),
-        conclusion: maybeText,
-        html_url: maybeText,
-        output: z.object({ title: maybeText, summary: maybeText, text: maybeText }),
-      }),
-    ),
-  })
-  .transform(({ check_runs: runs }) => runs);
-
 /** Times have whole seconds, so a pull request that has just changed may change again under the same time. */
 const settledMs = 2000;
 /** GitHub asks for this pause between two requests that create something. */
@@ -69,15 +49,16 @@ const creationMs = 1000;
 export class Forge {
   readonly #kind: 'github' | 'gitea';
   readonly #http: ForgeHttp;
-  readonly #owner: string;
+  readonly #ci: CiFailures;
   readonly #log: (text: string) => void;
   readonly #pageSize: string;
   /** The writers' comments on each open pull request, as of its last change. */
   readonly #comments = new Map<number, { readonly at: string; readonly found: readonly ForgeFeedback[] }>();
 
-  constructor(kind: 'github' | 'gitea', http: ForgeHttp, owner: string, log: (text: string) => void) {
-    [this.#kind, this.#http, this.#owner, this.#log] = [kind, http, owner, log];
+  constructor(kind: 'github' | 'gitea', http: ForgeHttp, log: (text: string) => void) {
+    [this.#kind, this.#http, this.#log] = [kind, http, log];
     this.#pageSize = kind === 'github' ? 'per_page=100' : 'limit=50';
+    this.#ci = new CiFailures(kind, http, this.#pageSize, log);
   }
 
   async openPulls(): Promise<Pull[]> {
@@ -92,7 +73,7 @@ export class Forge {
 
   /** The pull request of a branch, also if it is closed. Gitea has no filter for that. */
   async pullOfBranch(branch: string): Promise<Pull | undefined> {
-    const filter = this.#kind === 'github' ? `&head=${encodeURIComponent(`${this.#owner}:${branch}`)}` : '';
+    const filter = this.#kind === 'github' ? `&head=${encodeURIComponent(`${await this.#owner()}:${branch}`)}` : '';
     const isIt = (pull: Pull): boolean => isPullOf(pull, branch);
     return (await this.#http.list('/pulls', `state=all&${this.#pageSize}${filter}`, z.array(pullSchema), (pulls) => pulls.some(isIt))).find(
       isIt,
@@ -111,17 +92,7 @@ export class Forge {
 
   /** The failed statuses and check runs of a commit, as one item. */
   async failuresOf(commit: string): Promise<ForgeFeedback[]> {
-    const statuses = await this.#http.list(`/commits/${commit}/status`, this.#pageSize, statusesSchema);
-    const runs = this.#kind === 'github' ? await this.#http.list(`/commits/${commit}/check-runs`, this.#pageSize, checkRunsSchema) : [];
-    const failures = [
-      ...statuses
-        .filter(({ state, status }) => ['failure', 'error'].includes(state ?? status ?? ''))
-        .map((each) => [each.context, each.description, each.target_url]),
-      ...runs
-        .filter(({ conclusion }) => ['failure', 'timed_out'].includes(conclusion ?? ''))
-        .map(({ name, output, html_url: url }) => [name, output.title, output.summary, output.text, url]),
-    ];
-    const text = failures.map((parts) => `CI has failed: ${parts.filter(Boolean).join('\n')}`).join('\n\n');
+    const text = await this.#ci.textOf(commit);
     return text === '' ? [] : [{ id: `ci-${commit.slice(0, 12)}`, text }];
   }
 
@@ -156,8 +127,14 @@ export class Forge {
     return remarks;
   }
 
+  /** After a transfer, GitHub's URL of the repository has only its id. */
+  async #owner(): Promise<string> {
+    const named = /\/repos\/([^/]+)\/[^/]+$/.exec(this.#http.url)?.[1];
+    return named ?? (await this.#http.get('', z.object({ owner: z.object({ login: z.string() }) }))).owner.login;
+  }
+
   async #mayWrite(login: string): Promise<boolean> {
-    if (login.toLowerCase() === this.#owner.toLowerCase()) return true;
+    if (login.toLowerCase() === (await this.#owner()).toLowerCase()) return true;
     try {
       const { permission } = await this.#http.get(
         `/collaborators/${encodeURIComponent(login)}/permission`,

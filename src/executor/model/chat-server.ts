@@ -1,11 +1,15 @@
 import { messageOf } from '../../client/answers.ts';
-import { secureFetch } from '../../client/link/secure-fetch.ts';
+import { localNetworkHint } from '../../client/link/local-network.ts';
+import type { Environment } from '../../core/environment.ts';
+import { outboundFetch } from '../network/outbound-fetch.ts';
 import { type ChatExchange, type ChatReply, chatReplyOf } from './chat-reply.ts';
 
 export interface ChatServerOptions {
   readonly baseUrl: URL;
   /** Undefined for a server that needs none. */
   readonly key: string | undefined;
+  /** The variables that name a proxy. */
+  readonly env?: Environment;
 }
 
 const [connectMs, maxTextBytes] = [30_000, 8 * 2 ** 20];
@@ -15,13 +19,14 @@ const minSecretLength = 12;
 /** The route `/chat/completions` of an OpenAI-compatible server. No reply has the key, and no other host gets it. */
 export class ChatServer {
   /** Not the built-in `fetch`, which times out after 300 s without headers. */
-  readonly #fetch = secureFetch({ timeout: connectMs, maxTextBytes });
+  readonly #fetch: ReturnType<typeof outboundFetch>;
   readonly #key: string | undefined;
   readonly #baseUrl: URL;
   /** The paths that the route may have, until one has worked. People often leave out `/v1`. */
   #paths: readonly [string, string?];
 
-  constructor({ baseUrl, key }: ChatServerOptions) {
+  constructor({ baseUrl, key, env = {} }: ChatServerOptions) {
+    this.#fetch = outboundFetch(env, { timeout: connectMs, maxTextBytes });
     const base = baseUrl.pathname.replace(/(\/chat\/completions)?\/*$/, '');
     this.#paths = base === '' ? ['/v1/chat/completions', '/chat/completions'] : [`${base}/chat/completions`];
     this.#baseUrl = baseUrl;
@@ -62,7 +67,7 @@ export class ChatServer {
 
 function connectionFailure({ origin }: URL, error: unknown): ChatReply {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  const text = `${origin} doesn't answer: ${messageOf(error).trim()}`;
+  const text = `${origin} doesn't answer: ${messageOf(error).trim()}${localNetworkHint(error)}`;
   if (/CERT|SIGNATURE|EPROTO|WRONG_VERSION/.test(code))
     return { is: 'setup', text: `${text}; check https in --base-url, or name the server's authority in NODE_EXTRA_CA_CERTS` };
   return { is: /REFUSED|NOTFOUND|EAI_|UNREACH|DOWN|NOTAVAIL|MFILE|TIMED?OUT/.test(code) ? 'outage' : 'glitch', text };

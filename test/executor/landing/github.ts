@@ -37,6 +37,8 @@ export class GitHubMock {
   readonly calls: { readonly operation: string; readonly status: number; readonly atMs: number }[] = [];
   /** The seconds of a rate limit that the next request meets. */
   limit: number | undefined;
+  /** The operations for which the token lacks the right. */
+  forbidden: readonly string[] = [];
   readonly #description = (description ??= readDescription());
   readonly #ajv = new Ajv({ strict: false, validateFormats: false, validateSchema: false });
   readonly #server = createServer((request, response) => {
@@ -66,6 +68,9 @@ export class GitHubMock {
     const { limit } = this;
     this.limit = undefined;
     if (limit !== undefined) return send(403, { 'retry-after': `${limit}` }, '{"message": "You have exceeded a secondary rate limit."}');
+    if (this.forbidden.includes(operation)) return send(403, {}, '{"message": "Resource not accessible by personal access token"}');
+    if (responses[302] !== undefined && responses[200] === undefined)
+      return send(302, { location: this.handlers[operation]?.({ url, body }) });
     const [status, page, all] = [
       body === null ? 200 : 201,
       Number(url.searchParams.get('page') ?? 1),

@@ -1,8 +1,13 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
+import { ForgeHttp } from '../../../src/executor/forge/forge-http.ts';
+import { Forge } from '../../../src/executor/forge/forge.ts';
 import { repositoryUrlOf } from '../../../src/executor/forge/open-forge.ts';
 import { until, untilSlowly } from '../../end-to-end/dev-cluster.ts';
 import { client, outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../change/workshop.ts';
@@ -42,6 +47,7 @@ describe("a forge's API", () => {
     const cases = [
       ['github', undefined, 'git@github.com:acme/shop.git', 'https://api.github.com'],
       ['github', undefined, 'https://github.com/acme/shop/', 'https://api.github.com'],
+      ['github', undefined, 'acme@acme.ghe.com:acme/shop.git', 'https://api.acme.ghe.com'],
       ['github', undefined, 'ssh://git.example:2222/acme/shop.git', 'https://git.example/api/v3'],
       ['gitea', undefined, 'http://nas:3000/git/acme/shop.git', 'http://nas:3000/git/api/v1'],
       ['gitea', 'http://nas:3000/', 'nas:acme/shop', 'http://nas:3000/api/v1'],
@@ -58,6 +64,25 @@ describe('pull requests at a real Gitea @slow', () => {
   });
   after(() => (gitea as typeof gitea | undefined)?.stop());
   useWorkshop();
+
+  it('open in a repository that was renamed meanwhile', async () => {
+    const { must, url, tokens } = gitea;
+    await must('owner', 'POST', '/user/repos', { name: 'before', auto_init: true, default_branch: 'main' });
+    await must('owner', 'POST', '/repos/owner/before/contents/a', { new_branch: 'work', content: btoa('a') });
+    const log: string[] = [];
+    const http = new ForgeHttp(`${url}/api/v1/repos/owner/before`, {
+      token: tokens['owner'] ?? '',
+      env: {},
+      log: (text) => log.push(text),
+    });
+    const forge = new Forge('gitea', http, (text) => log.push(text));
+    await must('owner', 'PATCH', '/repos/owner/before', { name: 'after' });
+
+    const pull = await forge.open({ head: 'work', base: 'main', title: 'Work', body: '' });
+
+    expect(pull.html_url).to.equal(`${url}/owner/after/pulls/1`);
+    expect([(await forge.openPulls()).length, http.url, log.length]).to.deep.equal([1, `${url}/api/v1/repos/owner/after`, 1]);
+  });
 
   it("lead into a protected main, with revisions for a writer's comment and a failed status", async () => {
     const [{ must, ask, url, tokens }, repo] = [gitea, '/repos/owner/shop'];
@@ -114,12 +139,16 @@ describe('pull requests at a real Gitea @slow', () => {
 
 describe("pull requests at a mock that follows GitHub's description @slow", () => {
   let github: GitHubMock;
-  beforeEach(() => void (github = new GitHubMock()));
+  let api = '';
+  beforeEach(async () => {
+    github = new GitHubMock();
+    api = `${await github.listen()}/repos/acme/shop`;
+  });
   afterEach(() => github.close());
   useWorkshop();
 
   it('opens one despite a crash, waits out a rate limit, and revises three times', async () => {
-    const flags = ['--forge', 'github', '--forge-url', `${await github.listen()}/repos/acme/shop`];
+    const flags = ['--forge', 'github', '--forge-url', api];
     const crashing = worker('secret-token', ...flags);
     const branches: string[] = [];
     let end = {};
@@ -172,7 +201,7 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
   });
 
   it('opens the others if the remote refuses one branch, and opens another after a reset has undone a merge', async () => {
-    worker('secret-token', '--forge', 'github', '--forge-url', `${await github.listen()}/repos/acme/shop`);
+    worker('secret-token', '--forge', 'github', '--forge-url', api);
     const pulls: { number: number; state: string; head: { ref: string; sha: string }; merged_at?: string }[] = [];
     const shown = (pull: (typeof pulls)[number] | undefined) => ({
       ...pull,
@@ -200,5 +229,63 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
     expect((await line('land night-2 --onto main --pull-request --wait')).err).to.contain('no longer has it');
     await line('land night-2 --onto main --pull-request');
     expect(await pullOf('night-2')).to.include({ number: 2 });
+  });
+
+  describe('with jobs of GitHub Actions', () => {
+    const tokens: unknown[] = [];
+    const storage = createServer(({ headers }, response) => {
+      tokens.push(headers.authorization);
+      const lines = [...Array(20_000).fill('compiling'), '\u001B[31mprice is 1\u001B[0m', '##[error]exit code 1', 'Post job cleanup.'];
+      response.end(lines.map((text) => `2027-01-04T01:02:03.0000000Z ${text}\n`).join(''));
+    });
+    before(() => once(storage.listen(0, '127.0.0.1'), 'listening'));
+    after(() => storage.close().closeAllConnections());
+
+    /** The feedback of two polls, which must be equal, and the worker's warnings. */
+    async function feedbackWith(handlers: GitHubMock['handlers'], ...forbidden: string[]) {
+      const log: string[] = [];
+      const forge = new Forge('github', new ForgeHttp(api, { token: 'secret', env: {}, log() {} }), (text) => log.push(text));
+      const location = () => `http://127.0.0.1:${(storage.address() as AddressInfo).port}/log`;
+      Object.assign(github, { forbidden, handlers: { ...handlers, 'actions/download-job-logs-for-workflow-run': location } });
+      const [first, second] = [await forge.failuresOf('abc'), await forge.failuresOf('abc')];
+      expect([second, github.flaws, tokens.filter(Boolean)]).to.deep.equal([first, [], []]);
+      return { text: first[0]?.text, log };
+    }
+    const job = (conclusion: string, message: string, more = {}) => ({
+      'checks/list-for-ref': () => ({ check_runs: [{ id: 5, name: 'unit', conclusion }] }),
+      'checks/list-annotations': () => [{ annotation_level: 'failure', message, ...more }],
+    });
+
+    it('gives the annotations and the end of the log of a failed job', async () => {
+      const { text } = await feedbackWith(job('failure', 'expected 2', { path: 'price.js', start_line: 3 }));
+
+      expect(text).to.match(/^CI has failed: unit\nprice.js:3: expected 2\n.*compiling\nprice is 1\n##\[error]exit code 1$/s);
+    });
+
+    it('tells a timeout from the cancel of a person', async () => {
+      const timedOut = await feedbackWith(job('cancelled', 'The job has exceeded the maximum execution time of 10m0s'));
+      const cancelled = await feedbackWith(job('cancelled', 'The run was canceled by @writer.'));
+
+      expect(timedOut.text).to.contain('maximum execution time');
+      expect(cancelled.text).to.equal(undefined);
+    });
+
+    for (const conclusion of ['failure', 'cancelled'])
+      it(`warns once without the right for checks, and finds a workflow that ends as ${conclusion}`, async () => {
+        const runs = [
+          { id: 1, name: 'old', conclusion: 'cancelled' },
+          { id: 2, name: 'CI', conclusion },
+        ];
+        const handlers = {
+          'repos/get-combined-status-for-ref': () => ({ statuses: [{ context: 'docs', state: 'failure' }] }),
+          'actions/list-workflow-runs-for-repo': () => ({ workflow_runs: runs }),
+          'actions/list-jobs-for-workflow-run': () => ({ jobs: [{ name: 'unit', conclusion, steps: [{ name: 'npm test', conclusion }] }] }),
+        };
+
+        const { text, log } = await feedbackWith(handlers, 'checks/list-for-ref');
+
+        expect(text).to.match(/^CI has failed: docs\n\nCI has failed: CI \/ unit, at the step npm test\n.*price is 1/s);
+        expect(log).to.have.length(1);
+      });
   });
 });

@@ -1,0 +1,91 @@
+import { once } from 'node:events';
+import { type IncomingMessage, request as plainRequest } from 'node:http';
+import { Agent, request as secureRequest, type RequestOptions } from 'node:https';
+import { isIP, Socket } from 'node:net';
+import { unescape } from 'node:querystring';
+import type { Duplex } from 'node:stream';
+import { messageOf } from '../../client/answers.ts';
+import { type HttpsOptions, secureFetch } from '../../client/link/secure-fetch.ts';
+import { defined } from '../../core/assert.ts';
+import type { Environment } from '../../core/environment.ts';
+import { timeLimits } from '../process/time-limits.ts';
+import { bareHost, proxyFor } from './proxy-choice.ts';
+
+type Fetch = ReturnType<typeof secureFetch>;
+type OnSocket = (error: Error | null, socket: Duplex) => void;
+
+/** Time for a proxy to open a tunnel. */
+const tunnelMs = 30_000;
+
+/**
+ * `secureFetch` for servers outside the cluster. It tunnels https through the proxy of the environment, so that the
+ * proxy sees only a host and a port. It follows no redirect.
+ */
+export function outboundFetch(env: Environment, options: Pick<HttpsOptions, 'timeout' | 'maxTextBytes'>): Fetch {
+  const direct = secureFetch(options);
+  let tunnelled: Fetch | undefined;
+  return async (url, init) => {
+    const proxy = proxyFor(new URL(url), env);
+    if (proxy === undefined) return await direct(url, init);
+    tunnelled ??= secureFetch(options, new TunnelAgent(proxy, options.timeout));
+    // Node.js reports the abort of a request only once the request has its socket.
+    const answered = new AbortController();
+    const aborted = once(init.signal, 'abort', { signal: answered.signal }).then(() => Promise.reject(init.signal.reason));
+    return await Promise.race([tunnelled(url, init), aborted]).finally(() => answered.abort());
+  };
+}
+
+/** Begins TLS inside a tunnel of CONNECT (RFC 9110 §9.3.6). The certificate is checked as without a proxy. */
+class TunnelAgent extends Agent {
+  readonly #proxy: URL;
+
+  constructor(proxy: URL, timeout: number | undefined) {
+    super({ keepAlive: true, timeout });
+    this.#proxy = proxy;
+  }
+
+  override createConnection(options: RequestOptions, onSocket?: OnSocket): undefined {
+    void this.#connect(options, onSocket);
+    return undefined;
+  }
+
+  async #connect(options: RequestOptions, onSocket: OnSocket | undefined): Promise<void> {
+    const host = options.host ?? '';
+    try {
+      const socket = await tunnelThrough(this.#proxy, `${isIP(host) === 6 ? `[${host}]` : host}:${options.port}`);
+      onSocket?.(null, defined(super.createConnection(Object.assign({ socket }, options)) ?? undefined, 'TLS begins at once'));
+    } catch (error) {
+      // Node.js ignores the socket beside an error, but its types demand one.
+      onSocket?.(error instanceof Error ? error : new Error(messageOf(error)), new Socket());
+    }
+  }
+}
+
+/** A refusal of the proxy is an error of the connection, so that no caller takes it for an answer of the server. */
+async function tunnelThrough(proxy: URL, target: string): Promise<Duplex> {
+  const { protocol, hostname, port, username, password, origin } = proxy;
+  const credentials = Buffer.from(`${unescape(username)}:${unescape(password)}`).toString('base64');
+  const host = bareHost(hostname);
+  const asked = (protocol === 'https:' ? secureRequest : plainRequest)({
+    method: 'CONNECT',
+    host,
+    port,
+    path: target,
+    // Node.js would check the proxy's certificate against the header `host`.
+    servername: isIP(host) === 0 ? host : '',
+    headers: { host: target, ...(username !== '' && { 'proxy-authorization': `Basic ${credentials}` }) },
+    agent: false,
+  });
+  const failure = (why: string): Error => Object.assign(new Error(`the proxy ${origin} ${why}`), { code: 'PROXY_REFUSED' });
+  const cancel = timeLimits.after(tunnelMs, () => asked.destroy(new Error(`no answer within ${tunnelMs / 1000} s`)));
+  return await new Promise<Duplex>((resolve, reject) => {
+    asked.on('error', (error) => reject(failure(`of HTTPS_PROXY gives no tunnel: ${messageOf(error)}`)));
+    asked.once('connect', ({ statusCode: status = 0 }: IncomingMessage, socket: Duplex) => {
+      if (status >= 200 && status < 300) return resolve(socket);
+      socket.destroy();
+      const next = status === 407 ? 'check the user and password in HTTPS_PROXY' : 'to go around it, add the host to NO_PROXY';
+      reject(failure(`refuses a tunnel to ${target} with status ${status}; ${next}`));
+    });
+    asked.end();
+  }).finally(cancel);
+}
