@@ -1,7 +1,10 @@
-import { hash } from 'node:crypto';
+import { asBuffer } from '../core/bytes.ts';
+import { nodeHashes } from '../crypto/node.ts';
 
 // The identity of a git repository (docs/reference/changes.md). Its *family* is the repository with all its forks: they
 // share the first commit and the name. Releases before 1.3.0 know only families, and stored tasks have such ids.
+
+const hashOf = (text: string): string => asBuffer(nodeHashes.sha256(new TextEncoder().encode(text))).toString('hex');
 
 /** The last parts of a remote's URL or path. All ways to one remote share them, whatever the protocol and host name. */
 function placeOf(name: string): { readonly owner: string | undefined; readonly project: string } {
@@ -26,7 +29,7 @@ export function isSamePlace(one: string, other: string): boolean {
 
 export function familyIdOf(firstCommit: string, name: string): string {
   const { project } = placeOf(name);
-  return `${project.replaceAll(/[^\w.-]/g, '-').slice(0, 40)}-${hash('sha256', `${firstCommit} ${project}`).slice(0, 12)}`;
+  return `${project.replaceAll(/[^\w.-]/g, '-').slice(0, 40)}-${hashOf(`${firstCommit} ${project}`).slice(0, 12)}`;
 }
 
 export const familyOf = (id: string): string => id.replace(/\.[\da-f]{6}$/, '');
@@ -34,7 +37,7 @@ export const familyOf = (id: string): string => id.replace(/\.[\da-f]{6}$/, '');
 /** The id of the repository with this name in the family of `id`. Without an owner, it is the family's. */
 export function idInFamily(id: string, name: string): string {
   const { owner } = placeOf(name);
-  return owner === undefined ? familyOf(id) : `${familyOf(id)}.${hash('sha256', owner).slice(0, 6)}`;
+  return owner === undefined ? familyOf(id) : `${familyOf(id)}.${hashOf(owner).slice(0, 6)}`;
 }
 
 /** The id of a family stands for each of its repositories. */

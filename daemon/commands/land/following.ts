@@ -39,7 +39,7 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
       say(id, `The landing waits for a worker; see \`quorate explain task ${taskArgument(id)}\``);
     const hasEnded = isTerminal(state);
     if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
-      // A landing compares its notes with the target before it waits, and before it succeeds or gives up on a change.
+      // A landing compares its notes with the target before it waits, and once all its changes are settled.
       const isUnconfirmed = hasEnded && !items.every((item) => isFinal(item)) && items.some((item) => item.state === 'merged');
       printLanding({ ...started, items, isUnconfirmed: isUnconfirmed || undefined }, session);
       if (state === 'succeeded' && items.every((item) => item.state === 'merged')) return;

@@ -3,7 +3,7 @@ import { type ChangeAnswer, type ChangeSummary, changeSummary } from '../../cont
 import { stepsCapability } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isTerminal, type Task } from '../../tasks/task.ts';
-import { unfinishedLanding } from '../landings/orders.ts';
+import { unfinishedLanding } from '../landing-orders.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { keptRunner } from '../races.ts';
 import { changeOf, type FoundChange } from './find-change.ts';

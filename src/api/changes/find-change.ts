@@ -97,7 +97,7 @@ function resolutionOf({ resolution }: Change, revises: Revised | undefined): Cha
 
 const revisingPayload = z.object({ revision: revisionSchema.extend({ of: requestParts.taskName }) });
 
-/** What the payload claims. It holds only for a task that a review names. */
+/** The claim of the payload. It holds only for a task that a review names. */
 export const revisionOfTask = ({ payload }: Task): Revision | undefined => revisingPayload.safeParse(jsonIn(payload)).data?.revision;
 
 /** A review and its revision are one command. The times tell it from a later task that has taken the revision's id. */

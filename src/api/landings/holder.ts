@@ -4,9 +4,9 @@ import type { NodeService } from '../../node/service.ts';
 import type { FoundChange } from '../changes/find-change.ts';
 import type { Lineage } from '../changes/lineage.ts';
 import { itemStateOf, noteOn, obstacleOf, pullRequestOf, roundsLeftOf } from './items.ts';
-import type { SubmittedOrder } from './orders.ts';
+import type { SubmittedOrder } from '../landing-orders.ts';
 
-// What the holder of a landing may write. Any token with the scope `work` can become the holder (docs/security.md).
+// The limits of a landing's holder. Any token with the scope `work` can become the holder (docs/security.md).
 
 export const movedOn = (change: string): QuorateError =>
   new QuorateError(failure('wrong_state', `the change of task ${change} has moved on; read it again`));

@@ -26,7 +26,7 @@ import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { sourceOfRequest } from '../sources.ts';
 import { sha256, submissionFor } from '../submitting.ts';
 import { changeOrWhyNot, itemOfLineage, itemStateOf, landingItemOf, rowOfChange } from './items.ts';
-import { type SubmittedOrder, unfinishedLanding } from './orders.ts';
+import { type SubmittedOrder, unfinishedLanding } from '../landing-orders.ts';
 import { wakeLanding } from './waking.ts';
 
 interface Chosen {

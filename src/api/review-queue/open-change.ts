@@ -7,7 +7,7 @@ import type { NodeService } from '../../node/service.ts';
 import { rowOf } from '../../tasks/rows.ts';
 import { unfinishedTask } from '../find-task.ts';
 import { landingItemOf } from '../landings/items.ts';
-import { unfinishedLanding } from '../landings/orders.ts';
+import { unfinishedLanding } from '../landing-orders.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { keptRunner } from '../races.ts';
 import type { FoundChange } from '../changes/find-change.ts';

@@ -28,7 +28,7 @@ import { verdictOf } from '../changes/verdict.ts';
 import { findTask } from '../find-task.ts';
 import { checkProgress, movedOn, requestOfReturn } from '../landings/holder.ts';
 import { landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
-import { orderOf, type SubmittedOrder } from '../landings/orders.ts';
+import { orderOf, type SubmittedOrder } from '../landing-orders.ts';
 import { submitPruning } from '../landings/pruning.ts';
 import { idsOfBatch, startLanding } from '../landings/starting.ts';
 import { resultOf, route, type Route, type RouteContext, type Submit } from '../route.ts';

@@ -137,7 +137,7 @@ export class ChangeRun {
     return summary;
   }
 
-  /** A landing only says that a change fails the check on its target. The tool gets the output of this worker's check. */
+  /** A landing only says that a change fails the check on its target. The output comes from this worker. */
   async #failureOnTarget(): Promise<string> {
     const { replayed: commit, commit: base, conflicts = [] } = this.#opened.origin;
     if (this.#revision?.landing?.cause !== 'check' || this.#keeper.progress.round > 1 || commit === undefined || conflicts.length > 0)

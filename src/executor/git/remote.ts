@@ -55,7 +55,7 @@ export class Remote {
     await this.#call(['push', '--quiet', '--no-follow-tags', '--no-signed', '--recurse-submodules=no', ...flags], [`${commit}:${ref}`]);
   }
 
-  /** Moves a branch to a descendant of `tip`, if the branch is still there. A plain push would undo a person's reset. */
+  /** Moves a branch to a descendant of `tip`, unless it has moved. A plain push would undo a person's reset. */
   advance(ref: string, tip: string, commit: string): Promise<void> {
     return this.push(commit, ref, `--force-with-lease=${ref}:${tip}`);
   }

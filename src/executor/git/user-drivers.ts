@@ -11,7 +11,7 @@ const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\'
 /** Git's own merge of texts, with the markers that `unresolvedIn` looks for. */
 const textMerge = `git merge-file --marker-size=%L -L HEAD -L base -L ${'0'.repeat(40)} %A %O %B`;
 
-/** The settings under which git's own merge replaces the user's drivers. One of those may drop or rewrite a side's edits. */
+/** The settings under which git's own merge replaces the user's drivers. A driver may drop a side's edits. */
 export async function plainMerges(git: Git): Promise<string[]> {
   const keys = await git.ask(['config', '--name-only', '--get-regexp', String.raw`^merge\..+\.driver$`]);
   return [...new Set(keys?.split('\n'))].map((key) => `${key}=${textMerge}`);

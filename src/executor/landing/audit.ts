@@ -10,7 +10,7 @@ export const undoneText = (onto: string, commit: string): string =>
 
 /**
  * Compares the cluster's notes with the target. A note says that a change has landed, but a person may have reset the
- * branch since, or the note's writer may have lied. The audit never lands a change again: the reset may have been meant.
+ * branch since, or the note's writer may have lied. The audit lands nothing again, because a reset may be meant.
  */
 export class TargetAudit {
   /** The changes that this tip is known to have. */

@@ -55,7 +55,7 @@ export class MergeQueue implements LandingWay {
     return { memory: this.#tipVerdict };
   }
 
-  /** Any change may be the one that mends a red target, so each is tried once on it. Blocked ones were, on `redTree`. */
+  /** Any change may mend a red target, so each is tried once on it. Blocked changes have been tried on `redTree`. */
   async #land(listed: ReadyItem, redTree: string | undefined): Promise<Misfit | undefined> {
     const { parts, execution, link, target, gate, audit } = this.#run;
     const { onto, ownBranch } = target;

@@ -1,11 +1,11 @@
-import { type LandingOrder, landingOrderSchema } from '../../contract/landing.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
-import { landingType } from '../../core/landing.ts';
-import { jsonIn } from '../../core/parse-json.ts';
-import type { NodeService } from '../../node/service.ts';
-import type { Task } from '../../tasks/task.ts';
-import { unfinishedTask } from '../find-task.ts';
-import { parsePart } from '../route.ts';
+import { type LandingOrder, landingOrderSchema } from '../contract/landing.ts';
+import { failure, QuorateError } from '../core/errors.ts';
+import { landingType } from '../core/landing.ts';
+import { jsonIn } from '../core/parse-json.ts';
+import type { NodeService } from '../node/service.ts';
+import type { Task } from '../tasks/task.ts';
+import { unfinishedTask } from './find-task.ts';
+import { parsePart } from './route.ts';
 
 /** The order of a landing that has been submitted. */
 export type SubmittedOrder = LandingOrder & { readonly id: string };
