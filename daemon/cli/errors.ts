@@ -100,7 +100,8 @@ const advice: Readonly<Record<string, string>> = {
   operator_required: 'set --data-dir to the data directory of that node, or QUORATE_TOKEN_FILE to its operator.token',
   operator_refused: 'set --data-dir to the data directory of the node that --endpoints names',
   would_lose_quorum: 'first start the voters that are down (`quorate status` shows them), or remove those',
-  byzantine_unavailable: 'votes need at least 4 voters; add some with `quorate member`',
+  byzantine_unavailable:
+    'votes need at least 4 voters; `quorate member promote NAME` makes a learner one, and `quorate invite` adds a machine',
   already_voted: 'ballots are final',
   upgrade_unfinished: '`quorate upgrade status` shows which nodes are behind',
   raft_divergence: 'see `quorate status` and repair the node whose log differs',

@@ -12,7 +12,7 @@ import { cellsAnswer } from '../../src/contract/answers/cells.ts';
 import { answerParts } from '../../src/contract/answers/parts.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { anySignal } from '../../src/core/any-signal.ts';
-import { isDistrust } from '../../src/core/connect-errors.ts';
+import { isDistrust, isOutOfDate } from '../../src/core/connect-errors.ts';
 import { isTemporaryCode } from '../../src/core/retry.ts';
 import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
@@ -62,6 +62,8 @@ export interface HttpSettings {
   /** Added to every local read. */
   readonly maxAgeMs?: number | undefined;
   readonly signal: AbortSignal;
+  /** The next step if no node can be reached. */
+  readonly ifUnreached?: string | undefined;
   /** The cell that all requests are for. */
   readonly cell?: number | undefined;
   /** Called for each cell whose items lack in an answer. */
@@ -97,7 +99,7 @@ export class Http {
     const atInterrupt = method === 'GET' || signal.aborted ? undefined : adviceOf('outcome_unknown');
     const answer = await this.#http
       .request(method, path, { ...init, query: { cell, ...init.query, maxAge } })
-      .catch((error: unknown) => fail(error, atInterrupt));
+      .catch((error: unknown) => fail(error, atInterrupt, this.#settings.ifUnreached));
     this.#wasAnswered = true;
     // The process may end right after this answer.
     if (this.#settings.voters?.hasMemory === true) await this.#settings.voters.start();
@@ -191,15 +193,15 @@ const time = { ...systemTimers, now: () => performance.now() };
 const clientOf = ({ tls, ...settings }: HttpSettings, nodes?: Nodes): ClientHttp =>
   new ClientHttp({ ...settings, surroundings: { ...time, after: (ms, job) => afterAwake(time, ms, job), fetch: secureFetch(tls) } }, nodes);
 
-function fail(error: unknown, atInterrupt?: string): never {
+function fail(error: unknown, atInterrupt?: string, ifUnreached?: string): never {
   if (!(error instanceof HttpError)) throw error;
   if (error.code === 'aborted' && error.status === 0) throw interrupted(atInterrupt);
   const isSuperseded = error.failure.data?.['supersededBy'] !== undefined;
-  const next = isSuperseded ? supersededAdvice : nextStep(error);
+  const next = isSuperseded ? supersededAdvice : nextStep(error, ifUnreached);
   throw new ApiError(error.sentCode, error.failure.detail, error.status, { next, isSuperseded, cause: error.cause });
 }
 
-function nextStep(error: HttpError): string | undefined {
+function nextStep(error: HttpError, ifUnreached: string | undefined): string | undefined {
   const { kind, subject, payload } = problemSchema.safeParse(error.failure.data).data ?? {};
   const asked = payload === undefined ? '' : ` --payload ${quoted(payload)}`;
   const vote = `quorate vote open ${quoted(subject)} --kind ${quoted(kind)}${asked} --open-for 10m`;
@@ -209,9 +211,13 @@ function nextStep(error: HttpError): string | undefined {
   if (error.code === 'no_quorum' && error.failure.data?.['needed'] !== undefined) return tooFewVotersAdvice;
   // The node's own time limit has expired, which --timeout doesn't change.
   if (error.sentCode === 'timeout' && error.status === 504) return 'run `quorate doctor`, then retry';
+  if (isOutOfDate(error)) return "compare the clocks of this machine and of the node; if both are right, renew the node's certificate";
   if (isDistrust(error)) return 'name the certificates to trust with --ca';
   if (error.code === 'unavailable' && error.status === 0)
-    return 'run `quorate up` or `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node';
+    return (
+      ifUnreached ??
+      'run `quorate up` or `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node'
+    );
   return undefined;
 }
 

@@ -78,6 +78,10 @@ export const operatorFlag = [
   'data directory of that node, to read its operator.token (or set QUORATE_TOKEN_FILE)',
 ] as const;
 
+/** `--endpoints` alone would ask without the context's token and certificates. */
+const contextAdvice =
+  'run `quorate up` or `quorate start` where the nodes are; if they have changed, name one with `quorate up --endpoints URL` on a machine that has joined, or else with `quorate context add`';
+
 const tokenFileAdvice = 'name a file that this user may read, in QUORATE_TOKEN_FILE or with `quorate context add --token-file`';
 
 /** `operator` is set if the session means one node, for which no other voter can stand in. */
@@ -121,6 +125,7 @@ function sessionOf(flags: GlobalFlags, context: Context, operator?: { ownToken?:
       timeoutMs,
       signal: interrupt,
       cell: flags.cell,
+      ifUnreached: cluster.context === undefined ? undefined : contextAdvice,
       onMissing: (cell, why) => noteMissing(context, cell, why),
     }),
     at: isOperator ? atLearner : (url, limitMs) => ask([url], limitMs),

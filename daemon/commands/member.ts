@@ -13,6 +13,9 @@ import { CliError, exitCodes, interrupted, isInterruption, usageError } from '..
 import { example } from '../cli/example.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
+import { surveyCluster } from '../machine/cluster-survey.ts';
+import { after, toleranceIn } from '../machine/consequences.ts';
+import { announce, toleranceNow, vantageOf, warnOf } from '../machine/departure.ts';
 import { readCertificate } from './decision.ts';
 
 type Member = z.infer<typeof membersSchema>['items'][number];
@@ -88,15 +91,24 @@ export function addMemberCommands(program: Command, context: Context): void {
     });
 
   addTokenCommands(member, context);
+  addRemovals(member, context);
+  addDrain(member, context);
+  addRoleCommands(member, context);
+  addExchange(member, context);
+}
 
+function addRemovals(member: Command, context: Context): void {
   withCertificate(member.command('remove').description('remove a member').argument('<member>'))
     .option('--force', 'also if a voter has yet to copy its history')
     .addHelpText('after', example('quorate member remove node-3 --cert cert.json'))
     .action(async (name: string, flags: CertificateFlags & { readonly force?: boolean }, command: Command) => {
       const session = openSession(command, context);
-      const { nodeId } = await find(session, name);
+      const { nodeId, name: leaving } = await find(session, name);
+      await announce({ name: leaving, goes: 'node' }, session);
       const init = (flags.cert ?? flags.force) === undefined ? {} : { body: { force: flags.force, ...(await certificateOf(flags)) } };
       show(session, await session.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, init));
+      const tolerance = await toleranceNow(vantageOf(session), leaving);
+      if (tolerance !== undefined) session.printer.note(tolerance.text);
     });
 
   const leave = member
@@ -109,6 +121,9 @@ export function addMemberCommands(program: Command, context: Context): void {
     .action(async (name: string | undefined, flags: CertificateFlags & { readonly force?: boolean }, command: Command) => {
       const { http, session } = await operated(name, command, context, 'leave');
       const body = { force: flags.force === true, ...(await certificateOf(flags)) };
+      const survey = await surveyCluster({ ...vantageOf(session), http });
+      const departure = { name: survey?.answeredBy ?? '', goes: 'node' } as const;
+      warnOf(departure, survey, session.printer);
       const answer = await http.request('POST', '/v1/members/leave', { body }).catch(withStopAdvice);
       const left = pickFields(leftAnswer, 'name', 'removed').parse(answer);
       session.printer.value(answer, () =>
@@ -116,11 +131,10 @@ export function addMemberCommands(program: Command, context: Context): void {
           ? `${left.name} has left the cluster and stops`
           : `${left.name} stops, but is still a member; once a majority runs: quorate member remove ${left.name}`,
       );
+      // The operator's token is valid at no other node, which could be asked.
+      if (survey !== undefined)
+        session.printer.note(toleranceIn(after(survey, { ...departure, goes: left.removed ? 'node' : 'down' })).text);
     });
-
-  addDrain(member, context);
-  addRoleCommands(member, context);
-  addExchange(member, context);
 }
 
 function addTokenCommands(member: Command, context: Context): void {

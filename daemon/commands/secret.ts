@@ -11,6 +11,8 @@ import { example } from '../cli/example.ts';
 import { exactTextOf, jsonOf, readText } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 import { readSettings } from '../cli/user-file.ts';
+import { needingVotes } from './vote/fourth-voter.ts';
+import { whereToCast } from './vote/own-ballot.ts';
 import { castCommand } from './vote/vote-text.ts';
 import { secretsSchema } from '../cli/answers/secrets.ts';
 
@@ -49,13 +51,17 @@ export function addSecretCommands(program: Command, context: Context): void {
           'a value in an argument is visible to other users and stays in the history',
           'name its file with @, or use - and stdin',
         );
-      const { http, at, settings, printer, voters, genesis: known } = openSession(command, context);
+      const session = openSession(command, context);
+      const { http, at, settings, printer, voters, genesis: known } = session;
       const genesis = flags.genesis ?? known;
       const value = await exactTextOf(source, context);
       if (voters?.hasMemory === true) await voters.start();
       const nodes = (voters?.nodes.endpoints ?? settings.endpoints).map((url) => at(url));
       const trust = genesis === undefined ? {} : { genesis: await readText(genesis), nodes };
-      const stored = await forPeople(putSecret(http, name, value, { ...trust, allowUnguarded: flags.allowUnguarded }));
+      const stored = await needingVotes(
+        session,
+        forPeople(putSecret(http, name, value, { ...trust, allowUnguarded: flags.allowUnguarded })),
+      );
       if (genesis === undefined)
         printer.note('The node said who the members are. To check that, name a trusted genesis.json with --genesis');
       printer.value(
@@ -99,10 +105,11 @@ function addReading(secret: Command, context: Context): void {
     .option('--open-for <duration>', 'time to vote (default 10m)', durationFrom('100ms', '7d'))
     .addHelpText('after', example('quorate secret ask db-password'))
     .action(async (name: string, { openFor }: { readonly openFor?: number }, command: Command) => {
-      const { http, printer } = openSession(command, context);
+      const session = openSession(command, context);
+      const { http, printer } = session;
       if ((await requestOf(name)) !== undefined)
         throw usageError(`${requestFile(name)} is here already`, `use it with \`quorate secret get ${name}\`, or delete it first`);
-      const request = await forPeople(askForSecret(http, name, openFor));
+      const request = await needingVotes(session, forPeople(askForSecret(http, name, openFor)));
       await writeFile(requestFile(name), `${JSON.stringify(request, undefined, 2)}\n`, { mode: 0o600, flag: 'wx' });
       // A dishonest node may name a vote for a reader of its own.
       const payloadDigest = createHash('sha256').update(request.payload).digest('hex');
@@ -110,7 +117,7 @@ function addReading(secret: Command, context: Context): void {
       printer.value({ name, vote: request.vote, publicKey: request.publicKey, payloadDigest }, () =>
         [
           `vote ${request.vote} decides whether the key ${request.publicKey} may read ${name}`,
-          `For each member: ${castCommand(request.vote, 'approve', asked)} --endpoints URL`,
+          whereToCast(session, castCommand(request.vote, 'approve', asked)),
           `Then, in this directory: quorate secret get ${name}`,
         ].join('\n'),
       );

@@ -16,11 +16,15 @@ import { takeOverDev } from './from-dev.ts';
 import { clusterFiles, commitDraft, type Membership, writeRecord } from './home.ts';
 import { authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeChoices } from './node-plan.ts';
 
+export interface FoundingChoices extends NodeChoices {
+  readonly guardMembership?: boolean;
+}
+
 /**
  * Makes this machine the only member of a new cluster, which is empty or has the data of the cluster in `devFolder`.
  * The cluster has no token yet, so the node's operator may create the first.
  */
-export async function foundOwnCluster(choices: NodeChoices, devFolder: string | undefined, context: Context): Promise<Membership> {
+export async function foundOwnCluster(choices: FoundingChoices, devFolder: string | undefined, context: Context): Promise<Membership> {
   const { folder } = clusterFiles(context.env);
   if (await isThere(folder))
     throw new CliError(
@@ -28,7 +32,7 @@ export async function foundOwnCluster(choices: NodeChoices, devFolder: string | 
       `${folder} was not made by \`quorate up\``,
       'move it away; `quorate up --from-dev DIR` takes over a snapshot that was restored to DIR',
     );
-  const { name = defaultMachineName() } = choices;
+  const { name = defaultMachineName(), guardMembership = false } = choices;
   const keys = machineKeys(name, await choosePorts(choices));
   const draft = clusterFiles(context.env, 'draft-up');
   await rm(draft.folder, { recursive: true, force: true });
@@ -38,8 +42,14 @@ export async function foundOwnCluster(choices: NodeChoices, devFolder: string | 
     const founder = { nodeId, name, ...advertisedAddresses(settingsOf(keys)) };
     const genesis: Genesis =
       devFolder === undefined
-        ? withChecksum({ version: 1, clusterId: randomUUID(), members: [founder], stateVersion: newestStateVersion })
-        : clusterOf(founder, false);
+        ? withChecksum({
+            version: 1,
+            clusterId: randomUUID(),
+            members: [founder],
+            ...(guardMembership && { votes: { guardMembership } }),
+            stateVersion: newestStateVersion,
+          })
+        : clusterOf(founder, guardMembership);
     if (devFolder !== undefined) await takeOverDev(devFolder, { dataDir: draft.node, genesis, nodeId }, context);
     const { cert, key } = await createAuthority(Date.now());
     await writeDurably(join(draft.node, authorityFile), cert + key);

@@ -13,6 +13,7 @@ import { makeDirectory } from '../cli/files.ts';
 //
 //   cluster/      this machine's part in a cluster (`clusterFiles`)
 //   draft-*/      the same while `up` or `join` writes it
+//   keeper/       the process that restarts the others under the service
 //   left-*/       the same after `leave`
 //   workers/ID/   a detached worker
 

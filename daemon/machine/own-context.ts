@@ -1,3 +1,4 @@
+import type { ClusterInUse } from '../../src/client/contexts/cluster-choice.ts';
 import type { KnownClusters } from '../../src/client/contexts/contexts-file.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { readClusters, removeCluster, writeClusters } from '../cli/known-clusters.ts';
@@ -6,6 +7,10 @@ import { clusterFiles } from './home.ts';
 /** The name of the context of this machine's cluster. Its token file identifies it. */
 export const ownContextName = (env: Environment, { clusters }: KnownClusters = readClusters(env)): string | undefined =>
   Object.keys(clusters).find((name) => clusters[name]?.tokenFile === clusterFiles(env).token);
+
+/** Without a directory for data, this machine is in no cluster. */
+export const isOwnCluster = ({ context }: ClusterInUse, env: Environment): boolean =>
+  context !== undefined && Boolean(env['HOME'] || env['XDG_DATA_HOME']) && context === ownContextName(env);
 
 /**
  * Stores the context, and returns its name. Only a new one becomes the default: a reboot must undo no `context use`.

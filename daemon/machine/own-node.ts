@@ -13,8 +13,9 @@ import { bareHostOf, localUrl } from '../node/addresses.ts';
 import { mergedKeys, settingsOf } from '../node/config.ts';
 import { type NodeKeys, withKeys } from '../node/keys.ts';
 import { Background, pollMs } from './background.ts';
+import type { Vantage } from './cluster-survey.ts';
 import { type ClusterFiles, clusterFiles } from './home.ts';
-import { advertisingKeys, openKeys } from './node-plan.ts';
+import { advertisingKeys, authorityFile, openKeys } from './node-plan.ts';
 
 /** Time for an election, or for a change of the members, on a busy machine. */
 const settleMs = 30_000;
@@ -54,13 +55,29 @@ export class OwnNode {
     return new Http({ endpoints: [await this.url()], token, tls, timeoutMs: usualTimeoutMs, signal: this.#context.interrupt });
   }
 
+  async vantage(): Promise<Vantage> {
+    return { http: await this.asOperator(), tls: { ca: await readSettings(this.#files.ca) }, signal: this.#context.interrupt };
+  }
+
   /** Starts it unless it runs, and waits until it answers. @throws CliError with the reason if it ends. */
   async start(flags: readonly string[] = []): Promise<Status> {
+    await this.launch(flags);
+    return await this.until(() => true);
+  }
+
+  /** Starts its process unless that runs. @throws CliError if the folder is not that of such a node. */
+  async launch(flags: readonly string[] = []): Promise<void> {
     const { executable, env } = this.#context;
     const { node } = this.#files;
+    // Such a node would run without TLS and tokens.
+    if (!(await isThere(join(node, authorityFile))))
+      throw new CliError(
+        exitCodes.conflict,
+        `${node} lacks ${authorityFile}, so it is no node of \`quorate up\``,
+        'if it is a restored snapshot, copy it to DIR, and run `quorate leave --force` and `quorate up --from-dev DIR`',
+      );
     if ((await this.process.pid()) === undefined)
       await this.process.start([executable, 'start', '--data-dir', node, ...flags], node, withoutSettings(env));
-    return await this.until(() => true);
   }
 
   stop(): Promise<boolean> {

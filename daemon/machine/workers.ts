@@ -21,7 +21,7 @@ const planSchema = z.object({
 /** All that is needed to start a worker again. */
 export type WorkerPlan = z.infer<typeof planSchema>;
 
-/** How far the start of a worker has come. A worker that is `waiting` has failed to reach its cluster, and retries. */
+/** How far the start of a worker has come. One that is `waiting` can't reach its cluster or remote, and retries. */
 export type WorkerStage = 'starting' | 'waiting' | 'registered' | 'ended';
 
 /** Variables whose values end with a login. */
@@ -46,6 +46,13 @@ export class DetachedWorker {
     const entries = (await isThere(workersIn(env))) ? await readdir(workersIn(env), { withFileTypes: true }) : [];
     const ids = entries.flatMap((entry) => (entry.isDirectory() ? decodeURIComponent(entry.name) : []));
     return ids.toSorted().map((id) => new DetachedWorker(id, env));
+  }
+
+  /** Those that `up` starts, and that use this context. */
+  static async ofContext(context: string, env: Environment): Promise<readonly DetachedWorker[]> {
+    const all = await DetachedWorker.all(env);
+    const plans = await Promise.all(all.map((worker) => worker.plan()));
+    return all.filter((_, at) => plans[at]?.env['QUORATE_CONTEXT'] === context);
   }
 
   plan(): Promise<WorkerPlan | undefined> {

@@ -18,9 +18,9 @@ const newKeys = (): Promise<webcrypto.CryptoKeyPair> => crypto.subtle.generateKe
 
 const pemOf = (key: webcrypto.CryptoKey): string => String(KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }));
 
-/** Begins two days ago, because a client's clock may be behind. */
+/** Begins long ago, because the issuer's clock may be ahead, or a client's behind. */
 const validity = (nowMs: number, days: number): { readonly notBefore: Date; readonly notAfter: Date } => ({
-  notBefore: new Date(nowMs - 2 * dayMs),
+  notBefore: new Date(Math.min(nowMs, Date.UTC(2000, 0))),
   notAfter: new Date(nowMs + days * dayMs),
 });
 

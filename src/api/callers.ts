@@ -3,13 +3,13 @@ import type { Clock } from '../core/clock.ts';
 import { systemClock } from '../core/system-time.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { Budgets } from '../intake/budgets.ts';
-import { hashOf, tokenIdIn } from '../node/client-token.ts';
+import { hashOf } from '../node/client-token.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
 import { type Command, commandsIn, inputRefusal, subjectOf } from '../state/commands.ts';
 import { refusalBeyond } from '../state/rights.ts';
 import type { Subject } from '../state/subject.ts';
-import { operatorId, type Scope, type Token } from '../state/tokens.ts';
+import { operatorId, type Scope, type Token, tokenIdIn } from '../state/tokens.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import type { Need } from './needs.ts';
 

@@ -29,6 +29,10 @@ export const isUnconnected = (error: unknown): boolean =>
 /** Whether a request failed because this client refuses the node's certificate. */
 export const isDistrust = (error: unknown): boolean => error instanceof Error && (distrust.has(codeOf(error)) || isDistrust(error.cause));
 
+/** Whether the certificate was refused for its dates, which a wrong clock explains. */
+export const isOutOfDate = (error: unknown): boolean =>
+  error instanceof Error && (/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test(codeOf(error)) || isOutOfDate(error.cause));
+
 /** Whether a server of https wants another certificate of this client. Node.js then sends an alert, or hangs up. */
 export const isTurnedAway = (error: unknown): boolean =>
   error instanceof Error && (/^ERR_SSL_.*ALERT/.test(codeOf(error)) || error.message === 'socket hang up' || isTurnedAway(error.cause));

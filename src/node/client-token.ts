@@ -1,8 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
 
-/** `qt_`, the id and 32 random bytes. Scanners find leaked tokens by the prefix. */
-const form = /^qt_([\w.-]{1,128})_[\w-]{43}$/;
-
 /** SHA-256 of a whole token. */
 export const hashOf = (token: string): Buffer => createHash('sha256').update(token).digest();
 
@@ -14,6 +11,3 @@ export function createClientToken(
   const token = `qt_${id}_${secret}`;
   return { token, hash: hashOf(token).toString('hex') };
 }
-
-/** Undefined if the text is not a client's token. */
-export const tokenIdIn = (text: string): string | undefined => form.exec(text)?.[1];

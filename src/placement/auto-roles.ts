@@ -8,6 +8,9 @@ export const hasAutoRole = ({ labels }: Located): boolean => labels?.['voting'] 
 /** Five machines survive two losses. Further voters would only slow each write. */
 const enoughLosses = 2;
 
+/** A secret is read after a vote, and a vote needs this many voters. */
+export const votersForVotes = 4;
+
 /** In the order in which voters keep their votes. */
 const conditions = ['leading', 'current', 'behind', 'silent'] as const;
 
@@ -28,10 +31,14 @@ export interface RoleChange {
 const toleranceWith = (voters: readonly RoleHolder[]) => toleranceOf(voters.map(({ machine }) => machine));
 
 /** The next change of the members with the role `auto` (docs/decisions/0078-count-machines.md), if one is due. */
-export function nextRoleChange(members: readonly RoleHolder[]): RoleChange | undefined {
+export function nextRoleChange(members: readonly RoleHolder[], hasSecrets = false): RoleChange | undefined {
   const voters = members.filter(({ isVoter }) => isVoter);
   const ready = members.filter(({ isVoter, isAuto, condition }) => !isVoter && isAuto && condition === 'current');
-  return promotion(voters, ready) ?? demotion(voters);
+  const change = promotion(voters, ready) ?? demotion(voters);
+  if (!hasSecrets || change?.type === 'add-voter') return change;
+  if (voters.length >= votersForVotes) return voters.length - (change?.nodes.length ?? 0) < votersForVotes ? undefined : change;
+  const fourth = ready.find((learner) => voters.every(({ machine }) => machine !== learner.machine));
+  return fourth !== undefined && voters.length === votersForVotes - 1 ? { type: 'add-voter', nodes: [fourth.nodeId] } : change;
 }
 
 /** The fewest learners, each on a further machine, with which the cluster survives the loss of one more machine. */

@@ -11,6 +11,12 @@ export type Scope = (typeof scopes)[number];
 /** Such a token must reach no node but its own, because it casts that node's ballots. */
 export const isOperatorToken = (text = ''): boolean => text.startsWith('qo_');
 
+/** `qt_`, the id and 32 random bytes. Scanners find leaked tokens by the prefix. */
+const form = /^qt_([\w.-]{1,128})_[\w-]{43}$/;
+
+/** Undefined if the text is not a client's token. */
+export const tokenIdIn = (text: string): string | undefined => form.exec(text)?.[1];
+
 /** The right to use client ports. */
 export interface Token {
   /** Names the token in the log, in lists and in the token itself. */

@@ -14,6 +14,12 @@ const holders = (text: string): RoleHolder[] =>
   }));
 
 describe('placement: the role auto', () => {
+  it('keeps four voters for the secrets, and finds a fourth', () => {
+    const changes = ['A B C D', 'A B C d', 'A B C a2', 'A B C D e', 'A B'].map((members) => nextRoleChange(holders(members), true));
+
+    expect(changes.map((change) => change?.nodes.join())).to.deep.equal([undefined, 'd', undefined, 'e', 'B']);
+  });
+
   for (const [what, members, expected] of [
     ['leaves the second machine a learner', 'A b', undefined],
     ['promotes the second and the third together', 'A b c', 'add-voter b c'],

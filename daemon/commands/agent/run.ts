@@ -21,6 +21,7 @@ import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { detachedVariable, DetachedWorker } from '../../machine/workers.ts';
+import { openBallotSession } from '../vote/own-ballot.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
 import { CommandAccess, secretsOf } from './command-access.ts';
 import { detachWorker } from './detached.ts';
@@ -235,7 +236,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   const { settings, printer } = session;
   const worktree =
     changes?.sandbox === undefined ? changes : { ...changes, sandbox: { ...changes.sandbox, secrets: secretsOf(session, flags.dataDir) } };
-  const { http } = openOperatorSession(command, context);
+  const { http } = opinion === undefined ? openOperatorSession(command, context) : await openBallotSession(command, context);
   const driver = modelDriverOf(flags, args, context.env) ?? driverOf(flags, args, context.env);
   if (opinion !== undefined && settings.endpoints.length > 1)
     throw usageError('--judge casts the ballots of one node', 'name one endpoint');

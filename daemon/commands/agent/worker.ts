@@ -9,6 +9,7 @@ import {
 } from '../../../src/client/index.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
+import { retryPauseMs } from '../../../src/core/backoff.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { modelCapability } from '../../../src/core/instructions.ts';
 import { landingType } from '../../../src/core/landing.ts';
@@ -23,6 +24,7 @@ import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
 import type { ResultRules } from '../../../src/executor/execution/result.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
 import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
+import { RemoteAwayError } from '../../../src/executor/git/known-remote.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
 import { watchdog } from '../../../src/executor/process/watchdog.ts';
 import { SetupError } from '../../../src/executor/setup-error.ts';
@@ -88,8 +90,10 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   const done = new AbortController();
   try {
     const host = { client, rules, maySpawn, stallMs: options.stallMs, env, stop: anySignal(stop, done.signal), hurry, log };
-    const executor = driver && (await createExecutor({ ...host, driver, folder: process.cwd(), worktree, ready: options.access?.opened }));
-    await serve(options, executor, host);
+    const ready = options.access?.opened;
+    const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, ready }));
+    const executor = create && (await onceRemoteAnswers(create, stop, options));
+    if (!stop.aborted) await serve(options, executor, host);
   } catch (error) {
     throw error instanceof SetupError ? new CliError(exitCodes.error, error.message, error.next) : error;
   } finally {
@@ -98,6 +102,25 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     client.close();
     await options.access?.close();
   }
+}
+
+/** Waits for a remote that this checkout has pushed to before. Returns undefined if it is told to stop. */
+async function onceRemoteAnswers(
+  create: () => Promise<Executor>,
+  stop: AbortSignal,
+  { log, detached }: CommandWorkerOptions,
+): Promise<Executor | undefined> {
+  for (let failures = 1; !stop.aborted; failures++) {
+    try {
+      return await create();
+    } catch (error) {
+      if (!(error instanceof RemoteAwayError)) throw error;
+      log(`waiting: ${error.message}`);
+      await detached?.reach('waiting');
+      await pause(retryPauseMs({ firstMs: retryMs, maxMs: 30 * retryMs }, failures), undefined, { signal: stop }).catch(() => {});
+    }
+  }
+  return undefined;
 }
 
 /** The agent with its repository, and with the types by which the cluster tells whether it would take a change. */

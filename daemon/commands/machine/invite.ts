@@ -4,8 +4,9 @@ import { type Command, Option } from 'commander';
 import { keyFingerprintOf } from '../../../src/api/port/authority.ts';
 import { invitationAnswer } from '../../../src/contract/answers/machines.ts';
 import { isLoopback } from '../../../src/core/loopback.ts';
+import { type Scope, scopes } from '../../../src/state/tokens.ts';
 import { membersSchema } from '../../cli/answers/status.ts';
-import { durationFrom, durationText } from '../../cli/arguments.ts';
+import { durationFrom, durationText, someOf } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -21,6 +22,7 @@ import { withAddress } from './node-flags.ts';
 interface InviteFlags {
   readonly worker?: boolean;
   readonly viewer?: boolean;
+  readonly can?: readonly Scope[];
   readonly ttl?: number;
   readonly address?: string;
 }
@@ -35,14 +37,19 @@ export function addInviteCommand(program: Command, context: Context): void {
     .description('print the line with which one more machine joins: it runs a node, and its user may submit and work')
     .addOption(new Option('--worker', 'the machine runs no node, and may only read and work').conflicts('viewer'))
     .option('--viewer', 'the machine runs no node, and may only read')
+    .addOption(
+      new Option('--can <scopes>', `comma-separated rights of its user, in place of the usual ones: ${scopes.join(', ')}`)
+        .argParser(someOf(scopes))
+        .conflicts('viewer'),
+    )
     .option('--ttl <duration>', 'how long the invitation works (default 1h)', durationFrom('1s', '30d'))
     .addHelpText('after', example('quorate invite --worker'));
-  withAddress(invite).action(async ({ worker, viewer, ttl: ttlMs = 3_600_000, address }: InviteFlags, command: Command) => {
+  withAddress(invite).action(async ({ worker, viewer, can, ttl: ttlMs = 3_600_000, address }: InviteFlags, command: Command) => {
     const session = openSession(command, context);
     const { http, printer } = session;
     const kind = worker === true ? 'worker' : viewer === true ? 'viewer' : 'node';
     // First, so that only an administrator opens the node.
-    const granted = invitationAnswer.parse(await http.request('POST', '/v1/invitations', { body: { kind, ttlMs } }));
+    const granted = invitationAnswer.parse(await http.request('POST', '/v1/invitations', { body: { kind, ttlMs, scopes: can } }));
     const isOwn = await hasNodeOf(granted.fingerprint, context);
     if (!isOwn && address !== undefined) throw usageError('--address is for a machine that runs a node of this cluster', 'leave it out');
     const own = isOwn ? await inTurn(context, () => openOwnNode(address, session)) : [];

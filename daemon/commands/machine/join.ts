@@ -5,6 +5,7 @@ import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { readClusters } from '../../cli/known-clusters.ts';
 import { printerOf } from '../../cli/session.ts';
+import { printOutcome } from '../../machine/departure.ts';
 import { inTurn, readMembership } from '../../machine/home.ts';
 import { readInvitation } from '../../machine/invitation.ts';
 import { acceptInvitation, type JoinChoices } from '../../machine/joining.ts';
@@ -25,14 +26,15 @@ export function addJoinCommand(program: Command, context: Context): void {
       const invitation = readInvitation(words[0] === '-' ? await pasted(context) : words.join(' '));
       if (invitation.kind !== 'node' && (choices.address ?? choices.httpPort ?? choices.peerPort) !== undefined)
         throw usageError(`this invitation is for a ${invitation.kind}, which has no address and no ports`, 'leave out those flags');
-      const { facts, summary, remarks, name } = await inTurn(context, async () => {
+      const { facts, summary, remarks, tolerance, fault, name } = await inTurn(context, async () => {
         await checkFree(context);
         const membership = await acceptInvitation(invitation, choices, context);
         const status = membership.kind === 'node' ? await startJoined(context) : undefined;
         return { ...(await connectMachine(membership, status, context)), name: membership.name };
       });
-      printer.value(facts, () => `${name} has joined: ${summary}`);
+      printOutcome(printer, facts, `${name} has joined: ${summary}`, tolerance);
       for (const remark of remarks) printer.note(remark);
+      if (fault !== undefined) throw fault;
       if (printer.format === 'table') printer.note(`Next: ${invitation.kind === 'viewer' ? 'quorate ui' : 'quorate agent run --detach …'}`);
     });
 }
@@ -53,14 +55,10 @@ async function checkFree({ env }: Context): Promise<void> {
     );
 }
 
-/** Time in which a node that has caught up is promoted, if its machine is to vote. */
-const promotionMs = 5000;
-
 async function startJoined(context: Context): Promise<Status> {
   const node = new OwnNode(context);
   await node.start().catch((error: unknown) => {
     throw error instanceof CliError ? withStep(error, 'run `quorate up`, because this machine has joined') : error;
   });
-  await node.until(({ leader, isCatchingUp, appliedIndex }) => leader !== null && appliedIndex > 0 && isCatchingUp !== true);
-  return await node.until(({ members }) => members.length % 2 === 0 || members.every(({ voter }) => voter), promotionMs);
+  return await node.until(({ leader, isCatchingUp, appliedIndex }) => leader !== null && appliedIndex > 0 && isCatchingUp !== true);
 }

@@ -24,3 +24,8 @@ export const withNodeChoices = (command: Command): Command =>
 
 export const withAddress = (command: Command): Command =>
   command.option('--address <host>', 'host name or IP address at which other machines reach this one (default: the node finds it)', host);
+
+export const certificateFlag = [
+  '--cert <file>',
+  "certificate that approves the removal of a voter, if the cluster's voters are guarded",
+] as const;

@@ -8,12 +8,15 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { makeDirectory } from '../../cli/files.ts';
 import { printerOf } from '../../cli/session.ts';
-import { readMembership } from '../../machine/home.ts';
+import { inTurn, readMembership } from '../../machine/home.ts';
+import { Keeper } from '../../machine/keeper.ts';
+import { OwnNode } from '../../machine/own-node.ts';
 import { type UserService, userServiceOf } from '../../machine/service.ts';
+import { DetachedWorker } from '../../machine/workers.ts';
 
 /** `service install` and `service uninstall`. */
 export function addServiceCommands(program: Command, context: Context): void {
-  const service = program.command('service').description("start this machine's node and workers again after a reboot");
+  const service = program.command('service').description("start this machine's node and workers again after a reboot or a crash");
 
   service
     .command('install')
@@ -26,6 +29,10 @@ export function addServiceCommands(program: Command, context: Context): void {
       const { path, text, enable, linger } = await ownService(context);
       await makeDirectory(dirname(path), 0o755);
       await writeDurably(path, text, 0o644);
+      // After `down`, the machine stays down until the next `up`.
+      await inTurn(context, async () => {
+        if (await isAnythingRunning(context)) await new Keeper(context).start();
+      });
       const failure = await firstFailure(enable, context);
       if (failure !== undefined)
         throw new CliError(
@@ -49,11 +56,29 @@ export function addServiceCommands(program: Command, context: Context): void {
         removed === undefined ? 'no service is installed' : `removed ${removed}`,
       );
     });
+
+  service
+    .command('keep', { hidden: true })
+    .description('start the node and the detached workers again when they end; `up` runs this under the service')
+    .addHelpText('after', example('quorate service keep'))
+    .action(() => new Keeper(context).run());
 }
+
+async function isAnythingRunning(context: Context): Promise<boolean> {
+  const workers = await DetachedWorker.all(context.env);
+  const plans = await Promise.all(workers.map((worker) => worker.plan()));
+  const hasNode = (await readMembership(context.env))?.kind === 'node';
+  const processes = [...workers.filter((_, at) => plans[at] !== undefined), ...(hasNode ? [new OwnNode(context)] : [])];
+  // A machine that has nothing to run yet counts as up.
+  return processes.length === 0 || (await Promise.all(processes.map(({ process: run }) => run.pid()))).some((pid) => pid !== undefined);
+}
+
+export const isServiceInstalled = async (context: Context): Promise<boolean> => isThere((await ownService(context)).path);
 
 /** Returns the path of the file that it has removed, if there was one. */
 export async function uninstallService(context: Context): Promise<string | undefined> {
   const { path, disable } = await ownService(context);
+  await new Keeper(context).stop();
   if (!(await isThere(path))) return undefined;
   // Without its file the service can't start, even if this fails.
   await firstFailure(disable, context);

@@ -1,5 +1,5 @@
-import { join } from 'node:path';
 import type { Command } from 'commander';
+import * as z from 'zod';
 import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
 import { isThere } from '../../../src/storage/files.ts';
 import type { Status } from '../../cli/answers/status.ts';
@@ -7,16 +7,25 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
+import { forgetVoters } from '../../cli/known-clusters.ts';
 import { printerOf } from '../../cli/session.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
 import { pollMs } from '../../machine/background.ts';
-import { clusterFiles, homeIn, inTurn, type Membership, readMembership } from '../../machine/home.ts';
-import { authorityFile, type NodeChoices } from '../../machine/node-plan.ts';
+import { surveyCluster } from '../../machine/cluster-survey.ts';
+import { after, toleranceIn } from '../../machine/consequences.ts';
+import { printOutcome, warnOf } from '../../machine/departure.ts';
+import type { FoundingChoices } from '../../machine/founding.ts';
+import { clusterFiles, homeIn, inTurn, type Membership, readMembership, readRecord, writeRecord } from '../../machine/home.ts';
+import { Keeper } from '../../machine/keeper.ts';
+import { memberAmong } from '../../machine/new-contact.ts';
+import { storeOwnContext } from '../../machine/own-context.ts';
 import { OwnNode } from '../../machine/own-node.ts';
-import { DetachedWorker } from '../../machine/workers.ts';
+import { DetachedWorker, type WorkerStage } from '../../machine/workers.ts';
 import { withNodeChoices } from './node-flags.ts';
+import { isServiceInstalled } from './service.ts';
 import { connectMachine } from './standing.ts';
 
-interface UpFlags extends NodeChoices {
+interface UpFlags extends FoundingChoices {
   readonly fromDev?: string | true;
   readonly admin?: boolean;
 }
@@ -32,6 +41,7 @@ export function addUpCommands(program: Command, context: Context): void {
       '--from-dev [dir]',
       `begin with the data and history of a \`dev up\` cluster, which it stops, or of a restored snapshot (default ${devDirectory})`,
     )
+    .option('--guard-membership', 'for a new cluster: require a certificate to change voters once there are 4 or more, as secrets need')
     .option('--admin', "make this voter's user an administrator, for when the first machine is lost")
     .addHelpText('after', example('quorate up'))
     .action((flags: UpFlags, command: Command) => inTurn(context, () => up(flags, command, context)));
@@ -45,25 +55,46 @@ export function addUpCommands(program: Command, context: Context): void {
 
 async function up(flags: UpFlags, command: Command, context: Context): Promise<void> {
   const printer = printerOf(command, context);
+  const { endpoints } = command.optsWithGlobals<GlobalFlags>();
   const known = await readMembership(context.env);
-  if (known !== undefined) checkFits(known, flags);
-  const membership = known ?? (await found(flags, context));
-  const status = membership.kind === 'node' ? await startNode(membership, flags, context) : undefined;
-  const { facts, summary, remarks } = await connectMachine(membership, status, context);
-  const workers = (await Promise.all((await DetachedWorker.all(context.env)).map((worker) => resume(worker, context)))).flat();
+  if (known !== undefined) await checkFits(known, flags, context);
+  else if (endpoints !== undefined) throw usageError('this machine is in no cluster that --endpoints could name', 'run `quorate join`');
+  const contact = endpoints === undefined ? undefined : await memberAmong(endpoints, context);
+  const stored = known ?? (await found(flags, context));
+  const membership = contact === undefined || stored.kind === 'node' ? stored : await redirected(stored, contact, context);
+  if (await isServiceInstalled(context)) await new Keeper(context).start();
+  const status = membership.kind === 'node' ? await startNode(membership, flags, contact, context) : undefined;
+  const { facts, summary, remarks, tolerance, fault } = await connectMachine(membership, status, context);
+  const all = await DetachedWorker.all(context.env);
+  const workers = (await Promise.all(all.map((worker) => resume(worker, fault === undefined, context)))).flat();
   const lines = workers.map(({ id, stage, error }) => `agent ${id} ${error === undefined ? `is ${stage}` : `has not started: ${error}`}`);
-  printer.value({ ...facts, workers }, () => [`${membership.name} is up: ${summary}`, ...lines].join('\n'));
+  const headline = `${membership.name} ${fault === undefined ? 'is up' : "doesn't work yet"}: ${summary}`;
+  printOutcome(printer, { ...facts, workers }, [headline, ...lines].join('\n'), tolerance);
   for (const remark of remarks) printer.note(remark);
   if (known === undefined && printer.format === 'table')
     printer.note(
       `Its data is in ${homeIn(context.env)}.\nNext: \`quorate agent run --detach …\` starts a worker, and \`quorate invite\` adds a machine.`,
     );
+  if (fault !== undefined) throw fault;
   if (workers.some(({ error }) => error !== undefined))
     throw new CliError(
       exitCodes.unhealthy,
       'not all workers have started',
       'repeat `quorate up` after a fix, or run `quorate agent stop ID`',
     );
+  const waiting = workers.find(({ stage }) => stage === 'waiting');
+  if (waiting !== undefined)
+    throw new CliError(exitCodes.unhealthy, `agent ${waiting.id} is waiting, and keeps trying`, `see \`quorate agent logs ${waiting.id}\``);
+}
+
+/** Makes another node the endpoint of a machine that has none. Its workers read their endpoint only at their start. */
+async function redirected(known: Membership, via: string, { env, interrupt }: Context): Promise<Membership> {
+  const membership = { ...known, via };
+  await writeRecord(clusterFiles(env).membership, membership);
+  const stored = await storeOwnContext(via, env);
+  await forgetVoters(stored, env);
+  for (const worker of await DetachedWorker.ofContext(stored, env)) await worker.process.stop(interrupt);
+  return membership;
 }
 
 async function found({ fromDev, ...choices }: UpFlags, context: Context): Promise<Membership> {
@@ -73,7 +104,7 @@ async function found({ fromDev, ...choices }: UpFlags, context: Context): Promis
 }
 
 /** @throws CliError for a flag that can't apply to a machine which is in a cluster. */
-function checkFits({ name, kind }: Membership, flags: UpFlags): void {
+async function checkFits({ name, kind }: Membership, flags: UpFlags, { env }: Context): Promise<void> {
   if (flags.fromDev !== undefined || (flags.name ?? name) !== name)
     throw new CliError(
       exitCodes.conflict,
@@ -82,21 +113,27 @@ function checkFits({ name, kind }: Membership, flags: UpFlags): void {
     );
   if (kind !== 'node' && (flags.admin ?? flags.httpPort ?? flags.peerPort) !== undefined)
     throw usageError(`this machine has joined as a ${kind}, and has no node`, 'run `quorate up` alone');
-}
-
-async function startNode({ name }: Membership, { httpPort, peerPort, admin }: UpFlags, context: Context): Promise<Status> {
-  const node = new OwnNode(context);
-  const files = clusterFiles(context.env);
-  // Such a node would run without TLS and tokens.
-  if (!(await isThere(join(files.node, authorityFile))))
+  if (flags.guardMembership === true && (await readRecord(clusterFiles(env).genesis, guardSchema))?.votes?.guardMembership !== true)
     throw new CliError(
       exitCodes.conflict,
-      `${files.node} lacks ${authorityFile}, so it is no node of \`quorate up\``,
-      'if it is a restored snapshot, copy it to DIR, and run `quorate leave --force` and `quorate up --from-dev DIR`',
+      'this cluster was created without --guard-membership, and that is for good',
+      'store secrets with --allow-unguarded, or move the data to a new cluster (docs/guide/machines.md, "Votes and secrets")',
     );
+}
+
+const guardSchema = z.object({ votes: z.object({ guardMembership: z.boolean() }).optional() });
+
+async function startNode(
+  { name }: Membership,
+  { httpPort, peerPort, admin }: UpFlags,
+  contact: string | undefined,
+  context: Context,
+): Promise<Status> {
+  const node = new OwnNode(context);
+  const files = clusterFiles(context.env);
   if ((httpPort ?? peerPort) !== undefined) await node.move({ httpPort, peerPort });
-  const { nodeId, members, removed } = await node.start();
-  if (removed) throw new CliError(exitCodes.denied, `${name} was removed from its cluster`, 'run `quorate leave`');
+  if (contact !== undefined) await node.stop();
+  const { nodeId, members } = asMember(await node.start(contact === undefined ? [] : ['--join', contact, '--ca', files.ca]));
   if (admin === true) {
     const voters = members.filter(({ voter }) => voter);
     if (!voters.some((voter) => voter.nodeId === nodeId))
@@ -109,7 +146,13 @@ async function startNode({ name }: Membership, { httpPort, peerPort, admin }: Up
   } else if (!(await isThere(files.token))) {
     await node.createAdminToken(name);
   }
-  return await node.until(({ leader }) => leader !== null, waitMs);
+  return asMember(await node.until(({ leader, removed }) => leader !== null || removed, waitMs));
+}
+
+/** @throws CliError if the node has learned of its removal. */
+function asMember(status: Status): Status {
+  if (status.removed) throw new CliError(exitCodes.denied, `${status.name} was removed from its cluster`, 'run `quorate leave`');
+  return status;
 }
 
 interface Resumed {
@@ -119,14 +162,15 @@ interface Resumed {
 }
 
 /** Starts a worker unless it runs, or was stopped for good. One worker's failure holds up no other. */
-async function resume(worker: DetachedWorker, context: Context): Promise<Resumed | []> {
+async function resume(worker: DetachedWorker, isServed: boolean, context: Context): Promise<Resumed | []> {
   const { id } = worker;
   try {
     const plan = await worker.plan();
     if (plan === undefined) return [];
     if ((await worker.stage()) === 'ended') await worker.start(plan, context);
     const endMs = performance.now() + waitMs;
-    while ((await worker.stage()) === 'starting' && performance.now() < endMs) await pause(pollMs);
+    const passing: readonly WorkerStage[] = isServed ? ['starting', 'waiting'] : [];
+    while (passing.includes(await worker.stage()) && performance.now() < endMs) await pause(pollMs);
     const stage = await worker.stage();
     return stage === 'ended' ? { id, stage, error: await worker.process.lastWords() } : { id, stage };
   } catch (error) {
@@ -136,14 +180,21 @@ async function resume(worker: DetachedWorker, context: Context): Promise<Resumed
 
 async function down(command: Command, context: Context): Promise<void> {
   const printer = printerOf(command, context);
+  const own = new OwnNode(context);
+  const departure = { name: (await readMembership(context.env).catch(() => undefined))?.name ?? '', goes: 'down' } as const;
+  // No damaged file may keep a machine from stopping.
+  const vantage = (await own.process.pid()) === undefined ? undefined : await own.vantage().catch(() => undefined);
+  const survey = vantage && (await surveyCluster(vantage));
+  warnOf(departure, survey, printer);
+  await new Keeper(context).stop();
   // The workers go first, because they give their tasks back through the node.
   const all = await DetachedWorker.all(context.env);
   const workers = (await Promise.all(all.map(async ({ id, process: run }) => ((await run.stop(context.interrupt)) ? id : [])))).flat();
-  const node = await new OwnNode(context).stop();
+  const node = await own.stop();
   const stopped = [...workers.map((id) => `agent ${id}`), ...(node ? ['the node'] : [])];
-  printer.value({ node, workers }, () =>
+  const text =
     stopped.length === 0
       ? 'no node of `quorate up` and no detached worker was running'
-      : `stopped ${stopped.join(', ')}; to go on, run \`quorate up\``,
-  );
+      : `stopped ${stopped.join(', ')}; to go on, run \`quorate up\``;
+  printOutcome(printer, { node, workers }, text, survey && toleranceIn(after(survey, departure)));
 }

@@ -11,6 +11,8 @@ import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { stateText } from '../task/task.ts';
+import { needingVotes } from '../vote/fourth-voter.ts';
+import { whereToCast } from '../vote/own-ballot.ts';
 import { castCommand, voteSchema } from '../vote/vote-text.ts';
 import { decided, judge } from '../vote/vote.ts';
 
@@ -64,10 +66,10 @@ export function addApproveCommand(program: Command, context: Context): void {
 async function approveByVote(id: string, payload: string, timeoutMs: number, session: Session): Promise<unknown> {
   const { http, printer } = session;
   const asked = { subject: `task:${id}`, kind: 'task-approve', payload };
-  const opened = await http.request('POST', '/v1/votes', { body: { ...asked, timeoutMs } });
+  const opened = await needingVotes(session, http.request('POST', '/v1/votes', { body: { ...asked, timeoutMs } }));
   const vote = voteSchema.parse(opened);
   if (vote.state === 'open') {
-    printer.note(`The vote is open. For each member: ${castCommand(vote.id, 'approve', asked)} --endpoints URL`);
+    printer.note(`The vote is open. ${whereToCast(session, castCommand(vote.id, 'approve', asked))}`);
     printer.note(`If you stop waiting: quorate vote cert ${vote.id} FILE, then quorate vote enact FILE --payload ${quoted(payload)}`);
   }
   const ended = await decided(opened, session);

@@ -11,6 +11,7 @@ import { ApiError } from '../../cli/http.ts';
 import { itemsIn, visible } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
+import { isOwnCluster } from '../../machine/own-context.ts';
 import { castCommand } from '../vote/vote-text.ts';
 
 const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'batch', 'agent', 'task', 'title', 'prompt').shape);
@@ -27,8 +28,8 @@ const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject').exte
 const votesSchema = pageWith(voteSchema);
 type Vote = z.infer<typeof voteSchema>;
 
-const voteText = ({ id, kind, subject }: Vote): string =>
-  `vote on ${visible(subject)} (${visible(kind)})\n  Next: ${castCommand(id, 'CHOICE', { kind, subject })} --data-dir DIR`;
+const voteText = ({ id, kind, subject }: Vote, { cluster, context }: Session): string =>
+  `vote on ${visible(subject)} (${visible(kind)})\n  Next: ${castCommand(id, 'CHOICE', { kind, subject })}${isOwnCluster(cluster, context.env) ? '' : ' --data-dir DIR'}`;
 
 /** The open votes on the first page, where they come first. A learner that reaches no voter still lists all else. */
 async function openVotes({ http, printer, settings: { consistency } }: Session): Promise<readonly Vote[]> {
@@ -59,7 +60,7 @@ export function addWaitingCommand(program: Command, context: Context): void {
       else
         printer.value(
           { ...z.looseObject({}).parse(answer), votes },
-          () => [...items.map(itemText), ...votes.map(voteText)].join('\n') || 'nothing waits for a person',
+          () => [...items.map(itemText), ...votes.map((vote) => voteText(vote, session))].join('\n') || 'nothing waits for a person',
         );
       if (isCut && printer.format !== 'json') printer.note('There may be more. Next: quorate task list --state blocked');
     });

@@ -7,10 +7,12 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { exactTextOf } from '../../cli/payload.ts';
-import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
+import { openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { wholeVoteId } from '../../cli/short-ids.ts';
 import { addDecisionCommands } from '../decision.ts';
 import { addWatch } from '../events.ts';
+import { needingVotes } from './fourth-voter.ts';
+import { openBallotSession, whereToCast } from './own-ballot.ts';
 import { ballotQuestion, castCommand, voteSchema, voteText } from './vote-text.ts';
 import { addEvidence, addVerify } from './vote-verify.ts';
 
@@ -64,11 +66,11 @@ function addOpening(vote: Command, context: Context): void {
       if (expect !== undefined && !wait) throw usageError('--expect needs the outcome', 'add --wait');
       if (cert !== undefined && !wait) session.printer.note('--cert has no effect without --wait');
       const body = { subject, ...flags, timeoutMs, ...(payload === undefined ? {} : { payload: await exactTextOf(payload, context) }) };
-      const opened = await session.http.request('POST', '/v1/votes', { body });
+      const opened = await needingVotes(session, session.http.request('POST', '/v1/votes', { body }));
       if (!wait) return print(opened, session);
       const { id, state } = voteSchema.parse(opened);
       const cast = castCommand(id, 'CHOICE', { kind: 'decision', payload: '', ...body });
-      if (state === 'open') session.printer.note(`The vote is open. For each member: ${cast} --endpoints URL`);
+      if (state === 'open') session.printer.note(`The vote is open. ${whereToCast(session, cast)}`);
       const answer = await decided(opened, session);
       const file = cert ?? `cert-${voteSchema.parse(answer).id.slice(0, 8)}.json`;
       await writeCertificate(answer, file);
@@ -82,7 +84,7 @@ function addOpening(vote: Command, context: Context): void {
   );
   vote
     .command('cast')
-    .description('cast the ballot of one node; ballots are final')
+    .description("cast the ballot of one node, after `up` or `join` by default this machine's; ballots are final")
     .argument('<id>')
     .argument('<choice>')
     .option('--payload-digest <sha256>', 'cast it only if the payload has this SHA-256')
@@ -92,7 +94,7 @@ function addOpening(vote: Command, context: Context): void {
     .option(...operatorFlag)
     .addHelpText('after', example('quorate vote cast 5e1f approve --data-dir /var/lib/quorate'))
     .action(async (short: string, typed: string, flags: CastFlags, command: Command) => {
-      const session = openOperatorSession(command, context);
+      const session = await openBallotSession(command, context);
       // A retry at another endpoint would cast another node's ballot.
       if (session.settings.endpoints.length > 1)
         throw usageError('a ballot is cast at one node', 'name its URL with --endpoints; `quorate member list` shows them');

@@ -6,7 +6,7 @@ import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { Room } from '../../intake/room.ts';
-import { tokenIdIn } from '../../node/client-token.ts';
+import { tokenIdIn } from '../../state/tokens.ts';
 import type { CellBook } from '../../node/members/cell-book.ts';
 import { bearerOf } from '../callers.ts';
 import { smallAnswerBytes, smallBodyBytes } from '../port/open-requests.ts';

@@ -7,7 +7,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { hashOf } from '../../node/client-token.ts';
 import { createJoinToken } from '../../node/members/join-token.ts';
 import type { NodeService } from '../../node/service.ts';
-import type { Scope } from '../../state/tokens.ts';
+import { type Scope, scopes } from '../../state/tokens.ts';
 import { type Authority, keyFingerprintOf } from '../port/authority.ts';
 import type { Tls } from '../port/client-port.ts';
 import { whyClosed } from '../port/closed-port.ts';
@@ -22,8 +22,27 @@ const scopesOf: Readonly<Record<MachineKind, readonly Scope[]>> = {
   viewer: ['read'],
 };
 
-/** The log keeps an invitation among the join tokens. The hash covers its kind, so that no viewer joins as a node. */
-const invitationHash = (kind: MachineKind, secret: string): string => hashOf(`quorate/invitation/v1 ${kind} ${secret}`).toString('hex');
+/**
+ * The log keeps an invitation among the join tokens. The hash covers its kind and its chosen scopes, so that no viewer
+ * joins as a node or as an administrator.
+ */
+function invitationHash(kind: MachineKind, secret: string, chosen: readonly Scope[] = []): string {
+  return hashOf(['quorate/invitation/v1', kind, secret, ...scopes.filter((scope) => chosen.includes(scope))].join(' ')).toString('hex');
+}
+
+/** All sets of scopes, beginning with the empty one. */
+const choices = scopes.reduce<readonly (readonly Scope[])[]>((sets, scope) => [...sets, ...sets.map((set) => [...set, scope])], [[]]);
+
+interface Grant {
+  readonly invitation: string;
+  readonly scopes: readonly Scope[];
+}
+
+/** Finds the unused invitation with this secret. Only its hash tells its scopes, so the joiner can't choose them. */
+function grantOf(node: NodeService, { kind, secret }: Acceptance): Grant | undefined {
+  const chosen = choices.find((each) => node.state().members.hasToken(invitationHash(kind, secret, each)));
+  return chosen && { invitation: invitationHash(kind, secret, chosen), scopes: chosen.length === 0 ? scopesOf[kind] : chosen };
+}
 
 /** Invitations, with which machines join a cluster of `quorate up`. */
 export const invitationRoutes = (node: NodeService, tls: () => Tls | undefined): Route[] => [
@@ -35,11 +54,11 @@ export const invitationRoutes = (node: NodeService, tls: () => Tls | undefined):
     query: noQuery,
     body: invitationBody,
     answers: { 201: invitationAnswer },
-    handle: async ({ body: { kind, ttlMs }, submit }) => {
+    handle: async ({ body: { kind, ttlMs, scopes: chosen }, submit }) => {
       const fingerprint = keyFingerprintOf(new X509Certificate(authorityIn(tls()).cert));
       const secret = randomBytes(32).toString('base64url');
       const expires = new Date(Date.now() + ttlMs).toISOString();
-      resultOf(await submit({ op: 'PutJoinToken', hash: invitationHash(kind, secret), ttlMs }));
+      resultOf(await submit({ op: 'PutJoinToken', hash: invitationHash(kind, secret, chosen), ttlMs }));
       return { status: 201, body: { kind, secret, fingerprint, expires } };
     },
   }),
@@ -55,17 +74,14 @@ export const invitationRoutes = (node: NodeService, tls: () => Tls | undefined):
       const { kind, secret, tokenSecret } = body;
       const { cert, key } = authorityIn(tls());
       await node.readPoint('linearizable', { signal });
-      const invitation = invitationHash(kind, secret);
       // Both tokens follow from the request. So a repeat proves the same invitation, and can't ask for another kind.
-      const seedFor = (purpose: string): Buffer => hashOf(`${purpose} ${invitation} ${tokenSecret}`);
+      const seedFor = (purpose: string): Buffer => hashOf(`${purpose} ${invitationHash(kind, secret)} ${tokenSecret}`);
       const { name, id, token, hash } = machineTokenOf(node, body.name, seedFor('client').toString('base64url'));
       const voters = node.status().members.flatMap((member) => (member.voter ? member.nodeId : []));
       const join = kind === 'node' ? createJoinToken(node.genesis(), voters, node.cells?.records, seedFor('join')) : undefined;
       if (node.state().tokens.get(id) === undefined) {
-        await checkNewcomer(node, body);
-        resultOf(
-          await submit({ op: 'AdmitMachine', machine: name, token: id, hash, scopes: scopesOf[kind], invitation, joinHash: join?.hash }),
-        );
+        const grant = await checkNewcomer(node, body);
+        resultOf(await submit({ op: 'AdmitMachine', machine: name, token: id, hash, ...grant, joinHash: join?.hash }));
       }
       const genesis = JSON.stringify(node.genesis());
       return { body: { name, token, genesis, node: join && { joinToken: join.token, authority: cert + key } } };
@@ -80,13 +96,15 @@ function authorityIn(tls: Tls | undefined): Authority {
 }
 
 /** Comes before the log, which a stranger must not fill, and leaves the invitation unused. @throws QuorateError */
-async function checkNewcomer(node: NodeService, { name, kind, secret, expires, listens }: Acceptance): Promise<void> {
+async function checkNewcomer(node: NodeService, acceptance: Acceptance): Promise<Grant> {
+  const { name, kind, expires, listens } = acceptance;
   if (Date.parse(expires) <= Date.now()) throw new QuorateError(failure('token_refused', `the invitation expired at ${expires}`));
-  if (!node.state().members.hasToken(invitationHash(kind, secret)))
+  const grant = grantOf(node, acceptance);
+  if (grant === undefined)
     throw new QuorateError(failure('token_refused', 'the invitation was already used or withdrawn; each works only once'));
   if (node.state().tokens.ofMachine(name).length > 0 || node.status().members.some((member) => member.name === name))
     throw new QuorateError(failure('id_conflict', `there is a machine ${name} already`));
-  if (kind !== 'node' || listens === undefined) return;
+  if (kind !== 'node' || listens === undefined) return grant;
   for (const port of listens.ports) {
     const why = await whyClosed(listens.host, port);
     if (why !== undefined)
@@ -94,4 +112,5 @@ async function checkNewcomer(node: NodeService, { name, kind, secret, expires, l
         failure('wrong_state', `${node.status().name} can't connect to port ${port} of this machine at ${listens.host}: ${why}`),
       );
   }
+  return grant;
 }

@@ -2,7 +2,7 @@ import { anySignal } from '../../core/any-signal.ts';
 import { isDistrust, isTurnedAway, isUnconnected } from '../../core/connect-errors.ts';
 import { codeOf, failure, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
-import { tokenIdIn } from '../../node/client-token.ts';
+import { tokenIdIn } from '../../state/tokens.ts';
 import type { NodeService } from '../../node/service.ts';
 import { bearerOf } from '../callers.ts';
 import type { Tls } from '../port/client-port.ts';

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { dayMs } from '../../state/bounds.ts';
+import { scopes } from '../../state/tokens.ts';
 
 /** The purpose of a machine. Only a `node` stores the cluster's data. */
 export const machineKinds = ['node', 'worker', 'viewer'] as const;
@@ -13,6 +14,7 @@ const port = z.int().min(1).max(65_535);
 
 export const invitationBody = z.strictObject({
   kind: z.enum(machineKinds).default('node'),
+  scopes: z.array(z.enum(scopes)).min(1).max(64).optional().describe("The scopes of the machine's token, in place of those of its kind."),
   ttlMs: z
     .int()
     .min(1000)

@@ -18,8 +18,10 @@ const afterRefusal: Backoff = { firstMs: 5000, maxMs: 3_600_000 };
 /** @throws SetupError if the cluster has too few voters; QuorateError if the token lacks a scope. */
 export async function checkVoting(client: QuorateClient, signal: AbortSignal): Promise<void> {
   await client.votes.checkRights({ signal });
-  const voters = (await client.status({ signal })).members.filter(({ voter }) => voter).length;
-  const next = 'add nodes, or leave out --vote and use `quorate task review`';
+  const { members } = await client.status({ signal });
+  const [voters, learner] = [members.filter(({ voter }) => voter).length, members.find(({ voter }) => !voter)];
+  const more = voters === 3 && learner !== undefined ? `run \`quorate member promote ${learner.name}\`` : 'add nodes';
+  const next = `${more}, or leave out --vote and use \`quorate task review\``;
   if (faultTolerance(voters) === 0) throw new SetupError(`--vote needs at least 4 voters; this cluster has ${voters}`, next);
 }
 

@@ -5,6 +5,7 @@ import type { Environment } from '../../core/environment.ts';
 import { SetupError } from '../setup-error.ts';
 import { exactSettingsFor, isBelow } from './file-system.ts';
 import { Git, noGitPlace } from './git.ts';
+import { tryRemote } from './known-remote.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
 import { Remote } from './remote.ts';
 import { type CommitSigning, Repository } from './repository.ts';
@@ -107,9 +108,11 @@ async function signingOf(git: Git): Promise<CommitSigning> {
   );
 }
 
-async function checkPush({ target, name }: Repository, head: string): Promise<void> {
+async function checkPush(repository: Repository, head: string): Promise<void> {
+  const { target, name } = repository;
   if (target === undefined) return;
-  await target.push(head, saveRef('trial', 0), '--dry-run').catch((error: unknown) => {
+  await tryRemote(repository, () => target.push(head, saveRef('trial', 0), '--dry-run')).catch((error: unknown) => {
+    if (error instanceof SetupError) throw error;
     throw refusal(`the remote ${name} takes no push: ${messageOf(error)}`, 'give --push a remote that git can push to without asking');
   });
 }

@@ -24,6 +24,9 @@ import { isRequeue, SplitNotes } from './split-notes.ts';
 /** Asks whether a peer hears this node. The nonces of the detectors begin at 1. */
 const probe: PartitionFrame = { kind: 'probe', message: { type: 'Probe', nonce: 0, updates: [] } };
 
+/** A new member has this many grace periods to link, because its process has yet to start. */
+const gracesOfNewcomer = 3;
+
 /**
  * One node's partition detection: it watches its links, exchanges rows with the other nodes, classifies a split and
  * heals it. It decides nothing about Raft, which relies on its own messages. Like the replica it is synchronous,
@@ -54,6 +57,8 @@ export class Partition {
   readonly #met = new Map<NodeId, number>();
   /** The cluster was whole once, or its grace period has passed. */
   #isIntroduced = false;
+  /** Members that were added while this node ran and have not linked with all others yet, and when they were added. */
+  readonly #newcomers = new Map<NodeId, number>();
   #notes: SplitNotes | undefined;
   readonly #relays: Relays;
   readonly #place = new LeaderPlace();
@@ -233,6 +238,7 @@ export class Partition {
     // Handles the last changes of a detector before it is replaced.
     this.#followDetector(nowMs);
     this.#rows.setMembers(members);
+    if (this.#isIntroduced) for (const member of members) if (!before.includes(member)) this.#newcomers.set(member, nowMs);
     const isLarge = members.length > directMembers;
     if (isLarge !== this.#isLarge && before.length > 0) this.#turningUntilMs = nowMs + adoptionHeartbeats * this.#options.heartbeatMs;
     this.#isLarge = isLarge;
@@ -295,7 +301,9 @@ export class Partition {
     this.#view = view;
     this.#tell(row, view, nowMs);
     for (const own of this.#rows.takeDoubted(isAudible, nowMs)) this.#send(own.row.node, { kind: 'own', ...own });
-    this.#judge(view, nowMs);
+    const established = this.#established(view, nowMs);
+    const among = established && classify(self, { ...electorate, members: established }, this.#matrix, nowMs, patience);
+    this.#judge(among?.class === 'none' ? among : view, nowMs);
     const isTurning = nowMs < this.#turningUntilMs;
     const isUnsettled = isTurning || this.#watch.isChanging || heard.some((peer) => this.#detector.state(peer) !== 'up');
     if (isUnsettled) this.#unsettledMs = nowMs;
@@ -310,6 +318,17 @@ export class Partition {
     if (leader !== self) this.#place.onFollowing();
     else if (isStableSplit(state) && !this.#watch.isChanging) this.#keepPlace(view, facts, hasQuorum, nowMs);
     this.#noteLog(facts);
+  }
+
+  /** A node is a member before its process starts, which is no split. Undefined if no member is that new. */
+  #established({ self, graph, sides: [component = []] }: View, nowMs: number): readonly NodeId[] | undefined {
+    if (this.#newcomers.size === 0) return undefined;
+    const { members } = this.#rows.places;
+    for (const [node, sinceMs] of this.#newcomers) {
+      const isLinked = component.includes(node) && component.every((other) => graph.isUp(node, other));
+      if (isLinked || nowMs - sinceMs >= gracesOfNewcomer * this.#options.graceMs) this.#newcomers.delete(node);
+    }
+    return members.filter((node) => node === self || !this.#newcomers.has(node));
   }
 
   /** Small clusters send rows directly, and by gossip too while some nodes don't hear each other. */

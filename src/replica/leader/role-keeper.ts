@@ -2,6 +2,7 @@ import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { hasAutoRole, nextRoleChange, type RoleChange, type RoleHolder } from '../../placement/auto-roles.ts';
 import { machineOf } from '../../placement/machines.ts';
 import { isJoint, members } from '../../raft/configuration.ts';
+import { isPlain } from '../../state/secrets.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
 import type { Membership } from './membership.ts';
@@ -61,6 +62,7 @@ export class RoleKeeper {
         isAuto: hasAutoRole(member),
         condition: this.#conditionOf(member.nodeId, nowMs),
       })),
+      [...applier.state.secrets.all()].some((secret) => !isPlain(secret)),
     );
   }
 

@@ -776,3 +776,34 @@ describe('node: partitions', () => {
 function raise(): never {
   throw new Error('it is there');
 }
+
+describe('partition: a new member', () => {
+  function growing(): PartitionNetwork {
+    const network = new PartitionNetwork(3);
+    const founders = network.ids.slice(0, 2);
+    for (const id of founders) network.membersBy.set(id, founders);
+    network.down.add(network.ids[2] as NodeId);
+    network.run(1000);
+    network.membersBy.clear();
+    network.run(2000);
+    return network;
+  }
+
+  it('is no split while its process starts', () => {
+    const network = growing();
+
+    network.start(network.ids[2] as NodeId);
+    network.run(2000);
+
+    expect(network.ids.flatMap((id) => network.of(id).history.splits)).to.deep.equal([]);
+    expect(network.states()).to.equal('healthy healthy healthy');
+  });
+
+  it('counts as lost if it never comes', () => {
+    const network = growing();
+
+    network.run(30_000);
+
+    expect(network.states()).to.equal('majority majority -');
+  });
+});
