@@ -60,10 +60,10 @@ const needPauseMs = 50;
 
 /**
  * One node's part in gossip: a replicated map of small values that every node may write (docs/internals/network.md,
- * "Gossip"). It takes writes and messages, and returns batches for a carrier and messages for single peers.
- * Anti-entropy repairs what the carrier loses, so all nodes converge.
+ * "Gossip"). It takes writes and messages, and returns messages for single peers and batches for all members. The
+ * driver's *carrier* spreads the batches. Anti-entropy repairs what the carrier loses, so all nodes converge.
  *
- * It never loses a concurrent write, never restores a removed key, and accepts a batch only with its origin's
+ * It keeps up to `gossipLimits.siblings` concurrent writes of a key, and accepts a batch only with its origin's
  * signature. It decides nothing: decisions go through the log.
  */
 export class Gossip {
@@ -179,7 +179,7 @@ export class Gossip {
     this.#antiEntropy.linkDown(peer);
   }
 
-  // Splits. After a lost peer is back, the heal waits until `isMerged` (docs/internals/network.md, step H4).
+  // Splits. After a lost peer is back, the daemon waits for `isMerged` before it reports the split as healed.
 
   /** The vector clock of the whole map: the counter up to which this node has each node's writes. */
   get digest(): StreamDigest {

@@ -99,7 +99,7 @@ export class Store {
     const isOwn = (dot: Dot): boolean => own?.siblings.some((sibling) => isSameDot(sibling.dot, dot)) === true;
     const isStanding = ({ dot }: Sibling): boolean => !this.#streams.isSeen(dot) || isOwn(dot);
     const siblings = theirs.siblings.every(isStanding) ? theirs.siblings : theirs.siblings.filter(isStanding);
-    // Without values, the vector is ignored too: it would cover values that never arrived here.
+    // If no sibling is left, their vector is ignored too, because it would cover values that never arrived here.
     if (siblings.length === 0) return 'known';
     const news = siblings.length === theirs.siblings.length ? theirs : { vector: theirs.vector, siblings };
     const merged = project(own === undefined ? news : merge(own, news), this.#isMember, this.#isKnown);

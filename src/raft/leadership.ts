@@ -134,7 +134,7 @@ export class Leadership {
   /** Records that these entries are handed out to be applied: frees their bytes, and notes `rejoin` entries. */
   noteCommitted(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      // Entries of earlier terms were not counted.
+      // `#uncommittedBytes` includes only the entries that this leader has appended.
       if (entry.term === this.#term) this.#uncommittedBytes -= entry.data.length;
       if (entry.kind !== 'rejoin') continue;
       for (const [id, { readmission }] of this.#progress) if (endsRejoining(entry, id, readmission.state)) readmission.onEnded(entry.index);

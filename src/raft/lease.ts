@@ -3,8 +3,8 @@ import { jointVote } from './quorum.ts';
 import type { Configuration } from './messages.ts';
 
 /**
- * Heartbeats in flight that are remembered: more than a lease lasts, even when each read sends one. Beyond it the
- * oldest are dropped.
+ * Limit of the sent heartbeats whose time is remembered. Beyond it the oldest is dropped, and an answer to that
+ * heartbeat doesn't extend the lease.
  */
 const maxSent = 1024;
 

@@ -440,8 +440,8 @@ export class Raft {
   }
 
   #commitAsTold(leaderCommit: LogIndex): void {
-    // A heartbeat's commit index relies on what the leader believes this log to hold. That belief is wrong after a
-    // loss, and if this log is an older copy that ends before the index. Then only AppendEntries may commit.
+    // The leader limits `leaderCommit` to the entries that this node has acknowledged. After a loss, or on an old copy
+    // of the disk, this log may lack those entries. Then only AppendEntries may commit, because it compares the logs.
     if (this.#loss.isWhole && this.#log.termAt(leaderCommit) !== undefined) this.#log.commitTo(leaderCommit);
   }
 
@@ -591,7 +591,7 @@ export class Raft {
     if (last !== undefined) this.#leadership?.acknowledgeOwn(last.index);
     const committedEntries = this.#log.takeCommitted();
     this.#leadership?.noteCommitted(committedEntries);
-    // If this ends a loss, the new state is saved below: in the same write as the `rejoin` entry, or after it.
+    // If a loss ends here, the state `whole` is saved below, and never before the `rejoin` entry itself.
     this.#loss.onTurn(this.id, committedEntries, this.#log.last);
     // A committed change forces a write of the commit index. Otherwise this node could restart with the previous
     // configuration, and wait for the votes of nodes that are gone.

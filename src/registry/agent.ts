@@ -14,6 +14,7 @@ export interface AgentProfile {
   readonly concurrency: number;
   readonly weight: number;
   readonly labels: Readonly<Record<string, string>>;
+  /** The leader marks the agent down after this many milliseconds without a sign of life. */
   readonly ttlMs: number;
   readonly role: 'primary' | 'backup' | undefined;
   readonly group: string | undefined;
@@ -33,7 +34,7 @@ export interface AgentProfile {
   readonly queues?: readonly string[] | undefined;
   /** Agents of one account share a usage limit, so they rest together. */
   readonly account?: string | undefined;
-  /** Set for a patient agent: the lease of the tasks that it has begun (`src/core/patient-lease.ts`). */
+  /** Set only for a *patient* agent, which works on through outages: the lease of the tasks that it has begun. */
   readonly holdMs?: number | undefined;
 }
 
@@ -83,7 +84,7 @@ export interface Agent extends Omit<AgentProfile, 'agent'> {
 }
 
 /**
- * The characters that each capability, swarm or queue counts beyond its text, for its memory in the indexes. A name
+ * The length that the limits add for each capability, swarm or queue, to account for its memory in the indexes. A name
  * takes about 80 bytes there, or 400 if no other agent has it.
  */
 const nameOverhead = 200;

@@ -8,7 +8,7 @@ export type Statements = readonly (Statement | undefined)[];
 
 /**
  * The value that the sender voted for in this view and phase, if its statement says so. There is at most one, because
- * its current, frozen and previous votes are of different views.
+ * the statement's fields `current`, `frozen` and `previous` hold votes of different views.
  */
 function voteIn(s: Statement, view: number, phase: Phase): Value | undefined {
   if (s.view === view) return s.current[phase];
