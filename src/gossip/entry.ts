@@ -50,8 +50,9 @@ export const write = (seen: GossipEntry | undefined, { dot, stamp, generation, r
 });
 
 /**
- * Merges two entries. A sibling is dropped only if the other side has seen it and no longer has it. Merging is
- * commutative, associative and idempotent. Returns `a` itself if `b` adds nothing.
+ * Merges two entries. A sibling is dropped if the other side has seen it and no longer has it, or if it ranks below the
+ * best `gossipLimits.siblings`. Merging is commutative and idempotent, and within that limit associative. Returns `a`
+ * itself if `b` adds nothing.
  */
 export function merge(a: GossipEntry, b: GossipEntry): GossipEntry {
   if (a === b) return a;

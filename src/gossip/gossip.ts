@@ -221,7 +221,7 @@ export class Gossip {
   readonly #isHere = (dot: Dot): boolean =>
     this.#store.streams.isSeen(dot) || !this.#members.has(dot.node) || (dot.node === this.#self && dot.counter > this.#counter);
 
-  /** Writes a key; `undefined` removes it. Returns false if the key or value exceeds a limit. */
+  /** Writes a key; `undefined` removes it. Returns false if key or value exceeds a limit, or the map is full. */
   write(key: string, value: Uint8Array | undefined, { generation, role }: { generation: number; role: WriterRole }, now: Moment): boolean {
     const isFair = key.length > 0 && key.length <= gossipLimits.keyLength && (value?.length ?? 0) <= gossipLimits.valueBytes;
     const seen = this.#store.get(key);

@@ -16,7 +16,7 @@ export const stampMs = (stamp: number): number => Math.floor(stamp / perMs);
 
 /**
  * A hybrid logical clock (Kulkarni et al. 2014). Each timestamp is higher than all earlier ones of this node, and than
- * all that it received before.
+ * all that `observe` has accepted.
  */
 export class HybridClock {
   /**

@@ -334,8 +334,9 @@ export class Leadership {
   }
 
   /**
-   * Called when the follower has answered a heartbeat that was sent after all entries. Messages arrive in order, so the
-   * unacknowledged entries were lost. If no further entries follow, no rejection would reveal that loss.
+   * Called when the follower has answered a heartbeat that was sent after all entries. A link keeps messages in order,
+   * so the unacknowledged entries were lost. If no further entries follow, no rejection would reveal that loss. If the
+   * entries were only late, the leader sends them twice, which is harmless.
    */
   #noticeLoss(progress: Progress): void {
     progress.probeSent = false;

@@ -17,7 +17,7 @@ export type RejoinState =
 export const wholeNode: RejoinState = { kind: 'whole' };
 
 /**
- * A `RejoinState` as the store, the wire and `rejoin` entries have it. Only this file gives the number a meaning:
+ * A `RejoinState` as the store, the wire and `rejoin` entries have it. `src/storage` relies on the sign too.
  *
  * - `lost-log`: `code < 0`
  * - `whole`: `code = 0`

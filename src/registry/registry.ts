@@ -194,8 +194,8 @@ export class Registry {
   }
 
   /**
-   * Adds an agent or replaces its registration. The entry's index becomes its generation, so it rises even if the agent
-   * was removed in between.
+   * Adds an agent or replaces its registration. The generation is the log index, so the generation rises even if the
+   * agent was removed in between.
    */
   register(registration: AgentProfile, index: LogIndex, by?: string): Agent {
     const { agent: id, labels, ...rest } = registration;

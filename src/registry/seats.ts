@@ -2,7 +2,8 @@ import { BoundedMap } from '../core/bounded-map.ts';
 import type { AgentId } from '../core/ids.ts';
 
 /**
- * A note of the state that a holder has saved outside the cluster. An heir with a lower `seq` must load `ref` first.
+ * A note of the state that a holder has saved outside the cluster, at `ref`. If the next holder's own copy of that
+ * state is older than `seq`, it must load the saved state first.
  */
 export interface SeatCheckpoint {
   readonly seq: number;
