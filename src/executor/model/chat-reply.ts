@@ -29,6 +29,8 @@ export interface ChatReply {
   readonly retryAfterMs?: number | undefined;
   /** The HTTP status of an error. */
   readonly status?: number | undefined;
+  /** The server blames the length of the prompt. */
+  readonly isTooLong?: boolean | undefined;
   /** The model that has answered, if the server names it. */
   readonly model?: string | undefined;
 }
@@ -124,10 +126,11 @@ function failureIn({ url, status, headers, body }: ChatExchange, json: unknown):
   // A gateway that has sent its headers early can report an error only in the body.
   const meant = status < 300 && typeof code === 'number' ? code : status;
   const retryAfterMs = retryAfterIn(headers) ?? (meant === 429 || meant >= 500 ? troubleOf(said, meant).retryAfterMs : undefined);
-  const lead = meant === 404 ? 'check --base-url and --model: ' : tooLong.test(said) || meant === 413 ? 'the prompt is too long: ' : '';
+  const isTooLong = tooLong.test(said) || meant === 413;
+  const lead = meant === 404 ? 'check --base-url and --model: ' : isTooLong ? 'the prompt is too long: ' : '';
   const what = meant < 300 ? 'with no chat completion' : meant;
   const is = code === 'json_validate_failed' || body.includes('"failed_generation"') ? 'wrong' : faultOf(meant, said, retryAfterMs);
-  return { is, text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs, status: meant };
+  return { is, text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs, status: meant, isTooLong };
 }
 
 const tooLong = /(request|prompt|input) (is )?too (large|long)|context.(window|length|size)/i;

@@ -7,14 +7,14 @@ import { BoundedMap } from '../../core/bounded-map.ts';
 import { systemTimers } from '../../core/system-time.ts';
 import type { Driver, Turn } from '../drivers/driver.ts';
 import { questionOf } from '../drivers/prompt.ts';
-import { minimalPrompt } from '../drivers/trouble.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { Bill, type Prices } from './bill.ts';
 import type { ChatFault, ChatReply } from './chat-reply.ts';
-import { type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
+import { bytesOf, type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
 import { ChatServer, type ChatServerOptions } from './chat-server.ts';
 import { cutText, isSameCount, padded, signsOfCut } from './cut-prompt.ts';
+import { minimalRequest } from './minimal-request.ts';
 
 export interface ModelOptions extends ChatServerOptions {
   readonly model: string;
@@ -65,6 +65,8 @@ export class ModelDriver implements Driver {
   readonly #conversations = new WeakMap<Execution, readonly ChatMessage[]>();
   /** The mode that has worked for each schema. */
   readonly #modes = new BoundedMap<string, JsonMode>(64);
+  /** The length of the longest request that the server has answered. */
+  #answeredBytes = 0;
   /** The newest rate limit. */
   #limit: { readonly reply: ChatReply; readonly sinceMs: number } | undefined;
 
@@ -101,7 +103,8 @@ export class ModelDriver implements Driver {
   async #askAndBlame(execution: Execution, later: readonly ChatMessage[]): Promise<ChatReply> {
     const reply = await this.#askInAnyMode(execution, later);
     if (!isInDoubt(reply)) return reply;
-    const minimal = demandingText(await this.#ask(execution, { messages: [{ role: 'user', content: minimalPrompt }] }));
+    const failedBytes = reply.isTooLong === true ? 0 : bytesOf(chatRequestOf(execution.task, later, 'prompt'));
+    const minimal = demandingText(await this.#ask(execution, minimalRequest(failedBytes, this.#answeredBytes)));
     if (minimal.is === 'limit' || minimal.is === 'outage' || minimal.is === 'setup') return minimal;
     // An empty answer confirms only another empty answer.
     if (isInDoubt(minimal) && (minimal.tokens === undefined || reply.tokens !== undefined))
@@ -171,6 +174,7 @@ export class ModelDriver implements Driver {
       .finally(() => clearTimeout(timer));
     if (reply.tokens !== undefined) spend(this.#bill.charge(reply.tokens));
     if (reply.tokens?.areEstimated) host.logOnce('estimate', 'warning: the server reports no usage, so 4 bytes count as one token');
+    if (reply.is === 'answer') this.#answeredBytes = Math.max(this.#answeredBytes, bytesOf(request));
     if (reply.is === 'limit') this.#limit = { reply, sinceMs: performance.now() };
     return reply;
   }

@@ -142,7 +142,40 @@ describe('model: a worker @slow', () => {
       await work();
 
       expect((await client.batches.wait(id)).counts).to.include({ dead: 4, succeeded: 1 });
-      expect(calls.filter(({ prompt }) => prompt === minimalPrompt)).to.have.length(4);
+      expect(calls.filter(({ prompt }) => prompt.startsWith(minimalPrompt))).to.have.length(4);
+    });
+
+  const limitedTo = (length: number, message: string) => (call: ModelCall) =>
+    call.messages.map(({ content }) => content).join('').length > length ? refusal(400, message) : good;
+  /** Resolves once the worker has had an answer to a row of this length. */
+  async function answered(length: number): Promise<void> {
+    script = () => good;
+    await Promise.all([work(), submit({ id: `${id}-first`, payload: { name: 'x '.repeat(length / 2) } })]);
+    await ended(`${id}-first`);
+  }
+
+  for (const [when, length] of [['from the start', 0], ['after some rows', 6000]] as const)
+    it(`rests the account if its credit suffices only for a tiny request ${when}`, async () => {
+      await (length === 0 ? work() : answered(length));
+      script = limitedTo(120 + length / 2, 'Your wallet is too light for this call.');
+
+      await submit({ maxAttempts: 1, payload: { name: 'y'.repeat(length) } });
+      const rest = await until('a rest', () => node.node.service.state().registry.accountRests.get(id));
+      script = () => good;
+      await json(`${node.base}/v1/agents/${id}/wake`, posting({}));
+
+      expect(rest.reason).to.contain('Your wallet');
+      expect(await ended()).to.include({ state: 'succeeded', attempt: 1 });
+    });
+
+  for (const [earlier, message] of [[3000, 'No.'], [9000, 'The prompt is too long.']] as const)
+    it(`lets a long row that gets "${message}" die alone, after an answer to ${earlier} bytes`, async () => {
+      await answered(earlier);
+      script = limitedTo(5000, message);
+
+      await submit({ payload: { name: 'y'.repeat(8000) } });
+
+      expect(await ended()).to.include({ state: 'dead' });
     });
 
   it("doesn't blame a row for a fault that ends before the minimal request", async () => {
