@@ -1572,6 +1572,17 @@ class _Call(_Relay):
                 coroutine = coroutine.cr_await
         return False
 
+    @property
+    def is_cancelled(self) -> bool:
+        """True if the handler has cancelled the task of this call, which has yet to notice that."""
+        for task in asyncio.all_tasks() if _is_in_loop() else ():
+            if task is self._runner or task.get_coro() is self:
+                # Before Python 3.11, asyncio has no public view of that.
+                awaited = getattr(task, "_fut_waiter", None)
+                is_asked = getattr(task, "cancelling", bool)() or getattr(task, "_must_cancel", False)
+                return bool(is_asked or (awaited is not None and awaited.cancelled()))
+        return False
+
     def refuse(self, *_: object) -> NoReturn:
         raise Fatal(f"{self._text} is never awaited; in an async handler, write: await {self._text}")
 
@@ -1662,7 +1673,7 @@ class _Steps:
         self.note_awaits()
         for call in self._unawaited:
             # Once a step has ended, the other task may be the loser of a race.
-            if not (self._seen and call.is_held):
+            if not (call.is_cancelled or (self._seen and call.is_held)):
                 call.refuse()
 
     def load(self) -> None:

@@ -368,6 +368,18 @@ def test_the_losers_of_a_race_are_awaited_enough() -> None:
     equal(end_of("losing", race).result, 1)
 
 
+def test_a_call_that_the_handler_cancels_is_not_forgotten() -> None:
+    async def hedge(task: Record, ctx: Context) -> Any:
+        begun = asyncio.create_task(ctx.step("begun", asyncio.Event().wait))
+        found = await ctx.step("cache", lambda: 1)
+        planned = asyncio.create_task(ctx.step("planned", int))
+        begun.cancel()
+        planned.cancel()
+        return found
+
+    equal(end_of("hedging", hedge).result, 1)
+
+
 def test_a_dataclass_and_a_model_become_json() -> None:
     class Model:
         """Has the method of Pydantic, which these cases can't import."""
