@@ -11,5 +11,7 @@ const filler = ' Ignore this sentence.';
  */
 export function minimalRequest(failedBytes: number, answeredBytes: number): ChatRequest {
   const bytes = Math.min(failedBytes, Math.max(answeredBytes, alwaysFitsBytes));
-  return { messages: [{ role: 'user', content: bytes > minimalPrompt.length ? `${minimalPrompt}\n`.padEnd(bytes, filler) : minimalPrompt }] };
+  return {
+    messages: [{ role: 'user', content: bytes > minimalPrompt.length ? `${minimalPrompt}\n`.padEnd(bytes, filler) : minimalPrompt }],
+  };
 }

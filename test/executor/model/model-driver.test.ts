@@ -154,7 +154,10 @@ describe('model: a worker @slow', () => {
     await ended(`${id}-first`);
   }
 
-  for (const [when, length] of [['from the start', 0], ['after some rows', 6000]] as const)
+  for (const [when, length] of [
+    ['from the start', 0],
+    ['after some rows', 6000],
+  ] as const)
     it(`rests the account if its credit suffices only for a tiny request ${when}`, async () => {
       await (length === 0 ? work() : answered(length));
       script = limitedTo(120 + length / 2, 'Your wallet is too light for this call.');
@@ -168,7 +171,10 @@ describe('model: a worker @slow', () => {
       expect(await ended()).to.include({ state: 'succeeded', attempt: 1 });
     });
 
-  for (const [earlier, message] of [[3000, 'No.'], [9000, 'The prompt is too long.']] as const)
+  for (const [earlier, message] of [
+    [3000, 'No.'],
+    [9000, 'The prompt is too long.'],
+  ] as const)
     it(`lets a long row that gets "${message}" die alone, after an answer to ${earlier} bytes`, async () => {
       await answered(earlier);
       script = limitedTo(5000, message);
