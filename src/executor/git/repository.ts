@@ -144,19 +144,21 @@ export class Repository {
     return this.git.run(['commit-tree', '--no-gpg-sign', ...parents.flatMap((each) => ['-p', each]), tree], `${message}\n`);
   }
 
-  /** The header and the message of a commit. */
-  async read(commit: string): Promise<{ readonly header: string; readonly message: string }> {
+  /** The parts of a commit. It has its parents also where a shallow clone ends. */
+  async read(commit: string): Promise<{ readonly header: string; readonly parents: readonly string[]; readonly message: string }> {
     const [header = '', ...paragraphs] = (await this.git.run(['cat-file', 'commit', commit])).split('\n\n');
-    return { header, message: paragraphs.join('\n\n') };
+    // Git ignores a `parent` line that doesn't follow the tree or another parent.
+    const parents = /^tree \w+((?:\nparent \w+)*)/.exec(header)?.[1]?.split('\nparent ').slice(1) ?? [];
+    return { header, parents, message: paragraphs.join('\n\n') };
   }
 
   /** Returns a signed copy of a commit if the user signs commits, and else the commit itself. @throws SigningError */
   async signed(commit: string): Promise<string> {
     if (this.signing.is !== 'on') return commit;
-    const { header, message } = await this.read(commit);
+    const { header, parents, message } = await this.read(commit);
     if (/^gpgsig/m.test(header)) return commit;
-    const parents = (header.match(/(?<=^parent )\w+/gm) ?? []).flatMap((each) => ['-p', each]);
-    return await this.git.run(['commit-tree', '-S', ...parents, `${commit}^{tree}`], `${message}\n`).catch((error: unknown) => {
+    const flags = parents.flatMap((each) => ['-p', each]);
+    return await this.git.run(['commit-tree', '-S', ...flags, `${commit}^{tree}`], `${message}\n`).catch((error: unknown) => {
       throw new SigningError(`the commit can't be signed: ${messageOf(error)}`, { cause: error });
     });
   }

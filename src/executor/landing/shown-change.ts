@@ -52,7 +52,7 @@ export class ShownChanges {
     const commit = (await repository.find(shown.commit, worktree)) ?? (hasLanded ? await this.rebuilt(shown) : undefined);
     if (commit === undefined) throw new UnfitChangeError(lacksCommit(repository, shown.commit));
     // With any other parent, the commit would bring along a history that no one has seen.
-    const parents = (await repository.read(commit)).header.match(/(?<=^parent )\w+/gm) ?? [];
+    const { parents } = await repository.read(commit);
     if (commit !== base && parents.join() !== base) throw mismatch(shown, 'the base');
     if (!isSameOrAbsent(await this.#patchOf(shown), await patchOf(repository.git, base, commit))) throw mismatch(shown, 'the diff');
     if (!isSameSize(shown, await sizeOf(repository.git, base, commit))) throw mismatch(shown, 'the size');

@@ -65,6 +65,13 @@ export class Author {
     return this.#git(['fast-import', '--quiet', '--force'], stream).toString().trim();
   }
 
+  /** A copy of a commit whose `parent` line stands where git ignores it. So the copy has no parent. */
+  orphanOf(commit: string): string {
+    const text = this.#git(['cat-file', 'commit', commit]).toString();
+    const moved = text.replace(/(parent .*\n)(author .*\ncommitter .*\n)/, '$2$1');
+    return this.#git(['hash-object', '-w', '-t', 'commit', '--stdin'], moved).toString().trim();
+  }
+
   /** What an honest worker hands in for these files. */
   honest(id: string, base: string, files: Readonly<Record<string, string | null>>, summary = 'Done.'): HandIn {
     const commit = this.commit(base, files, `${id}\n\n${summary}\n\nQuorate-Task: ${id}`);

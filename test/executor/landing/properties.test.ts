@@ -84,6 +84,7 @@ const plots: readonly (readonly [name: string, plot: Plot, pushes?: boolean])[] 
     async (yard, draws) => {
       const ids: string[] = [];
       await yard.land([await draws.approved('other-repository')]);
+      expectStates(await yard.land([await draws.approved('orphan')]), 'failed');
       for (const kind of [...forgeries, 'directive'] as const) if (kind !== 'other-repository') ids.push(await draws.approved(kind));
       expect((await yard.land(ids)).at(-1)?.state).to.equal('merged');
     },

@@ -26,7 +26,7 @@ export type Target = (typeof targets)[number];
 
 /** The ways in which a worker's files may differ from its commit. */
 export const forgeries = ['other-patch', 'no-patch', 'other-parent', 'other-size', 'other-repository'] as const;
-export type ChangeKind = 'plain' | 'shared' | 'breaks-check' | 'directive' | (typeof forgeries)[number];
+export type ChangeKind = 'plain' | 'shared' | 'breaks-check' | 'directive' | 'orphan' | (typeof forgeries)[number];
 export type Resolver = 'honest' | 'hides-code' | 'other-base';
 
 /** Something that happens once, between two steps of a landing's worker. */
@@ -178,7 +178,7 @@ export class Yard {
     const id = `${this.#name}-${++this.#count}`;
     this.diary.push(`make ${id} ${kind} on ${onto}`);
     this.changes.set(id, kind);
-    if (forgeries.some((each) => each === kind)) this.#forged.add(id);
+    if (kind === 'orphan' || forgeries.some((each) => each === kind)) this.#forged.add(id);
     await this.#author.handIn(id, () => this.#filesOf(id, kind, this.#baseOn(onto)));
     return id;
   }
@@ -192,6 +192,7 @@ export class Yard {
     if (kind === 'other-patch') return { ...shown, facts: evil() };
     if (kind === 'no-patch') return { facts: evil() };
     if (kind === 'other-parent') return { ...shown, facts: { ...author.honest(id, evil().commit, { [id]: `edit-${id}\n` }).facts, base } };
+    if (kind === 'orphan') return { ...shown, facts: { base, commit: author.orphanOf(shown.facts.commit) } };
     if (kind === 'other-size') return { ...shown, facts: { ...shown.facts, files: 0, added: 0 } };
     return kind === 'other-repository' ? { ...shown, facts: { ...shown.facts, repository: 'git@example.org:bob/remote.git' } } : shown;
   }
