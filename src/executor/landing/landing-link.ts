@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { failedWith } from '../../client/answers.ts';
+import { failedWith, messageOf } from '../../client/answers.ts';
 import type { TaskRecord, WorkerTask } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import {
@@ -86,23 +86,30 @@ export class LandingLink {
     const { id, change, roundsLeft } = item;
     if (roundsLeft === 0)
       return await this.report(item, { state: 'failed', detail: `its tool has used all ${landingLimits.rounds} rounds. ${request}` });
-    await this.#send('returns', { change: id, commit: change.commit, ...why, request: shortenedText(request, maxReviewLength) });
-    // A revision has a known id, which a submitter may have taken first.
+    const [cause] = request.split('\n');
+    const body = { change: id, commit: change.commit, ...why, request: shortenedText(request, maxReviewLength) };
+    const refusal = (await this.#send('returns', body)) ?? 'the cluster has not taken its revision';
+    // Another target may have the change, or a submitter may have taken the revision's id first.
     const still = await this.confirmed(item);
     if (still !== undefined)
-      return await this.report(still, { state: 'failed', detail: `the cluster has not taken its revision. ${request.split('\n')[0]}` });
-    return this.#execution.note(`${id} goes back to its tool. ${request.split('\n')[0]}`);
+      return await this.report(still, { state: 'failed', detail: `${cause} It can't go back to its tool: ${refusal}` });
+    return this.#execution.note(`${id} goes back to its tool. ${cause}`);
   }
 
-  pruneOtherClones(): Promise<void> {
-    return this.#send('prune', {});
+  async pruneOtherClones(): Promise<void> {
+    await this.#send('prune', {});
   }
 
-  async #send(what: 'progress' | 'returns' | 'prune', body: object): Promise<void> {
+  /** Returns the node's reason if the change's state doesn't allow the request. */
+  async #send(what: 'progress' | 'returns' | 'prune', body: object): Promise<string | undefined> {
     const { host, task, context, ended } = this.#execution;
-    await host.client.landings.send(task.id, what, { fence: context.fence, ...body }, ended).catch((error: unknown) => {
+    try {
+      await host.client.landings.send(task.id, what, { fence: context.fence, ...body }, ended);
+      return undefined;
+    } catch (error) {
       // The change has moved on, perhaps by an earlier copy of this request. The next pass sees how.
       if (!failedWith(error, 'wrong_state')) throw error;
-    });
+      return messageOf(error);
+    }
   }
 }

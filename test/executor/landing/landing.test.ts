@@ -100,6 +100,19 @@ describe('landing @slow', () => {
     expect(subjects()).to.deep.equal(['touch one', 'touch two', 'touch three']);
   });
 
+  it('says why a change that one target has gets no resolution for another', async () => {
+    await worker(shop.first, '--push', 'origin');
+    await approvedNight('echo 2 >> price.txt');
+    shop.git(shop.remote, 'branch', 'release', 'main');
+    personPushes({ 'price.txt': '3\n' });
+    await line('land night-1 --onto release --wait');
+
+    const { code, err } = await land();
+
+    expect(code).to.equal(1);
+    expect(err).to.contain('conflicts with main, in price.txt').and.contain('merged into release; submit a new task');
+  });
+
   it('gives a fresh clone the content of the first file of Git LFS', async () => {
     shop.git(shop.root, 'lfs', 'install', '--skip-repo');
     const first = await worker(shop.first, '--push', 'origin');
