@@ -13,6 +13,13 @@ export async function sizeOf(git: Git, from: string, to: string): Promise<Pick<C
   return { files: count('file'), added: count('insertion'), removed: count('deletion') };
 }
 
+/** The commits among these that add and remove as many lines in these paths as `model` does. */
+export async function sizedLike(git: Git, model: string, commits: readonly string[], pathspecs: readonly string[]): Promise<string[]> {
+  const listed = await git.run([...diffTree, '--shortstat', '--stdin', '--', ...pathspecs], `${[model, ...commits].join('\n')}\n`);
+  const sizes = new Map([...listed.matchAll(/^(\w+)\n( .+)/gm)].map(([, commit, size]) => [commit, size]));
+  return commits.filter((commit) => sizes.get(commit) === sizes.get(model));
+}
+
 /** Undefined if it is too large to attach. */
 export async function patchOf(git: Git, from: string, to: string, ...filter: string[]): Promise<Uint8Array | undefined> {
   const { bytes, droppedBytes } = await git.printed([...diffTree, '-M', '--patch', '--binary', from, to, ...filter]);

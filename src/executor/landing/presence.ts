@@ -1,5 +1,6 @@
-import { changedPaths } from '../git/diff.ts';
+import { changedPaths, sizedLike } from '../git/diff.ts';
 import { replayChange } from '../git/merge.ts';
+import { readablePath } from '../git/quoted-path.ts';
 import type { Repository } from '../git/repository.ts';
 
 // Whether a target has a change is a question to git. Notes and trailers only say where to look.
@@ -35,10 +36,7 @@ export async function presenceIn(repository: Repository, change: ChangeEdits, ti
   const claims = await claimsIn(repository, change, tip);
   if (await hasSameFiles(repository, change, tip)) return { is: 'there', commit: claims[0] ?? tip };
   const commit = (await genuineAmong(repository, change, claims)) ?? (await confirmed(repository, change, tip, noted));
-  if (commit !== undefined) {
-    const reverse = { base: change.commit, commit: await repository.commit(`${change.base}^{tree}`, [change.commit], 'The revert') };
-    return { is: (await addsNothing(repository, reverse, tip)) ? 'undone' : 'there', commit };
-  }
+  if (commit !== undefined) return { is: (await isUndone(repository, change, commit, tip)) ? 'undone' : 'there', commit };
   const { commit: replayed, conflicts } = await replayChange(repository, change, tip);
   if (conflicts.length > 0) return { is: 'conflicting', paths: conflicts };
   return (await changedPaths(repository.git, tip, replayed)).length === 0 ? { is: 'there', commit: tip } : { is: 'absent', replayed };
@@ -62,6 +60,33 @@ async function hasSameFiles({ git }: Repository, { base, commit }: ChangeEdits, 
 async function addsNothing(repository: Repository, change: Omit<ChangeEdits, 'id'>, onto: string): Promise<boolean> {
   const { commit, conflicts } = await replayChange(repository, change, onto);
   return conflicts.length === 0 && (await changedPaths(repository.git, onto, commit)).length === 0;
+}
+
+/** The numbers of files in which a revert is looked for, and of commits that are tried as one. */
+const [maxPaths, maxSuspects] = [100, 10];
+
+/** Whether the commits after `since` have taken the whole change back. */
+async function isUndone(repository: Repository, change: ChangeEdits, since: string, tip: string): Promise<boolean> {
+  const { git } = repository;
+  const reverse = { base: change.commit, commit: await repository.commit(`${change.base}^{tree}`, [change.commit], 'The revert') };
+  const { commit: replayed, conflicts } = await replayChange(repository, reverse, tip);
+  if (conflicts.length === 0) return (await changedPaths(git, tip, replayed)).length === 0;
+  // Later commits have edited the change's lines, before or after a revert. Only the history tells which.
+  const paths = conflicts.slice(0, maxPaths).map((path) => `:(literal)${readablePath(path)}`);
+  const editsAfter = (commit: string): Promise<string[]> =>
+    git.lines(['rev-list', '--ancestry-path', '--no-merges', '--topo-order', '--reverse', `${commit}..${tip}`, '--', ...paths]);
+  const suspects = await sizedLike(git, reverse.commit, await editsAfter(since), paths);
+  for (const suspect of suspects.slice(0, maxSuspects)) {
+    if (!(await addsNothing(repository, reverse, suspect))) continue;
+    const redone = await sizedLike(git, change.commit, await editsAfter(suspect), paths);
+    if (!(await isWholeInAny(repository, change, redone.slice(0, maxSuspects)))) return true;
+  }
+  return false;
+}
+
+async function isWholeInAny(repository: Repository, change: ChangeEdits, commits: readonly string[]): Promise<boolean> {
+  for (const commit of commits) if (await addsNothing(repository, change, commit)) return true;
+  return false;
 }
 
 /** Anyone can write a trailer. A true copy is its parent with the change on top. */

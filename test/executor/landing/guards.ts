@@ -35,7 +35,7 @@ const guards: readonly Guard[] = [
   ],
   ['a trailer is compared with its commit', presence, 'claim === change.id', 'true', 'false trailer'],
   ['a noted commit is compared with the change', presence, 'await addsNothing(repository, change, noted.commit)', 'true', 'reports merges'],
-  ['a revert is noticed', presence, 'await addsNothing(repository, reverse, tip)', 'false', 'its pruning'],
+  ['a revert is noticed', presence, 'await isUndone(repository, change, commit, tip)', 'false', 'its pruning'],
   [
     'notes are audited at the end',
     'executor/landing/landing-task',
