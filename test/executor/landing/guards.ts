@@ -51,7 +51,7 @@ const guards: readonly Guard[] = [
   ['a resolution needs an approval', 'api/landings/items', 'return acceptResolutions ?', 'return true ?', 'no one approves'],
   ['a holder reports only what may land', holder, 'version === lineage.newest &&', 'true ||', 'reports merges'],
   ['a holder gives back only what may land', holder, '!mayLand ||', '', 'gives changes back'],
-  ["a holder's words reach no tool", holder, 'return cause ===', 'return request ?? cause ===', 'gives changes back'],
+  ["a holder's words reach no tool", holder, 'return cause ===', 'return request ? request : cause ===', 'gives changes back'],
   ['feedback needs a pull request', holder, '!order.pullRequest || pullRequestOf', 'false && pullRequestOf', 'gives changes back'],
 ];
 
@@ -63,7 +63,8 @@ function isNoticed([, file, text, replacement, plot]: Guard): boolean {
   if (!source.includes(text)) throw new Error(`${file} doesn't have the text ${text}`);
   const edited = JSON.stringify(source.replace(text, () => replacement));
   const hook = `export const load = (url, context, next) => url === '${url.href}' ? { format: 'module', shortCircuit: true, source: ${edited} } : next(url, context);`;
-  const register = `import { register } from 'node:module'; register(${JSON.stringify(asModule(hook))});`;
+  // Mocha loads tests with `require`, which calls no hook. It then finds the edited module in the cache.
+  const register = `import { register } from 'node:module'; register(${JSON.stringify(asModule(hook))}); await import('${url.href}');`;
   const mocha = fileURLToPath(import.meta.resolve('mocha/bin/mocha.js'));
   const test = fileURLToPath(new URL('properties.test.js', import.meta.url));
   const flags = ['--no-config', '--exit', '--bail', '--timeout', '600000', '--reporter', 'json', '--grep', plot];

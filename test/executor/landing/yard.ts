@@ -318,7 +318,7 @@ export class Yard {
   /** Removes the commits of the first clone that no ref has. */
   collectGarbage(): void {
     if (!this.#pushes) return;
-    for (const line of ['fetch --quiet --force origin', 'reflog expire --expire=now --all', 'gc --quiet --prune=now'])
+    for (const line of ['update-ref -d refs/made', 'fetch --quiet --force origin', 'reflog expire --expire=now --all', 'gc --quiet --prune=now'])
       this.shop.git(this.shop.first, ...line.split(' '));
     this.diary.push('git gc');
   }
