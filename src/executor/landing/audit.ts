@@ -1,4 +1,5 @@
 import type { LandingItem, ReadyItem } from '../../contract/landing.ts';
+import { BoundedMap } from '../../core/bounded-map.ts';
 import type { Repository } from '../git/repository.ts';
 import type { LandingLink } from './landing-link.ts';
 import { type ChangePresence, claimsIn, type NotedLanding, presenceIn } from './presence.ts';
@@ -9,46 +10,51 @@ export const undoneText = (onto: string, commit: string): string =>
   `it landed as ${commit.slice(0, 12)}, and ${onto} has undone it since; to bring it back, revert that, or submit a new task`;
 
 /**
+ * The approved commits that this process has found in a tip, for each landing. It saves a waiting landing the audit of
+ * an unmoved target. The landing's checkpoint can't hold this, because any earlier holder may have written there.
+ */
+const findings = new BoundedMap<string, { readonly tip: string; readonly commits: Set<string> }>(64);
+
+/**
  * Compares the cluster's notes with the target. A note says that a change has landed, but a person may have reset the
  * branch since, or the note's writer may have lied. The audit lands nothing again, because a reset may be meant.
  */
 export class TargetAudit {
-  /** The changes that this tip is known to have. */
-  #known: { readonly tip: string; readonly ids: Set<string> } | undefined;
+  readonly #landing: string;
   readonly #repository: Repository;
   readonly #link: LandingLink;
   readonly #target: LandingTarget;
 
-  constructor(repository: Repository, link: LandingLink, target: LandingTarget) {
+  constructor(landing: string, repository: Repository, link: LandingLink, target: LandingTarget) {
+    this.#landing = landing;
     this.#repository = repository;
     this.#link = link;
     this.#target = target;
   }
 
-  /**
-   * Corrects the notes, and returns the items as they are then, with the tip at which they hold.
-   *
-   * @param confirmedAt The tip at which an earlier audit has confirmed these very items.
-   */
-  async run(
-    items: readonly LandingItem[],
-    confirmedAt?: string,
-  ): Promise<{ readonly items: readonly LandingItem[]; readonly tip?: string }> {
+  /** Corrects the notes, and returns the items as they are then. */
+  async run(items: readonly LandingItem[]): Promise<readonly LandingItem[]> {
     const doubtful = items.flatMap(({ change, ...item }) =>
       change !== undefined && (item.state === 'merged' || item.mayBePushed === true) ? { ...item, change } : [],
     );
-    if (doubtful.length === 0) return { items };
+    if (doubtful.length === 0) return items;
     const tip = await this.#target.tip();
-    if (this.#known?.tip !== tip) this.#known = { tip, ids: new Set(tip === confirmedAt ? doubtful.map(({ id }) => id) : []) };
-    const { ids } = this.#known;
-    const open = doubtful.filter(({ id }) => !ids.has(id));
-    for (const item of open) if (await this.#correct(item, tip)) ids.add(item.id);
-    return { items: open.length === 0 ? items : await this.#link.items(), tip };
+    const commits = this.#foundIn(tip);
+    const open = doubtful.filter(({ state, change }) => state !== 'merged' || !commits.has(change.commit));
+    for (const item of open) if (await this.#correct(item, tip)) commits.add(item.change.commit);
+    return open.length === 0 ? items : await this.#link.items();
   }
 
   /** Records that this worker has taken the target from one commit to the next with this change. */
-  noteLanded({ id }: LandingItem, from: string, to: string): void {
-    this.#known = { tip: to, ids: new Set([...(this.#known?.tip === from ? this.#known.ids : []), id]) };
+  noteLanded({ change }: ReadyItem, from: string, to: string): void {
+    findings.touch(this.#landing, { tip: to, commits: this.#foundIn(from).add(change.commit) });
+  }
+
+  #foundIn(tip: string): Set<string> {
+    const found = findings.get(this.#landing);
+    const commits = found?.tip === tip ? found.commits : new Set<string>();
+    findings.touch(this.#landing, { tip, commits });
+    return commits;
   }
 
   /** The presence of a change whose refs may have been pruned. */

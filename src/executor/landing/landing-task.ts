@@ -55,8 +55,6 @@ const memorySchema = z.object({
   /** The states of the changes after the last pass, and since when they are so. */
   states: z.string().optional(),
   sinceMs: z.number().default(0),
-  /** The tip of the target at which those states were confirmed. */
-  tip: z.string().optional(),
   /** The number of merged changes at the last pruning. */
   pruned: z.int().default(0),
   ofWay: z.unknown().optional(),
@@ -71,32 +69,29 @@ async function land(order: LandingOrder, parts: ChangeParts, execution: Executio
   const link = new LandingLink(execution);
   const target =
     repository.target === undefined ? new OwnTarget(repository, order.onto) : remoteTarget(repository, repository.target, order.onto);
-  const audit = new TargetAudit(repository, link, target);
+  const audit = new TargetAudit(execution.task.id, repository, link, target);
   const run = { parts, execution, order, link, target, audit, gate: new LandingGate(repository, execution, link) };
   const way: LandingWay = order.pullRequest ? new PullRequests(run) : new MergeQueue(run);
   let memory = memorySchema.parse(context.saved ?? {});
   for (;;) {
-    const noted = await link.items();
-    const before = await audit.run(noted, statesOf(noted) === memory.states ? memory.tip : undefined);
-    const { memory: ofWay, restMs = pauseMs.least } = await way.pass(before.items, memory.ofWay);
-    const { items, tip } = await audit.run(await link.items());
+    const before = await audit.run(await link.items());
+    const { memory: ofWay, restMs = pauseMs.least } = await way.pass(before, memory.ofWay);
+    const items = await audit.run(await link.items());
     const merged = items.filter(({ state }) => state === 'merged');
     if (merged.length > memory.pruned) await pruneMerged(merged, parts, execution, link);
     if (merged.length === items.length)
       return { onto: order.onto, merged: Object.fromEntries(merged.map(({ id, landedAs }) => [id, landedAs])) };
     if (items.every(({ state }) => ['merged', 'failed', 'rejected'].includes(state))) throw shortfallOf(items);
     if (memory.waits >= stepLimits.steps) throw new FatalTaskError('the landing has waited for too long; repeat `quorate land` to go on');
-    const states = statesOf(items);
+    const states = hash('sha256', items.map(({ task, state }) => `${task} ${state}`).join());
     const sinceMs = states === memory.states ? memory.sinceMs : Date.now();
-    memory = { waits: memory.waits + 1, states, sinceMs, tip, pruned: merged.length, ofWay };
+    memory = { waits: memory.waits + 1, states, sinceMs, pruned: merged.length, ofWay };
     await unlessPaused(execution, () => context.save(memory));
     const mostMs = items.some(({ state }) => state === 'revising') ? pauseMs.whileRevising : pauseMs.most;
     const timeout = Math.round(Math.max(restMs, Math.min(mostMs, (Date.now() - sinceMs) / 5)));
     await unlessPaused(execution, () => context.waitFor(`pause-${memory.waits}`, wakeSignal, { timeout }));
   }
 }
-
-const statesOf = (items: readonly LandingItem[]): string => hash('sha256', items.map(({ task, state }) => `${task} ${state}`).join());
 
 /** The changes have landed even if this fails. */
 async function pruneMerged(

@@ -1,4 +1,5 @@
 import { FatalTaskError } from '../../client/index.ts';
+import { assert } from '../../core/assert.ts';
 import { GitError } from '../git/git.ts';
 import { branchRef } from '../git/refs.ts';
 import type { Remote } from '../git/remote.ts';
@@ -33,6 +34,7 @@ export function remoteTarget(repository: Repository, remote: Remote, onto: strin
     tip: tipNow,
     takes: () => Promise.resolve(true),
     async advance(tip, commit) {
+      assert(await repository.isAncestor(tip, commit), 'a target only moves forward');
       try {
         await remote.advance(branchRef(onto), tip, commit);
         return true;

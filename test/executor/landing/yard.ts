@@ -315,11 +315,17 @@ export class Yard {
     this.diary.push(`a person ${what} on ${onto}`);
   }
 
-  /** Removes the commits of the first clone that no ref has. */
+  /** Removes the commits that no ref has. */
   collectGarbage(): void {
     if (!this.#pushes) return;
-    for (const line of ['update-ref -d refs/made', 'fetch --quiet --force origin', 'reflog expire --expire=now --all', 'gc --quiet --prune=now'])
+    for (const line of [
+      'update-ref -d refs/made',
+      'fetch --quiet --force origin',
+      'reflog expire --expire=now --all',
+      'gc --quiet --prune=now',
+    ])
       this.shop.git(this.shop.first, ...line.split(' '));
+    this.#git('gc', '--quiet', '--prune=now');
     this.diary.push('git gc');
   }
 
