@@ -12,7 +12,8 @@ export interface ChatRequest {
   readonly response_format?: object;
 }
 
-export const bytesOf = ({ messages }: ChatRequest): number => messages.reduce((sum, { content }) => sum + Buffer.byteLength(content), 0);
+export const promptBytesOf = ({ messages }: ChatRequest): number =>
+  messages.reduce((sum, { content }) => sum + Buffer.byteLength(content), 0);
 
 /** The ways to ask for JSON, from the most reliable to the one that every server accepts. */
 export type JsonMode = 'json_schema' | 'json_object' | 'prompt';

@@ -1,4 +1,4 @@
-import { bytesOf, type ChatMessage, type ChatRequest } from './chat-request.ts';
+import { promptBytesOf, type ChatMessage, type ChatRequest } from './chat-request.ts';
 
 // Ollama and others cut a prompt that exceeds their context, and answer as usual. Only their count of tokens shows it.
 
@@ -33,5 +33,5 @@ export function padded(request: ChatRequest): ChatRequest {
 export const isSameCount = (first: number, second: number): boolean => Math.abs(first - second) <= slack;
 
 export function cutText(request: ChatRequest, counted: number): string {
-  return `the server has cut the prompt: of ${bytesOf(request)} bytes it has read only ${counted} tokens, which seems to be its context length. Raise that, as with OLLAMA_CONTEXT_LENGTH, or shorten the row`;
+  return `the server has cut the prompt: of ${promptBytesOf(request)} bytes it has read only ${counted} tokens, which seems to be its context length. Raise that, as with OLLAMA_CONTEXT_LENGTH, or shorten the row`;
 }

@@ -11,7 +11,7 @@ import type { Execution } from '../execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { Bill, type Prices } from './bill.ts';
 import type { ChatFault, ChatReply } from './chat-reply.ts';
-import { bytesOf, type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
+import { promptBytesOf, type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
 import { ChatServer, type ChatServerOptions } from './chat-server.ts';
 import { cutText, isSameCount, padded, signsOfCut } from './cut-prompt.ts';
 import { minimalRequest } from './minimal-request.ts';
@@ -103,7 +103,7 @@ export class ModelDriver implements Driver {
   async #askAndBlame(execution: Execution, later: readonly ChatMessage[]): Promise<ChatReply> {
     const reply = await this.#askInAnyMode(execution, later);
     if (!isInDoubt(reply)) return reply;
-    const failedBytes = reply.isTooLong === true ? 0 : bytesOf(chatRequestOf(execution.task, later, 'prompt'));
+    const failedBytes = reply.isTooLong === true ? 0 : promptBytesOf(chatRequestOf(execution.task, later, 'prompt'));
     const minimal = demandingText(await this.#ask(execution, minimalRequest(failedBytes, this.#answeredBytes)));
     if (minimal.is === 'limit' || minimal.is === 'outage' || minimal.is === 'setup') return minimal;
     // An empty answer confirms only another empty answer.
@@ -174,7 +174,7 @@ export class ModelDriver implements Driver {
       .finally(() => clearTimeout(timer));
     if (reply.tokens !== undefined) spend(this.#bill.charge(reply.tokens));
     if (reply.tokens?.areEstimated) host.logOnce('estimate', 'warning: the server reports no usage, so 4 bytes count as one token');
-    if (reply.is === 'answer') this.#answeredBytes = Math.max(this.#answeredBytes, bytesOf(request));
+    if (reply.is === 'answer') this.#answeredBytes = Math.max(this.#answeredBytes, promptBytesOf(request));
     if (reply.is === 'limit') this.#limit = { reply, sinceMs: performance.now() };
     return reply;
   }
