@@ -23,7 +23,7 @@ function household<const Name extends string>(...names: readonly Name[]): Record
   return hosts;
 }
 
-describe('end to end: the first machine has a wrong clock, and later leaves', function () {
+describe('end to end: the first machine has a wrong clock, and later leaves @soak', function () {
   this.timeout(240_000);
   const on = household('laptop', 'desk', 'box', 'nas');
 

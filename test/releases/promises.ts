@@ -117,6 +117,8 @@ function changes(before: unknown, now: unknown, compared: keyof Seen, path = '')
 /** With these flags, a stall of the machine causes no election. */
 const steady = ['--election-timeout-ms', '3000'];
 
+let surfaceOfToday: ReturnType<typeof surfaceOf> | undefined;
+
 for (const { version, commit, stateVersion, programs, data, unfinished = {}, exempt } of releases)
   describe(`release ${version}`, () => {
     let release: Build;
@@ -258,7 +260,7 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
     });
 
     it('has lost nothing of its surface', async () => {
-      const lost = missing(await surfaceOf(release), await surfaceOf(today));
+      const lost = missing(await surfaceOf(release), await (surfaceOfToday ??= surfaceOf(today)));
 
       expect(textOf(lost.filter((fact) => !exempt.some((pattern) => pattern.test(fact.join(' ')))))).to.equal('');
     });
