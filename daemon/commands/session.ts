@@ -90,10 +90,11 @@ function addWrites(session: Command, context: Context): void {
     .command('touch')
     .description('give a session its full time again')
     .argument('<id>')
+    .option('--if-version <version>', 'only if it still has this version', wholeVersion)
     .addHelpText('after', example('quorate session touch user-7'))
-    .action(async (id: string, _flags: unknown, command: Command) => {
+    .action(async (id: string, { ifVersion }: Partial<WriteFlags>, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('POST', `${pathOf(id)}/touch`, { isRepeatable: true });
+      const answer = await http.request('POST', `${pathOf(id)}/touch`, { body: { ifVersion }, isRepeatable: true });
       printer.value(answer, () => lifeText(id, answer));
     });
 

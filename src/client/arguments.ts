@@ -111,6 +111,12 @@ export function checkWrite(options: { readonly ifVersion?: number | undefined },
     throw new QuorateError(failure('invalid_argument', 'ifVersion is null; use 0 for a key that must not exist'));
 }
 
+/** @throws QuorateError if it is not a version: null would drop the condition. */
+export function checkVersion(ifVersion: number): void {
+  if (!Number.isSafeInteger(ifVersion) || ifVersion < 0)
+    throw new QuorateError(failure('invalid_argument', `ifVersion is ${JSON.stringify(ifVersion)}; it must be a whole number from 0`));
+}
+
 /** An idempotency key for a header. @throws QuorateError if `fetch` would change it, or fail like a lost node. */
 export function headerKey(key: string): string {
   if (typeof key === 'string' && /^[!-~]([ -~]*[!-~])?$/.test(key)) return key;

@@ -1,7 +1,7 @@
 // The client, its worker and their errors. It loads no node code and has no global side effects.
 
 export { createClient, QuorateClient } from './client.ts';
-export type { ConditionalOptions, Lifetime, PutOptions } from './calls/keys.ts';
+export type { ConditionalOptions, Lifetime, PutOptions, TouchOptions } from './calls/keys.ts';
 export type { SessionRecord } from './calls/sessions.ts';
 export type { QueueStatsRecord } from './calls/queue-stats.ts';
 export type { SecretRequest } from './calls/sealing.ts';

@@ -193,6 +193,8 @@ export const versionWith = {
   firstLossesMakeNoOutage: 7,
   /** Tokens and join tokens name the machine that has made them. A machine's own join token ends with it. */
   rightsEndWithMachine: 8,
+  /** The leader checks the version that a renewal of a key names. */
+  conditionalRenewals: 8,
   /** A task keeps the model that has answered it, and a batch the models of its rows. */
   answeringModels: 8,
   /** A row keeps the exact values of its workbook's cells, and a trial the number of rows of its whole list. */

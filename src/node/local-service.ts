@@ -322,6 +322,11 @@ export class LocalService implements NodeService {
     return settle((done) => this.#replica.requests.timeToLive(key, renews, timeoutMs, done, by), signal, false);
   }
 
+  touch(key: string, ifVersion: LogIndex | undefined, options: Omit<SubmitOptions, 'idempotencyKey'> = {}): Promise<KeyLife> {
+    if (ifVersion === undefined) return this.timeToLive(key, true, options);
+    return settle((done) => this.#replica.requests.renewIf(key, ifVersion, options.timeoutMs, done, options.by), options.signal, false);
+  }
+
   onConnectionLost(agent: AgentId, generation: number): void {
     // A node that drains ends connections itself, which says nothing about their agents.
     if (!this.#replica.requests.isDraining) this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());

@@ -355,6 +355,8 @@ export interface NodeService {
    * `wrong_state` if it has no time to live.
    */
   timeToLive(key: string, renews: boolean, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
+  /** Renews a key, like `timeToLive`. If it has another version than `ifVersion`, rejects with `version_mismatch`. */
+  touch(key: string, ifVersion: LogIndex | undefined, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
   agent(id: AgentId): AgentView | undefined;
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView>;
 

@@ -1,4 +1,5 @@
 import { defined } from '../core/assert.ts';
+import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
@@ -13,6 +14,12 @@ export interface KeyEntry {
   /** The leader deletes it once it was neither written nor renewed for this long. */
   readonly ttlMs?: number;
 }
+
+/** Why a renewal that names a version is refused. A key that doesn't exist is no mismatch: it is `not_found`. */
+export const touchMismatch = (found: Pick<KeyEntry, 'version'> | undefined, ifVersion: LogIndex | undefined): Failure | undefined =>
+  found === undefined || ifVersion === undefined || found.version === ifVersion
+    ? undefined
+    : failure('version_mismatch', `the key is at version ${found.version}`, { version: found.version });
 
 /**
  * The keys, by name and in order of UTF-16 code units. A write to an existing key costs one map operation. A new or

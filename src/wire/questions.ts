@@ -95,8 +95,8 @@ export type Question =
       readonly finish: boolean;
       readonly without: readonly NodeId[];
     }
-  /** Asks how long a key has left to live, and `renews` it first. From state version 5 on. */
-  | { readonly kind: 'ttl'; readonly key: string; readonly renews: boolean }
+  /** Asks how long a key has left to live, and `renews` it first. From state version 5 on; `ifVersion` from 8 on. */
+  | { readonly kind: 'ttl'; readonly key: string; readonly renews: boolean; readonly ifVersion?: LogIndex | undefined }
   /** Asks what autopilot does; from state version 5 on. */
   | { readonly kind: 'autopilot' }
   /** Asks for a chunk of the leader's state at this index or later. */
@@ -201,7 +201,7 @@ export function questionFields(question: Question): readonly unknown[] {
     case 'upgrade':
       return ['upgrade', question.knows, question.holds, question.finish, question.without];
     case 'ttl':
-      return ['ttl', question.key, question.renews];
+      return ['ttl', question.key, question.renews, ...ifGiven(question.ifVersion)];
     case 'autopilot':
       return ['autopilot'];
     case 'state':
@@ -259,7 +259,7 @@ function readFields(r: FieldReader, admits: (values: number) => boolean): Questi
     case 'transfer':
       return { kind, from: nodeNameIn(r), to: r.optional(() => nodeNameIn(r)) };
     case 'ttl':
-      return { kind, key: r.text(maxKeyLength, 1), renews: r.boolean() };
+      return { kind, key: r.text(maxKeyLength, 1), renews: r.boolean(), ...r.optional(() => ({ ifVersion: r.int() })) };
     case 'state':
       return { kind, index: r.int(), chunk: r.int(0, maxSnapshotChunks) };
     case 'autopilot':

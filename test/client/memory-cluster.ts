@@ -246,7 +246,7 @@ export class MemoryCluster implements Surroundings {
         this.#logFreeMs = Math.max(this.#logFreeMs, this.now()) + bytes.length / this.bytesPerMs;
         this.after(this.#logFreeMs - this.now(), answer);
       },
-      timeToLive: () => Promise.reject(new Error('no key expires here')),
+      touch: () => Promise.reject(new Error('no key expires here')),
       readPoint: async () => {
         await admit('read');
         return { index: this.state.index, term: 1, ageMs: 0, consistency: 'linearizable' };

@@ -22,7 +22,8 @@ const byBody =
     return name === undefined ? undefined : cellOf(name, own.of);
   };
 
-const firstChange = z.object({ changes: z.tuple([z.object({ key: z.string() })], z.unknown()) });
+const withKey = z.object({ key: z.string() });
+const firstChange = z.object({ changes: z.tuple([withKey], z.unknown()) });
 const a2aName = z
   .object({
     params: z.object({ id: z.string().nullish(), message: z.object({ messageId: z.string(), taskId: z.string().nullish() }).nullish() }),
@@ -36,6 +37,7 @@ const homes: readonly (readonly [RegExp, Home])[] = [
   [/ \/v1\/(tasks|batches|groups|schedules)\/:/, byName],
   [/ \/v1\/history\/tasks\/:/, byName],
   [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
+  [/^POST \/v1\/touch$/, ({ body, own }) => cellOfKey(withKey.safeParse(body).data?.key ?? '', own)],
   [/^PUT \/v1\/agents\/:id$/, byBody(z.object({ group: z.string() }).transform(({ group }) => group))],
   [
     /^POST \/v1\/landings/,

@@ -1,7 +1,8 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { keyAnswer, keysAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
+import { touchedKeyAnswer } from '../../contract/answers/sessions.ts';
 import { noQuery } from '../../contract/requests/general.ts';
-import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, transactionBody } from '../../contract/requests/keys.ts';
+import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, touchBody, transactionBody } from '../../contract/requests/keys.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { writeIfMatching } from '../legacy.ts';
@@ -58,6 +59,20 @@ export const kvRoutes = (node: NodeService): Route[] => [
       const record = node.state().keys.get(key);
       if (record === undefined) throw new QuorateError(failure('not_found', `there is no key ${JSON.stringify(key)}`, { version: 0 }));
       return { body: record };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/touch',
+    needs: 'keys',
+    summary: 'Give a key its full time to live again, without a write; 404 if it has expired; ifVersion makes it conditional',
+    query: noQuery,
+    body: touchBody,
+    answers: { 200: touchedKeyAnswer },
+    handle: async ({ body: { key, ifVersion }, check, signal, by }) => {
+      check({ keys: [key], isWrite: true });
+      const { version, expiresInMs } = await node.touch(key, ifVersion, { signal, by });
+      return { body: { key, version, expiresInMs } };
     },
   }),
   route({

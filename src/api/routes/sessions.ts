@@ -1,7 +1,7 @@
 import { deletedSessionAnswer, lifeAnswer, sessionAnswer, sessionsAnswer } from '../../contract/answers/sessions.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { keyDeleteQuery, keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
-import { sessionBody, sessionParams } from '../../contract/requests/sessions.ts';
+import { sessionBody, sessionParams, sessionTouchBody } from '../../contract/requests/sessions.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { checkJsonText, weightOfJson } from '../../core/json-text.ts';
 import { sessionPrefix } from '../../core/session-keys.ts';
@@ -84,13 +84,14 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     method: 'POST',
     path: '/v1/sessions/:id/touch',
     needs: 'keys',
-    summary: 'Give a session its full time again, without a write; 404 if it has ended',
+    summary: 'Give a session its full time again, without a write; 404 if it has ended; ifVersion makes it conditional',
     params: sessionParams,
     query: noQuery,
+    body: sessionTouchBody,
     answers: { 200: lifeAnswer },
-    handle: async ({ params: { id }, check, signal, by }) => {
+    handle: async ({ params: { id }, body: { ifVersion }, check, signal, by }) => {
       check({ keys: [sessionPrefix + id] });
-      const life = await node.timeToLive(sessionPrefix + id, true, { signal, by }).catch((error: unknown) => {
+      const life = await node.touch(sessionPrefix + id, ifVersion, { signal, by }).catch((error: unknown) => {
         throw error instanceof QuorateError && error.code === 'not_found' ? missing(id) : error;
       });
       return { body: { id, version: life.version, expiresInMs: life.expiresInMs } };

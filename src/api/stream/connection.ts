@@ -83,7 +83,7 @@ export type StreamService = TaskReader &
     | 'readPoint'
     | 'atReadPoint'
     | 'state'
-    | 'timeToLive'
+    | 'touch'
     | 'heartbeat'
     | 'taskHeartbeat'
     | 'claim'

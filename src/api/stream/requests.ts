@@ -143,11 +143,12 @@ export async function claimFor(
 }
 
 /** Renews the key that a `touch` names. */
-export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLive' | 'cells'>, r: FieldReader): Promise<KeyLife> {
+export async function touchFor(caller: Caller, node: Pick<NodeService, 'touch' | 'cells'>, r: FieldReader): Promise<KeyLife> {
   const key = r.text(maxKeyLength, 1);
+  const ifVersion = r.optional(() => r.int());
   checkRequest('touch', r, caller, { keys: [key], isWrite: true });
   checkCell(key, node.cells);
-  const { version, expiresInMs } = await node.timeToLive(key, true, { by: caller.id });
+  const { version, expiresInMs } = await node.touch(key, ifVersion, { by: caller.id });
   return { version, expiresInMs };
 }
 

@@ -1,6 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isReachableKey, maxValueLength } from '../../state/bounds.ts';
-import { checkChange, checkKeyName, checkLength, checkTransaction, checkWrite, freshnessOf } from '../arguments.ts';
+import { failedWith, nodeTooOld } from '../answers.ts';
+import { checkChange, checkKeyName, checkLength, checkTransaction, checkVersion, checkWrite, freshnessOf } from '../arguments.ts';
 import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
@@ -13,6 +14,11 @@ export interface ConditionalOptions extends WriteOptions {
 export interface PutOptions extends ConditionalOptions {
   /** The key is deleted once it was neither written nor renewed for this long. Without it, the key stays. */
   readonly ttlMs?: number | undefined;
+}
+
+export interface TouchOptions extends CallOptions {
+  /** The version that the key must still have. Otherwise nothing is renewed. */
+  readonly ifVersion?: number | undefined;
 }
 
 export interface Lifetime {
@@ -86,10 +92,17 @@ export const keyCalls = (via: Requester) =>
       watchKey(via, key, () => `/v1/kv/${encodeURIComponent(key)}`, options.signal),
     /**
      * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has
-     * expired.
+     * expired, and `version_mismatch` if it has another version than `ifVersion`.
      */
-    touch: async (key: string, options: CallOptions = {}): Promise<Lifetime> => {
+    touch: async (key: string, options: TouchOptions = {}): Promise<Lifetime> => {
       checkKeyName(key);
-      return await via.request('touch', [key], options);
+      const { ifVersion } = options;
+      if (ifVersion === undefined) return await via.request('touch', [key], options);
+      checkVersion(ifVersion);
+      return await via.request<Lifetime>('touch', [key, ifVersion], options).catch((error: unknown) => {
+        // Key and version are valid, so the node doesn't know the condition.
+        if (key === '' || !failedWith(error, 'invalid_argument')) throw error;
+        throw nodeTooOld('ifVersion of a touch', error);
+      });
     },
   });

@@ -4,8 +4,8 @@ import { sessionPrefix } from '../../core/session-keys.ts';
 import { isReachableKey, maxValueLength } from '../../state/bounds.ts';
 import { orNone } from '../answers.ts';
 import { checkKeyName, jsonOf } from '../arguments.ts';
-import type { CallOptions, ReadOptions } from '../types.ts';
-import { type ConditionalOptions, keyCalls, type Lifetime, type PutOptions, watchKey } from './keys.ts';
+import type { ReadOptions } from '../types.ts';
+import { type ConditionalOptions, keyCalls, type Lifetime, type PutOptions, type TouchOptions, watchKey } from './keys.ts';
 import type { Requester } from './requester.ts';
 
 export interface SessionRecord {
@@ -52,8 +52,11 @@ export function sessionCalls(via: Requester) {
       keyOf(id);
       return await via.get<SessionRecord>(pathOf(id), options, {}).catch(orNone);
     },
-    /** Gives it its full time again, without a write. @throws QuorateError `not_found` if it has ended. */
-    touch: async (id: string, options: CallOptions = {}): Promise<Lifetime> => await keys.touch(keyOf(id), options),
+    /**
+     * Gives it its full time again, without a write. @throws QuorateError `not_found` if it has ended, and
+     * `version_mismatch` if it has another version than `ifVersion`.
+     */
+    touch: async (id: string, options: TouchOptions = {}): Promise<Lifetime> => await keys.touch(keyOf(id), options),
     /** @throws QuorateError `not_found` if it has ended. */
     delete: async (id: string, options: ConditionalOptions = {}): Promise<void> => await keys.delete(keyOf(id), options),
     /** All sessions whose ids begin with `prefix`, in order, fetched page by page. */

@@ -5,6 +5,7 @@ const { index, named, pageOf } = answerParts;
 
 const expiresInMs = z.int().describe('it lasts at least this long from when the request was sent, unless it is written or deleted');
 export const lifeAnswer = z.object({ id: z.string(), version: index, expiresInMs });
+export const touchedKeyAnswer = z.object({ key: z.string(), version: index, expiresInMs });
 
 export const sessionAnswer = named(
   'Session',

@@ -15,6 +15,8 @@ export const keyTtl = z
   .max(keyTtlMs.max)
   .describe('it is deleted once it was neither written nor renewed for this long');
 export const keyBody = z.strictObject({ value: keyValue, ifVersion: index.optional(), ttlMs: keyTtl.optional() });
+export const touchCondition = index.optional().describe('only if it still has this version; otherwise nothing is renewed');
+export const touchBody = z.strictObject({ key, ifVersion: touchCondition });
 const keyChange = z
   .strictObject({ key, value: keyValue.optional(), delete: z.boolean().default(false), ifVersion: index.optional() })
   .refine(isOneChange, changeRule);

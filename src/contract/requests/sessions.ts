@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { sessionPrefix } from '../../core/session-keys.ts';
 import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
-import { keyTtl } from './keys.ts';
+import { keyTtl, touchCondition } from './keys.ts';
 import { requestParts } from './parts.ts';
 
 const { index } = requestParts;
@@ -19,3 +19,4 @@ const data = z
   .refine((value) => value !== undefined, 'is required')
   .describe('any JSON value');
 export const sessionBody = z.strictObject({ data, ttlMs: keyTtl, ifVersion: index.optional() });
+export const sessionTouchBody = z.strictObject({ ifVersion: touchCondition }).default({});

@@ -1,16 +1,18 @@
-import { failure } from '../../core/errors.ts';
+import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import { SteadyMap } from '../../core/steady-map.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import { maxExpiredKeys } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
+import { touchMismatch } from '../../state/key-value.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import type { Reads } from '../requests/reads.ts';
 
 type Respond = (reply: Reply) => void;
+type Renewal = Pick<QuestionOf<'ttl'>, 'key' | 'ifVersion'>;
 
 interface Timer {
   readonly key: string;
@@ -39,7 +41,7 @@ export class KeyTimers {
   readonly #ending = new Set<string>();
   /** Keys that this leader has yet to start a timer for. */
   #unseen: Iterator<string, unknown> | undefined;
-  #waiting: { readonly key: string; readonly respond: Respond }[] = [];
+  #waiting: { readonly renewal: Renewal; readonly respond: Respond }[] = [];
 
   constructor(context: Context, reads: Pick<Reads, 'add'>) {
     this.#context = context;
@@ -67,16 +69,17 @@ export class KeyTimers {
    * A renewal is answered once a majority has confirmed that this node still leads. Every successor then begins after
    * the renewal was sent. A deposed leader would promise time that its successor doesn't give.
    */
-  answer({ key, renews }: QuestionOf<'ttl'>, nowMs: number, respond: Respond): void {
+  answer(question: QuestionOf<'ttl'>, nowMs: number, respond: Respond): void {
+    const { key, renews } = question;
     if (!renews) return respond(this.#replyAbout(key, this.#leftMs(key, nowMs)));
     const { raft, clock, requestTimeoutMs } = this.#context;
     const { term } = raft;
     // At once, because the key may be due before the round has ended.
-    if (!this.#ending.has(key)) this.#start(key, nowMs);
+    if (!this.#ending.has(key) && this.#mismatchOf(question) === undefined) this.#start(key, nowMs);
     return this.#reads.add(nowMs + requestTimeoutMs, (confirmed) => {
       // The round may have gone on under another leader.
       if (raft.role !== 'leader' || raft.term !== term) return;
-      if (confirmed.ok) this.#renew(key, clock.monotonicMs(), respond);
+      if (confirmed.ok) this.#renew(question, clock.monotonicMs(), respond);
       else respond({ kind: 'failure', failure: confirmed.failure });
     });
   }
@@ -90,7 +93,7 @@ export class KeyTimers {
       this.#ending.delete(event.key);
       this.#start(event.key, nowMs);
     }
-    if (this.#ending.size < ending) for (const { key, respond } of this.#waiting.splice(0)) this.#renew(key, nowMs, respond);
+    if (this.#ending.size < ending) for (const { renewal, respond } of this.#waiting.splice(0)) this.#renew(renewal, nowMs, respond);
   }
 
   /** Proposes the expiry of keys whose time is over. Called once per heartbeat interval. */
@@ -119,13 +122,19 @@ export class KeyTimers {
   }
 
   /** An expiry that is proposed can't be taken back, so the renewal waits for its outcome: a write may come first. */
-  #renew(key: string, nowMs: number, respond: Respond): void {
+  #renew(renewal: Renewal, nowMs: number, respond: Respond): void {
+    const { key } = renewal;
     if (this.#ending.has(key)) {
-      if (this.#waiting.length < maxWaiting) this.#waiting.push({ key, respond });
+      if (this.#waiting.length < maxWaiting) this.#waiting.push({ renewal, respond });
       return;
     }
-    this.#start(key, nowMs);
-    respond(this.#replyAbout(key, Infinity));
+    const mismatch = this.#mismatchOf(renewal);
+    if (mismatch === undefined) this.#start(key, nowMs);
+    respond(mismatch === undefined ? this.#replyAbout(key, Infinity) : { kind: 'failure', failure: mismatch });
+  }
+
+  #mismatchOf({ key, ifVersion }: Renewal): Failure | undefined {
+    return touchMismatch(this.#context.applier.state.keys.get(key), ifVersion);
   }
 
   /** Gives the key its full time, if it has a time to live. */

@@ -1,8 +1,9 @@
 import { type Answer, failure, type Failure } from '../../core/errors.ts';
-import type { AgentId, NodeId } from '../../core/ids.ts';
+import type { AgentId, LogIndex, NodeId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
+import { touchMismatch } from '../../state/key-value.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
 import { fieldCountOf } from '../../wire/commands.ts';
@@ -144,6 +145,24 @@ export class Requests {
       const { version } = applier.state;
       if (read.ok && version >= versionWith.keysThatExpire) ask();
       else done(read.ok ? { ok: false, failure: upgradeNeeded('a time to live', versionWith.keysThatExpire, version) } : read);
+    });
+  }
+
+  /** Renews a key only if it has this version. */
+  renewIf(key: string, ifVersion: LogIndex, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>, by?: string): void {
+    const { applier } = this.#context;
+    if (applier.state.version >= versionWith.conditionalRenewals)
+      return this.ask({ kind: 'ttl', key, renews: true, ifVersion }, timeoutMs, done, by);
+    // A leader of an earlier release can't read the condition, so this node checks it before and after the renewal. A
+    // write between the two is renewed once, in the moment at which its time has begun anyway.
+    const onRenewed: typeof done = (answer) => {
+      const mismatch = touchMismatch(answer.ok ? answer.value : undefined, ifVersion);
+      done(mismatch === undefined ? answer : { ok: false, failure: mismatch });
+    };
+    return this.read('linearizable', timeoutMs, (read) => {
+      const refused = read.ok ? touchMismatch(applier.state.keys.get(key), ifVersion) : read.failure;
+      if (refused === undefined) this.timeToLive(key, true, timeoutMs, onRenewed, by);
+      else done({ ok: false, failure: refused });
     });
   }
 
