@@ -6,7 +6,7 @@ scope=$1
 # The stamp has the scope of the last build as its content.
 stamp=dist/.built
 # Folders count too, because the removal of a file changes only them.
-changed() { find daemon examples/cores sim src test tools ui package.json package-lock.json tsconfig*.json -newer "$stamp"; }
+changed() { find daemon examples/cores sdk/quorate/*.py sim src test tools ui package.json package-lock.json tsconfig*.json -newer "$stamp"; }
 if [ "$2" = --if-stale ] && grep -qsx -e all -e "$scope" "$stamp" && [ -z "$(changed)" ]; then exit; fi
 mkdir -p dist
 rm -f "$stamp"

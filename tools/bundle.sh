@@ -32,3 +32,5 @@ esbuild ui/main.tsx ui/style.css --bundle --splitting --format=esm --target=es20
 node dist/tools/bundle-sim.js
 # The licences of the packages that these three folders have copies of.
 node dist/tools/bundle-notices.js
+# The Python package as one file, sdk/quorate.py.
+node dist/tools/bundle-python.js

@@ -2,7 +2,7 @@ import { nearest } from '../core/edit-distance.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
 
-// A task's prompt is a template with `{{column}}` for each cell. `sdk/quorate.py` renders it in the same way.
+// A task's prompt is a template with `{{column}}` for each cell. `sdk/quorate/_prompts.py` renders it alike.
 
 const placeholder = /\{\{(?!\{)(.{0,500}?)\}\}/gs;
 /** Stands for the whole payload, unless a column has this name. */

@@ -1,6 +1,6 @@
 import { labelledText } from './signed-text.ts';
 
-// The text that a node signs when it lists the members. Nodes and clients check it, and so does `sdk/quorate.py`.
+// The text that a node signs when it lists the members. Nodes and clients check it, also those in Python.
 
 /** A member in a signed list. */
 export interface ListedMember {

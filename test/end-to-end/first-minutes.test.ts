@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
+import { version } from '../../src/core/version.ts';
 import { freePorts } from './dev-cluster.ts';
 
 const execute = promisify(execFile);
@@ -137,6 +138,22 @@ describe('end to end: the package, installed in an empty folder', function () {
       });
     }
 
+    it('gives pip a package that runs a worker, and whose types mypy knows', async () => {
+      const program = [
+        'import threading, quorate',
+        'worker, client = quorate.Worker(), quorate.Client()',
+        'worker.on("double")(lambda task, ctx: 2 * task.payload)',
+        'threading.Thread(target=worker.run, daemon=True).start()',
+        'print(client.wait(client.submit("double", 21).id).result, quorate.__version__)',
+      ];
+      await run(process.env['PYTHON'] ?? 'python3', '-m', 'venv', 'venv');
+
+      await run('venv/bin/pip', 'install', '--no-index', '--no-cache-dir', './node_modules/quorate/sdk');
+
+      expect(await run('venv/bin/python', '-c', program.join('\n'))).to.equal(`42 ${version}\n`);
+      expect(await run('mypy', '--strict', '--python-executable', 'venv/bin/python', '-c', program.join('\n'))).to.match(/^Success/);
+    });
+
     it('stops the cluster also by another name of its directory', async () => {
       await symlink(app, join(folder, 'link'));
 
@@ -225,7 +242,7 @@ describe('end to end: a global install from git', () => {
     const folder = await mkdtemp(join(tmpdir(), 'quorate-e2e-'));
     const cwd = join(folder, 'repository');
     // The real `prepare` in a small package, because an install of the whole project takes minutes.
-    const { name, version, bin, scripts, config, bundleDependencies, dependencies, devDependencies } = JSON.parse(
+    const { name, bin, scripts, config, bundleDependencies, dependencies, devDependencies } = JSON.parse(
       await readFile(join(root, 'package.json'), 'utf8'),
     );
     const manifest = {

@@ -1,12 +1,13 @@
-"""Cases of python.test.ts about what reaches a handler, and how its attempts end."""
+"""Cases of python.test.ts about what reaches a handler, and how attempts and transactions end."""
 
+import asyncio
 import os
 import signal
 import sys
 import tempfile
 
 from python_cases import client, equal, refusal, running, token, until, waiting_worker
-from quorate import Client, Context, NoResultError, Record, Worker, WorkerUnavailableError
+from quorate import AsyncClient, Client, Context, NoResultError, QuorateError, Record, Worker, WorkerUnavailableError
 
 
 def test_the_result_of_a_dead_task_raises_its_error_and_the_traceback_is_kept() -> None:
@@ -105,6 +106,24 @@ def test_a_token_is_read_as_PowerShell_saves_it() -> None:
             file.write(text.encode(encoding))
             os.environ["QUORATE_TOKEN_FILE"] = file.name
             equal(Client().get("no such key"), None)
+
+
+def test_a_transaction_makes_all_its_changes_or_none() -> None:
+    first = client.txn([{"key": "txn/a", "value": "1", "if_version": 0}, {"key": "txn/b", "value": ""}]).version
+    try:
+        raise AssertionError(client.txn([{"key": "txn/a", "value": "2"}, {"key": "txn/b", "if_version": 0}]))
+    except QuorateError as error:
+        equal((error.code, error.data["key"], error.data["version"]), ("version_mismatch", "txn/b", first))
+    for wrong in ({"value": None, "if_version": first}, {"value": "2", "if_verison": 0}):
+        equal(refusal(client.txn, [{"key": "txn/a", **wrong}]), "invalid_argument")
+    equal(client.get("txn/a"), {"key": "txn/a", "value": "1", "version": first})
+
+    async def delete() -> None:
+        async with AsyncClient() as other:
+            await other.txn([{"key": "txn/a", "delete": True}, {"key": "txn/b", "if_version": first}])
+
+    asyncio.run(delete())
+    equal((client.get("txn/a"), client.get("txn/b")), (None, {"key": "txn/b", "value": "", "version": first}))
 
 
 if __name__ == "__main__":

@@ -36,7 +36,7 @@ function* pythonFacts({ root }: Build): Generator<Fact> {
   const file = join(root, 'sdk', 'quorate.py');
   const source = existsSync(file) ? readFileSync(file, 'utf8') : '';
   let owner = '';
-  for (const [, indent, kind, name = '', list = ''] of source.matchAll(/^( {4})?(class|def) (\w+)(?:\((.*?)\)(?= ->|:))?/gms)) {
+  for (const [, indent, kind, name = '', list = ''] of source.matchAll(/^( {4})?(?:async )?(class|def) (\w+)(?:\((.*?)\)(?= ->|:))?/gms)) {
     if (indent === undefined) owner = kind === 'class' ? name : '_';
     const path = indent === undefined ? name : `${owner}.${name}`;
     if (/^_|\._(?!_)/.test(path)) continue;

@@ -1,0 +1,55 @@
+"""A client and a worker for Quorate. Needs Python 3.9 and nothing else.
+
+    from quorate import Client, Worker
+
+    worker = Worker(name="reviewer-1", capabilities=["python", "review"])
+
+    @worker.on("review")
+    def review(task, ctx):
+        ctx.progress(0.5, "reading")
+        return {"verdict": "fine"}
+
+    worker.run()
+
+Another program submits the work:
+
+    client = Client()
+    print(client.wait(client.submit("review", {"file": "a.py"}).id).result)
+
+AsyncClient and AsyncWorker are the same for asyncio. Times are in seconds, unless a name ends in _ms.
+"""
+
+# SPDX-License-Identifier: Apache-2.0
+
+from ._async_client import AsyncClient
+from ._client import Client
+from ._context import Context
+from ._errors import Fatal, NoResultError, Paused, QuorateError, Retry, WorkerUnavailableError
+from ._handlers import Handler as Handler
+from ._keys import KeyChange
+from ._records import Record
+from ._step_function import Step
+from ._worker import AsyncWorker, Worker
+
+__version__ = "1.3.0"
+
+__all__ = [
+    "AsyncClient",
+    "AsyncWorker",
+    "Client",
+    "Context",
+    "Fatal",
+    "KeyChange",
+    "NoResultError",
+    "Paused",
+    "QuorateError",
+    "Record",
+    "Retry",
+    "Step",
+    "Worker",
+    "WorkerUnavailableError",
+]
+
+# Pickles and tracebacks name a class by its module, and must not depend on the private modules.
+for _exported in __all__:
+    globals()[_exported].__module__ = __name__

@@ -1,0 +1,117 @@
+"""The client for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import ssl
+from collections.abc import AsyncIterator, Coroutine, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import TYPE_CHECKING, Any, Callable, Protocol, TypeVar
+
+from ._client import _BATCH_LOOK, Client, _has_ended
+from ._records import Record
+from ._timing import _POLL, _now
+
+# Python 3.9 lacks these names. Type checkers bring their own `typing_extensions`.
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    _P = ParamSpec("_P")
+    _R = TypeVar("_R", covariant=True)
+
+    class _ClientMethod(Protocol[_P, _R]):
+        __name__: str
+
+        def __call__(_, self: Client, *args: _P.args, **fields: _P.kwargs) -> _R: ...
+
+
+def _twin(method: _ClientMethod[_P, _R]) -> Callable[Concatenate[AsyncClient, _P], Coroutine[Any, Any, _R]]:
+    async def call(self: AsyncClient, /, *args: _P.args, **fields: _P.kwargs) -> _R:
+        job = partial(method, self._client, *args, **fields)
+        return await asyncio.get_running_loop().run_in_executor(self._threads, job)
+
+    call.__name__, call.__doc__ = method.__name__, method.__doc__
+    return call
+
+
+def _iterating_twin(
+    method: _ClientMethod[_P, Iterator[Record]],
+) -> Callable[Concatenate[AsyncClient, _P], AsyncIterator[Record]]:
+    async def call(self: AsyncClient, /, *args: _P.args, **fields: _P.kwargs) -> AsyncIterator[Record]:
+        items = method(self._client, *args, **fields)
+        while item := await asyncio.get_running_loop().run_in_executor(self._threads, next, items, None):
+            yield item
+
+    call.__name__, call.__doc__ = method.__name__, method.__doc__
+    return call
+
+
+class AsyncClient:
+    """A Client for asyncio, with the same arguments. Up to 256 requests run at a time, each in a thread."""
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        token: str | None = None,
+        timeout: float = 15.0,
+        tls: ssl.SSLContext | None = None,
+        context: str | None = None,
+        learn_voters: bool | None = None,
+    ) -> None:
+        self._client = Client(
+            endpoints, token=token, timeout=timeout, tls=tls, context=context, learn_voters=learn_voters
+        )
+        self._threads = ThreadPoolExecutor(256, "quorate")
+
+    request = _twin(Client.request)
+    submit = _twin(Client.submit)
+    submit_all = _twin(Client.submit_all)
+    task = _twin(Client.task)
+    cancel = _twin(Client.cancel)
+    retry = _twin(Client.retry)
+    signal = _twin(Client.signal)
+    steps = _twin(Client.steps)
+    set_budget = _twin(Client.set_budget)
+    output = _twin(Client.output)
+    file = _twin(Client.file)
+    submit_batch = _twin(Client.submit_batch)
+    batch = _twin(Client.batch)
+    retry_batch = _twin(Client.retry_batch)
+    cancel_batch = _twin(Client.cancel_batch)
+    rerun = _twin(Client.rerun)
+    erase = _twin(Client.erase)
+    task_history = _twin(Client.task_history)
+    history_stats = _twin(Client.history_stats)
+    results = _iterating_twin(Client.results)
+    history = _iterating_twin(Client.history)
+    wake = _twin(Client.wake)
+    get = _twin(Client.get)
+    put = _twin(Client.put)
+    delete = _twin(Client.delete)
+    txn = _twin(Client.txn)
+
+    async def wait(self, id: str, timeout: float = math.inf) -> Record:
+        """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
+        end = _now() + timeout
+        while not _has_ended(task := await self.task(id, wait=min(_POLL, end - _now())), end):
+            pass
+        return task
+
+    async def wait_batch(self, id: str, timeout: float = math.inf) -> Record:
+        end = _now() + timeout
+        while not _has_ended(batch := await self.batch(id), end, "batch"):
+            await asyncio.sleep(_BATCH_LOOK)
+        return batch
+
+    async def close(self) -> None:
+        self._threads.shutdown(wait=False)
+        self._client.close()
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

@@ -1,0 +1,355 @@
+"""The client."""
+
+from __future__ import annotations
+
+import json
+import math
+import ssl
+import time
+import uuid
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+from functools import partial
+from itertools import accumulate
+from typing import Any, Callable, TypeVar
+from urllib.parse import quote, urlencode
+
+from ._encoding import _MAX_BODY_BYTES, _json_text, _parameter, _path
+from ._errors import QuorateError
+from ._keys import KeyChange, _body_of_change
+from ._nodes import _Nodes
+from ._records import Record, _fields
+from ._timing import _ANSWER, _POLL, _now, _pause
+
+_FINAL = ("succeeded", "dead", "cancelled", "expired")
+# Codes of a task in a bulk submission that say nothing about the task itself, with their statuses.
+_TEMPORARY = {
+    "overloaded": 429,
+    **dict.fromkeys(("no_quorum", "no_leader", "unavailable", "raft_divergence"), 503),
+    **dict.fromkeys(("outcome_unknown", "timeout", "aborted", "session_expired", "internal"), 504),
+}
+_RERUN_FIELDS = (
+    *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
+    *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
+    *("prompt", "answerSchema"),
+    *("race", "agree", "agreeOn"),
+)
+_MAX_PAYLOAD_BYTES = 256 * 1024
+# The most for a write that is not repeated. A socket takes no infinite timeout.
+_LONGEST_ANSWER = 86400.0
+# Time between two looks at a batch.
+_BATCH_LOOK = 0.25
+_T = TypeVar("_T")
+
+
+class Client:
+    """Submits tasks, and reads and writes keys. Threads may share it.
+
+    A request that fails for now is repeated, at the other nodes too, for `timeout` seconds. A write takes effect once.
+    The defaults are those of the command line: the QUORATE_ variables, then the current context, or that of `context`.
+    If all endpoints fail, the client asks the other voters, unless `learn_voters` is False.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        token: str | None = None,
+        timeout: float = 15.0,
+        tls: ssl.SSLContext | None = None,
+        context: str | None = None,
+        learn_voters: bool | None = None,
+    ) -> None:
+        self._nodes = _Nodes(endpoints, token, tls, context, learn_voters)
+        self._timeout = timeout
+
+    def request(self, method: str, path: str, body: Any = None, *, wait: float = 0, **query: Any) -> Record:
+        """Any request of /openapi.json that answers with JSON. `wait` is the parameter of that name."""
+        query = {name: _parameter(value) for name, value in query.items()}
+        query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
+        target = f"{path}?{urlencode(query, doseq=True, quote_via=quote)}" if query else path
+        key = uuid.uuid4().hex if method in ("POST", "PUT") else None
+        return self._repeat(partial(self._nodes.ask, method, target, body), key, method != "GET", wait)
+
+    def _repeat(self, ask: Callable[[float, Any], _T], key: str | None, is_write: bool, wait: float = 0) -> _T:
+        end, failures, is_unsure = _now() + wait + self._timeout, 0, False
+        # A write without a key can't go on at another node, so its node gets all the time.
+        answer = min(self._timeout, _LONGEST_ANSWER) if is_write and key is None else _ANSWER
+        while True:
+            try:
+                return ask(wait + max(min(answer, end - _now()), 0.1), key)
+            except QuorateError as error:
+                if not error.is_temporary:
+                    raise
+                is_unsure |= is_write and error._is_unsure
+                pause = error.data.get("retryAfter", 1) if error.status == 429 else _pause(failures)
+                if _now() + pause >= end or (is_unsure and key is None):
+                    if is_unsure:
+                        raise QuorateError("outcome_unknown", error.detail, error.status, error.data) from error
+                    raise
+            failures += 1
+            time.sleep(pause)
+
+    def submit(self, type: str, payload: Any = None, **fields: Any) -> Record:
+        """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, after and max_attempts."""
+        return self.request("POST", "/v1/tasks", _fields(type=type, payload=payload, **fields))
+
+    def submit_all(
+        self, tasks: Iterable[dict[str, Any]], *, idempotency_key: str | None = None, resume: QuorateError | None = None
+    ) -> list[Record]:
+        """Submits up to 1000 tasks at once. A refused one has a `code` in the answer, and no `state`.
+
+        After the error `outcome_unknown`, any of them may exist. The same call with that error as `resume` submits the
+        rest. It raises `outcome_unknown` again rather than call a task refused that the first call may still create.
+        """
+        body = [_fields(**task) for task in tasks]
+        if resume is not None and not (body and "idempotencyKey" in resume.data):
+            raise ValueError("resume needs an error of submit_all, and the same tasks; an iterator may be used up")
+        key = resume.data["idempotencyKey"] if resume else idempotency_key or uuid.uuid4().hex
+        items: list[Record] = []
+        is_unsure = resume is not None and resume.data.get("isUnsure", True)
+        is_ordered = any(task.get("inOrder") for task in body)
+
+        def ask(timeout: float, key: str) -> None:
+            nonlocal is_unsure
+            try:
+                # With too little time, a last try would put a clear answer in doubt.
+                answers = self._nodes.ask("POST", "/v1/tasks", body, _ANSWER if items else timeout, key)["items"]
+                items[:] = [Record(old if "state" in old else new) for old, new in zip(items or answers, answers)]
+                worst = max(items, key=_status_of, default=Record())
+                # A queue may have taken a later task. A repeat would hide that it has overtaken those before it.
+                if _status_of(worst) > (429 if is_ordered and not is_unsure else 0):
+                    raise QuorateError(worst.code, worst.detail, _status_of(worst))
+            except QuorateError as error:
+                is_unsure |= error._is_unsure
+                # A full queue asks for a pause that is longer than the whole call may take.
+                if error.status == 429 and not is_ordered:
+                    error.data["retryAfter"] = min(error.data.get("retryAfter", 2), 2)
+                raise
+
+        try:
+            self._repeat(ask, key, True)
+        except QuorateError as error:
+            error.data.update(idempotencyKey=key, isUnsure=is_unsure)
+            if is_unsure and (items or error.is_temporary):
+                raise QuorateError("outcome_unknown", error.detail, error.status, error.data) from error
+            if not items:
+                raise
+        return items
+
+    def task(self, id: str, *, wait: float = 0) -> Record:
+        return self.request("GET", _path("tasks", id), wait=wait)
+
+    def wait(self, id: str, timeout: float = math.inf) -> Record:
+        """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
+        end = _now() + timeout
+        while not _has_ended(task := self.task(id, wait=min(_POLL, end - _now())), end):
+            pass
+        return task
+
+    def output(self, id: str, *, attempt: int | None = None, attempt_fence: int | None = None) -> Record:
+        """Returns the `text` of an attempt, by default the newest. If a part is not kept, `earlier` has the rest.
+
+        For the output from before its waits, pass each of its `earlier_runs` as `attempt_fence`.
+        """
+        return self.request("GET", _path("tasks", id, "/output"), attempt=attempt, attemptFence=attempt_fence)
+
+    def file(self, id: str, name: str, *, attempt: int | None = None) -> bytes:
+        """Returns an attached file, by default of the newest attempt that has one with this name."""
+        path = _path("tasks", id, f"/files/{quote(name, safe='')}")
+        return bytes(self.request("GET", path, attempt=attempt).content)
+
+    def cancel(self, id: str) -> Record:
+        return self.request("DELETE", _path("tasks", id))
+
+    def retry(self, id: str, *, from_step: str | None = None) -> Record:
+        """Requeues a task that has failed. With `from_step`, it forgets that step and all later ones."""
+        return self.request("POST", _path("tasks", id, "/retry"), None if from_step is None else {"from": from_step})
+
+    def signal(self, id: str, name: str, value: Any = None) -> Record:
+        """Sends a signal to an unfinished task, which keeps it until it waits for it."""
+        return self.request("POST", _path("tasks", id, f"/signals/{quote(name, safe='')}"), {"value": value})
+
+    def steps(self, id: str) -> Record:
+        """Returns the saved steps as `["items"]`, with `saved`, `wait`, `signals` and `children`."""
+        return self.request("GET", _path("tasks", id, "/steps"))
+
+    def set_budget(self, id: str, budget: dict[str, float]) -> Record:
+        """Changes the budget of a task and its children, for example to `{"usd": 10}`."""
+        return self.request("PUT", _path("tasks", id, "/budget"), {"budget": budget})
+
+    def rerun(self, id: str, **fields: Any) -> Record:
+        """Submits a copy of a task, also of an archived one, with a new id. `fields` replace its own."""
+        task = self.task(id)
+        copy = {name: task[name] for name in _RERUN_FIELDS if name in task}
+        if "deadlineAt" in task and "retriedIndex" not in task:
+            created, deadline = (datetime.fromisoformat(text[:-1]) for text in (task.created_at, task.deadline_at))
+            copy["deadlineMs"] = round(1000 * (deadline - created).total_seconds())
+        return self.request("POST", "/v1/tasks", {**copy, **_fields(**fields)})
+
+    def wake(self, agent: str) -> Record:
+        """Ends the rest of an agent, and that of its whole account."""
+        return self.request("POST", _path("agents", agent, "/wake"))
+
+    def submit_batch(
+        self, id: str, type: str, payloads: Iterable[Any], batch_budget: dict[str, float] | None = None, **fields: Any
+    ) -> Record:
+        """Submits a task for each payload, and returns the batch. It waits while the queue is full.
+
+        A repeat submits only what is missing, or raises `id_conflict` if earlier rows differ.
+        `batch_budget` is the limit for all rows together, and `budget` the limit for each row.
+        """
+        texts = [_json_text(row) for row in payloads]
+        rows, sizes = [json.loads(text) for text in texts], [len(text.encode()) for text in texts]
+        if not rows or max(sizes) > _MAX_PAYLOAD_BYTES:
+            raise ValueError(f"a batch needs payloads, each of at most {_MAX_PAYLOAD_BYTES // 1024} KiB")
+        is_table = all(isinstance(row, dict) for row in rows)
+        columns = list(dict.fromkeys(str(name) for row in rows for name in row)) if is_table else []
+        body = {"task": _fields(type=type, **fields), "columns": columns, "total": len(rows)}
+        if batch_budget is not None:
+            body["budget"] = batch_budget
+        sent = 0
+        while True:
+            fitting = sum(size <= _MAX_BODY_BYTES // 2 for size in accumulate(sizes[sent : sent + 1000]))
+            body["payloads"] = rows[sent : sent + fitting]
+            try:
+                answer = self.request("POST", _path("batches", id, "/rows"), body, wait=1)
+            except QuorateError as error:
+                if error.status != 429:
+                    raise
+                time.sleep(_BATCH_LOOK)
+                continue
+            sent, body["cursor"] = sent + answer.created + answer.existed, answer.cursor
+            if sent == len(rows):
+                return Record(answer.batch)
+
+    def batch(self, id: str) -> Record:
+        """Returns its `state`, `counts` and `usage`."""
+        return self.request("GET", _path("batches", id))
+
+    def wait_batch(self, id: str, timeout: float = math.inf) -> Record:
+        """Returns the batch when all its rows have ended. Raises TimeoutError after `timeout` seconds."""
+        end = _now() + timeout
+        while not _has_ended(batch := self.batch(id), end, "batch"):
+            time.sleep(_BATCH_LOOK)
+        return batch
+
+    def results(self, batch: str, *, state: str | None = None) -> Iterator[Record]:
+        """Yields the rows of a batch in their order. One that the history lacks has the state `missing`."""
+        return self._items(_path("batches", batch, "/rows"), state=state)
+
+    def retry_batch(self, id: str, *, states: Sequence[str] | None = None, from_step: str | None = None) -> Record:
+        """Requeues the dead and expired rows, or those in `states`. Returns `changed` and `refused`.
+
+        With `from_step`, these rows and the waiting rows forget that step and all later steps.
+        """
+        return self._change_rows(_path("batches", id, "/retry"), states=states, **{"from": from_step})
+
+    def cancel_batch(self, id: str) -> Record:
+        return self._change_rows(_path("batches", id, "/cancel"))
+
+    def _change_rows(self, path: str, **body: Any) -> Record:
+        changed, refused, cursor = 0, [], None
+        while True:
+            page = self.request("POST", path, _fields(**body, cursor=cursor))
+            changed, cursor = changed + page.changed, page.get("cursor")
+            refused += page.refused
+            if cursor is None:
+                return Record(changed=changed, refused=refused)
+
+    def history(self, **query: Any) -> Iterator[Record]:
+        """Yields ended tasks, the newest first. Takes the parameters of GET /v1/history, such as state and full.
+
+        `since` and `until` may be datetimes, and `label` a dict. If the history has gaps, it raises `unavailable` after
+        the last task, with `data["gaps"]`.
+        """
+        return self._items("/v1/history", **query)
+
+    def history_stats(self, **query: Any) -> Record:
+        """Returns counts and usage as `total`, and with `by` as `groups`. `gaps` and `missing_cells` say what lacks."""
+        stats = Record(total=Record(), gaps=[], missingCells=[])
+        groups: dict[str, Record] = {}
+        for page in self._pages("/v1/history/stats", **query):
+            _add_up(stats, {name: page[name] for name in stats if name in page})
+            for group in page.groups:
+                _add_up(groups.setdefault(group["key"], Record()), group)
+        return Record(stats, groups=list(groups.values()))
+
+    def task_history(self, id: str) -> Record:
+        """Returns all `ends`, `attempts` and `files` of this id."""
+        return self.request("GET", _path("history/tasks", id))
+
+    def erase(self, *ids: str) -> Record:
+        """Erases up to 1000 ended tasks for good: all, or none."""
+        return self.request("POST", "/v1/history/erase", {"ids": ids})
+
+    def _pages(self, path: str, **query: Any) -> Iterator[Record]:
+        while True:
+            yield (page := self.request("GET", path, **query))
+            if "cursor" not in page:
+                return
+            query["cursor"] = page.cursor
+
+    def _items(self, path: str, **query: Any) -> Iterator[Record]:
+        lacking: dict[str, list[Any]] = {"gaps": [], "missingCells": []}
+        for page in self._pages(path, **{"limit": 1000, **query}):
+            yield from map(Record, page["items"])
+            _add_up(lacking, {name: page.get(name, []) for name in lacking})
+        if any(lacking.values()):
+            raise QuorateError("unavailable", f"the list may lack items: {json.dumps(lacking)}", 503, lacking)
+
+    def get(self, key: str) -> Record | None:
+        """Returns `value` and `version`, or None if there is no such key."""
+        try:
+            return self.request("GET", _path("kv", key))
+        except QuorateError as error:
+            # An endpoint with a wrong path gets the same code.
+            if error.code == "not_found" and not error.detail.startswith("unknown path"):
+                return None
+            raise
+
+    def put(self, key: str, value: str, *, if_version: int | None = None, ttl_ms: int | None = None) -> Record:
+        """Returns `version`. With `if_version=0`, writes only if there is no such key. With `ttl_ms`, it expires."""
+        return self.request("PUT", _path("kv", key), {"value": value, **_fields(if_version=if_version, ttl_ms=ttl_ms)})
+
+    def delete(self, key: str, *, if_version: int | None = None) -> Record:
+        return self.request("DELETE", _path("kv", key), if_version=if_version)
+
+    def txn(self, changes: Iterable[KeyChange]) -> Record:
+        """Writes, deletes and checks up to 128 keys, all or none. Returns the `version` of all written keys.
+
+        If a version differs, it raises `version_mismatch`, whose `data` has the `key` and its `version`.
+        """
+        answer = self.request("POST", "/v1/txn", {"changes": [_body_of_change(change) for change in changes]})
+        return Record(answer, version=answer["index"])
+
+    def close(self) -> None:
+        self._nodes.close()
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _add_up(sums: dict[str, Any], more: dict[str, Any]) -> None:
+    """Adds the numbers of one page to those of the earlier ones, at any depth, and joins their lists."""
+    for name, value in more.items():
+        if isinstance(value, dict):
+            _add_up(sums.setdefault(name, {}), value)
+        elif isinstance(value, list):
+            sums[name] += [each for each in value if each not in sums[name]]
+        else:
+            sums[name] = value if isinstance(value, str) else round(sums.get(name, 0) + value, 6)
+
+
+def _status_of(item: Record) -> int:
+    return _TEMPORARY.get(item.get("code", ""), 0)
+
+
+def _has_ended(task: Record, end: float, kind: str = "task") -> bool:
+    has_ended = task.state in (*_FINAL, "ended")
+    if not has_ended and _now() >= end:
+        raise TimeoutError(f"{kind} {task.id} is still {task.state}")
+    return has_ended

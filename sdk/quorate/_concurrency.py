@@ -1,0 +1,57 @@
+"""Runs the same code in threads and in event loops."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections.abc import Awaitable, Coroutine
+from contextvars import copy_context
+from typing import Any, Callable
+
+from ._timing import _LOOK, _now
+
+
+def _is_in_loop() -> bool:
+    try:
+        return asyncio.get_running_loop().is_running()
+    except RuntimeError:
+        return False
+
+
+def _for_caller(call: Coroutine[Any, Any, Any]) -> Any:
+    """In an event loop, returns the call for its caller to await. Elsewhere, runs it and returns its value."""
+    if _is_in_loop():
+        return call
+    try:
+        call.send(None)
+    except StopIteration as end:
+        return end.value
+    raise AssertionError("a step suspends only in an event loop")
+
+
+async def _until(is_met: Callable[[], bool], seconds: float) -> None:
+    """Waits for a condition, up to a time. The time passes in slices, so a pause of the process uses up only one."""
+    pause = 0.001
+    while seconds > 0 and not is_met():
+        began = _now()
+        if _is_in_loop():
+            await asyncio.sleep(min(pause, seconds))
+        else:
+            time.sleep(min(pause, seconds))
+        seconds, pause = seconds - min(_now() - began, 5 * _LOOK), min(2 * pause, _LOOK)
+
+
+async def _without_exit(awaitable: Awaitable[Any]) -> Any:
+    """asyncio would end the whole loop for a SystemExit, such as that of argparse."""
+    try:
+        return await awaitable
+    except SystemExit as error:
+        raise RuntimeError(f"the handler raised {error!r}") from error
+
+
+def _start(job: Callable[..., object], *args: Any) -> threading.Thread:
+    """As a daemon, so that a handler that never ends doesn't keep the process. It inherits context variables."""
+    thread = threading.Thread(target=copy_context().run, args=(job, *args), name="quorate", daemon=True)
+    thread.start()
+    return thread

@@ -1,0 +1,77 @@
+"""Writes values as the paths, queries and bodies of requests."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import uuid
+from collections.abc import Awaitable
+from datetime import date, datetime
+from datetime import time as time_of_day
+from decimal import Decimal
+from enum import Enum
+from functools import partial
+from pathlib import PurePath
+from typing import Any
+from urllib.parse import quote
+
+from ._errors import QuorateError
+
+_MAX_BODY_BYTES = 1024 * 1024
+
+
+def _path(kind: str, name: str, rest: str = "") -> str:
+    return f"/v1/{kind}/{quote(name, safe='')}{rest}"
+
+
+def _text(value: object, most: int) -> str:
+    """Cuts the middle out of a long text, and says so. A node counts units of UTF-16, and refuses lone surrogates."""
+    text = str(value)
+    units = text.encode("utf-16-le", "replace")
+    if len(units) <= 2 * most:
+        return units.decode("utf-16-le")
+    mark = f" [… cut from {len(text)} characters …] "
+    kept = (most - len(mark)) // 2 * 2
+    return mark.join(part.decode("utf-16-le", "ignore") for part in (units[:kept], units[-kept:]))
+
+
+def _parameter(value: object) -> object:
+    """A value as a query has it. A dict becomes a list of pairs, each of which repeats the parameter."""
+    if isinstance(value, dict):
+        return [f"{name}={each}" for name, each in value.items()]
+    if isinstance(value, datetime):
+        return round(1000 * value.timestamp())
+    if isinstance(value, bool):
+        return json.dumps(value)
+    return ",".join(map(str, value)) if isinstance(value, (list, tuple, set)) else value
+
+
+def _plain(value: Any) -> Any:
+    """The JSON form of a value that `json` doesn't know. A set has none, because its order differs between runs."""
+    if not isinstance(value, type):
+        if hasattr(type(value), "model_dump_json"):
+            return json.loads(value.model_dump_json())
+        # Pydantic 1
+        if hasattr(type(value), "__fields__") and hasattr(type(value), "json"):
+            return json.loads(value.json())
+        if dataclasses.is_dataclass(value):
+            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, (date, time_of_day)):
+        return value.isoformat()
+    if isinstance(value, (Decimal, PurePath, uuid.UUID)):
+        return str(value)
+    if isinstance(value, Awaitable):
+        raise TypeError(f"{value!r} lacks an await")
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+
+
+_json_text = partial(json.dumps, ensure_ascii=False, allow_nan=False, default=_plain)
+
+
+def _json_body(body: Any) -> bytes:
+    data = _json_text(body).encode()
+    if len(data) > _MAX_BODY_BYTES:
+        raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
+    return data
