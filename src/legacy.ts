@@ -1,4 +1,4 @@
-// The exports of `quorate` in release 0.1.0 besides the client. The server is loaded when one of them is first used.
+// The exports of `quorate` in release 0.1.0 that need the server. It is loaded when one of them is first used.
 
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -8,17 +8,12 @@ import type * as Server from './index.ts';
 import type { SavedState } from './node/disk/founding-writes.ts';
 import type { NodeService } from './node/service.ts';
 
-export { InvariantError } from './core/assert.ts';
-export { isName, nodeId } from './core/ids.ts';
-export { version } from './core/version.ts';
 export type {
   Genesis,
   GossipHostOptions,
   GossipSettings,
-  Logger,
   MemberInfo,
   NodeConfig,
-  NodeId,
   Roster,
   SnapshotContents,
 } from './index.ts';

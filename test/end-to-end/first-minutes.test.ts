@@ -111,6 +111,64 @@ describe('end to end: the package, installed in an empty folder', function () {
     });
   });
 
+  describe('quorate-client, installed in another empty folder, with that cluster', () => {
+    const inProject = (...path: string[]): string => join(folder, 'project', ...path);
+    const evaluate = async (program: string): Promise<string> => {
+      await writeFile(inProject('program.js'), program);
+      return await run(process.execPath, inProject('program.js'));
+    };
+
+    before(async () => {
+      await mkdir(inProject());
+      await writeFile(inProject('package.json'), '{ "name": "project", "type": "module", "private": true }\n');
+      await execute(process.execPath, ['dist/tools/bundle-client.js'], { cwd: root });
+      const tarball = (await run('npm', 'pack', '--silent', '--pack-destination', folder, join(root, 'dist/client'))).trim();
+      await run('npm', 'install', '--prefix', inProject(), '--prefer-offline', '--no-audit', '--silent', join(folder, tarball));
+    });
+
+    it('takes less than 15 MB, and has no install script and no server', async () => {
+      const [kibibytes] = (await run('du', '-sk', inProject('node_modules'))).split('\t');
+
+      expect(1024 * Number(kibibytes)).to.be.below(15e6);
+      expect(await readFile(inProject('package-lock.json'), 'utf8')).to.not.include('hasInstallScript');
+      expect(await readFile(inProject('node_modules/quorate-client/THIRD-PARTY-NOTICES.txt'), 'utf8'))
+        .to.match(/^msgpackr \d/m)
+        .and.not.match(/^(fastify|libp2p|level|msgpackr-extract) \d/m);
+      expect(
+        await evaluate("import { startNode } from 'quorate-client'; try { startNode() } catch (error) { console.log(error.message) }"),
+      ).to.include('startNode needs the server');
+    });
+
+    for (const entry of ['', '/verify', '/linearizability'])
+      it(`has the exports of quorate${entry}`, async () => {
+        const names = Object.keys((await import(`quorate${entry}`)) as object);
+
+        expect(await evaluate(`console.log(Object.keys(await import('quorate-client${entry}')).join())`)).to.equal(`${names.join()}\n`);
+      });
+
+    it('runs the client and the worker of the README', async () => {
+      const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
+
+      expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.equal('6\n');
+    });
+
+    it('has complete types', async () => {
+      const program = `
+          import { createClient, type TaskRecord } from 'quorate-client';
+          export * as verify from 'quorate-client/verify';
+          export * as linearizability from 'quorate-client/linearizability';
+          export const task: TaskRecord = await createClient().tasks.result('id');
+          // @ts-expect-error
+          await createClient().kv.put('key', 1);`;
+      await writeFile(inProject('typed.ts'), program);
+      const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '--noEmit', '--strict', '--module', 'nodenext', 'typed.ts'];
+
+      const { stdout } = await execute(process.execPath, tsc, { cwd: inProject() }).catch((error: unknown) => error as { stdout: string });
+
+      expect(stdout).to.equal('');
+    });
+  });
+
   describe('with that cluster running', () => {
     it('gives programs a client', async () => {
       const program = `
