@@ -4,7 +4,7 @@ import type { VoterDirectory } from '../../src/client/link/voter-directory.ts';
 import { afterAwake } from '../../src/core/awake-timer.ts';
 import type { ServerEvent } from '../../src/client/link/http-body.ts';
 import { HttpError } from '../../src/client/link/http-error.ts';
-import type { Method, RequestOptions } from '../../src/client/link/http-options.ts';
+import type { HttpQuery, Method, RequestOptions } from '../../src/client/link/http-options.ts';
 import { Http as ClientHttp } from '../../src/client/link/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
@@ -124,6 +124,19 @@ export class Http {
     }
   }
 
+  /** Repeats the reads of a watch for as long as nodes fail or are busy. */
+  async persist<T>(read: () => Promise<T>): Promise<T> {
+    this.#http = this.#lasting;
+    for (; ; await pause(retryMs, this.#settings.signal)) {
+      try {
+        return await read();
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.isSuperseded) throw error;
+        if (!isTemporaryCode(error.code, 'overload') && error.code !== 'aborted') throw error;
+      }
+    }
+  }
+
   /**
    * A repeatable request amid a long job. It is repeated while nodes fail or are busy, for `outageMs`. The first
    * request of a command fails at once.
@@ -169,10 +182,12 @@ export class Http {
     return pieces(await client.download(path).catch(failed), failed);
   }
 
-  /** Streams server-sent events in order and without gaps. Never ends by itself. */
-  async *events(path: string, query: RequestOptions['query'] = {}): AsyncGenerator<ServerEvent> {
+  /** Streams the events in order and without gaps. With `untilEnd` they have proofs, and outlast any outage. */
+  async *events(query: HttpQuery, untilEnd?: AbortSignal): AsyncGenerator<ServerEvent> {
+    // Only the first request of a command fails at once.
+    const atFirst = this.#wasAnswered ? Infinity : undefined;
     try {
-      yield* this.#lasting.events(path, query);
+      yield* untilEnd === undefined ? this.#lasting.events('/v1/events', query) : this.#lasting.provenEvents(query, untilEnd, { atFirst });
     } catch (error) {
       fail(error);
     }

@@ -7,6 +7,7 @@ import { example } from '../cli/example.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { wholeTaskId, wholeVoteId } from '../cli/short-ids.ts';
+import { watched } from '../cli/watch.ts';
 
 const eventTypes = [
   'task',
@@ -78,7 +79,8 @@ async function printEvents(
   query: { readonly from: number | undefined; readonly kinds: string | undefined },
   isWanted: (event: Event) => boolean = () => true,
 ): Promise<void> {
-  for await (const { data } of (await eventsAfter({ http }, query.from))(query.kinds))
+  const follow = await eventsAfter({ http }, query.from);
+  for await (const data of watched({ printer }, follow(query.kinds, 'watch')))
     if (isWanted(eventSchema.parse(data))) printer.event(data, () => eventText(data));
 }
 

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
+import { keyFeed } from '../../src/client/watch/key-feed.ts';
 import { pageWith } from '../../src/contract/lenient.ts';
 import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
 import { keySchema, writtenSchema } from '../cli/answers/keys.ts';
@@ -9,9 +10,10 @@ import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { ApiError, everyItem, type Http } from '../cli/http.ts';
+import { ApiError, everyItem } from '../cli/http.ts';
 import { keyValueOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
+import { orMissing, watched } from '../cli/watch.ts';
 
 function pathOf(key: string): string {
   if (!isReachableKey(key)) throw usageError(`${key} can't be a key: no URL can name it`);
@@ -148,54 +150,39 @@ async function changesOf(
   return [...changes.values()];
 }
 
-const changeSchema = z.object({ index: z.number(), key: z.string().optional(), version: z.number().optional() });
+const wholePage = pageWith(keySchema).extend({ missingCells: z.array(z.object({ cell: z.number() })).optional() });
 
-/**
- * Prints the current values, then every change. If a key changes several times quickly, only its latest value may be
- * printed.
- */
-async function watch(name: string, isPrefix: boolean, { http, printer, settings: { consistency } }: Session): Promise<void> {
-  /** Versions of the printed keys that still exist. */
-  const versions = new Map<string, number>();
-  const show = (item: z.infer<typeof keySchema>): void => {
-    if (item.version <= (versions.get(item.key) ?? 0)) return;
-    versions.set(item.key, item.version);
-    printer.contentEvent(item, () => `${item.key}  version ${item.version}  ${item.value}`);
+/** Prints the current values, then every change. */
+async function watch(name: string, isPrefix: boolean, { http, printer, settings }: Session): Promise<void> {
+  const get = async (key: string, consistency?: string): Promise<Key | undefined> =>
+    keySchema.optional().parse(await http.request('GET', pathOf(key), { query: { consistency } }).catch(orMissing));
+  const all = async (consistency?: string): Promise<Key[]> => {
+    if (!isPrefix) return [await get(name, consistency)].filter((found) => found !== undefined);
+    const found: Key[] = [];
+    for await (const key of everyItem(() => http, '/v1/kv', wholePage.transform(withAllCells), { prefix: name, consistency }))
+      found.push(key);
+    return found;
   };
-  const showMissing = (key: string): void => {
-    versions.delete(key);
-    printer.contentEvent({ key, deleted: true }, () => `${key}  does not exist`);
-  };
-  /** The first values fail at once, as those of `kv get` do. Later reads outlast a restart or an election. */
-  let reader: Pick<Http, 'request'> = http;
-  const read = async (key: string): Promise<z.infer<typeof keySchema>[]> => {
-    try {
-      return [keySchema.parse(await reader.request('GET', pathOf(key), { query: { consistency } }))];
-    } catch (error) {
-      if (error instanceof ApiError && error.code === 'not_found') return [];
-      throw error;
-    }
-  };
-  const showAll = async (): Promise<void> => {
-    const gone = new Set(versions.keys());
-    const items = isPrefix ? everyItem(() => reader, '/v1/kv', pageWith(keySchema), { prefix: name, consistency }) : await read(name);
-    for await (const item of items) {
-      gone.delete(item.key);
-      show(item);
-    }
-    for (const key of gone) showMissing(key);
-  };
+  const showMissing = (key: string): void => printer.contentEvent({ key, deleted: true }, () => `${key}  does not exist`);
 
   const follow = await eventsFromNow({ http });
-  await showAll();
-  if (!isPrefix && versions.size === 0) showMissing(name);
-  reader = { request: (_method, path, init) => http.awaited(path, { ...init }) };
-  for await (const { data } of follow('key')) {
-    const { index, key, version } = changeSchema.parse(data);
-    // A gap: the node no longer has all events, so everything is read again.
-    if (key === undefined) await showAll();
-    else if (isPrefix ? !key.startsWith(name) : key !== name) continue;
-    else if (version !== undefined) for (const item of await read(key)) show(item);
-    else if (index > (versions.get(key) ?? Infinity)) showMissing(key);
+  // The first values fail at once, as those of `kv get` do.
+  const first = await all(settings.consistency);
+  if (!isPrefix && first.length === 0) showMissing(name);
+  const keys = {
+    has: (key: string) => (isPrefix ? key.startsWith(name) : key === name),
+    get: (key: string) => http.persist(() => get(key)),
+    all: () => http.persist(all),
+  };
+  for await (const change of watched({ printer }, keyFeed(first, keys, follow('key', 'watch')))) {
+    if ('version' in change) printer.contentEvent(change, () => `${change.key}  version ${change.version}  ${change.value}`);
+    else showMissing(change.key);
   }
+}
+
+/** @throws ApiError if a cell has not answered: a watch would take its keys for deleted. */
+function withAllCells(page: z.infer<typeof wholePage>): typeof page {
+  const [missing] = page.missingCells ?? [];
+  if (missing !== undefined) throw new ApiError('unavailable', `cell ${missing.cell} does not answer`, 503);
+  return page;
 }

@@ -1,16 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import type * as z from 'zod';
 import { lifeAnswer, sessionAnswer } from '../../src/contract/answers/sessions.ts';
 import { pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { isReachableKey } from '../../src/state/bounds.ts';
 import { durationText, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
-import { exitCodes, usageError } from '../cli/errors.ts';
+import { usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { ApiError, pause } from '../cli/http.ts';
 import { jsonOf, textOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
+import { polled } from '../cli/watch.ts';
 import { timeToLive, wholeVersion } from './kv.ts';
 
 const lifeSchema = pickFields(lifeAnswer, 'version', 'expiresInMs');
@@ -111,33 +110,16 @@ function addWrites(session: Command, context: Context): void {
     });
 }
 
-const [waitMs, retryMs] = [10_000, 500];
-/** For so long all nodes may be restarting, or have no leader. */
-const patienceMs = 60_000;
-
 /** Writes in quick succession may be printed as one. */
-async function watch(id: string, { http, printer, settings: { consistency }, context }: Session): Promise<void> {
-  /** 0 while the session doesn't exist. */
-  let version: number | undefined;
-  let giveUpMs = 0;
-  for (;;) {
-    let record: z.infer<typeof recordSchema> | undefined;
-    try {
-      const init = { query: { consistency, index: version }, waitMs: version === undefined ? undefined : waitMs };
-      record = recordSchema.parse(await http.request('GET', pathOf(id), init));
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      const mayPass = error.exitCode === exitCodes.unavailable || error.exitCode === exitCodes.timeout;
-      if (mayPass && performance.now() < giveUpMs) {
-        await pause(retryMs, context.interrupt);
-        continue;
-      }
-      if (error.code !== 'not_found') throw error;
-    }
-    giveUpMs = performance.now() + waitMs + patienceMs;
-    if ((record?.version ?? 0) === version) continue;
-    version = record?.version ?? 0;
-    const text = record === undefined ? 'does not exist' : `version ${version}  ${JSON.stringify(record.data)}`;
-    printer.contentEvent(record ?? { id, deleted: true }, () => `${id}  ${text}`);
+async function watch(id: string, session: Session): Promise<void> {
+  const records = polled(
+    session,
+    pathOf(id),
+    (answer) => recordSchema.optional().parse(answer),
+    (record) => record?.version ?? 0,
+  );
+  for await (const record of records) {
+    const text = record === undefined ? 'does not exist' : `version ${record.version}  ${JSON.stringify(record.data)}`;
+    session.printer.contentEvent(record ?? { id, deleted: true }, () => `${id}  ${text}`);
   }
 }

@@ -7,6 +7,7 @@ import { historyCalls } from './calls/history.ts';
 import { keyCalls } from './calls/keys.ts';
 import { landingCalls } from './calls/landings.ts';
 import { messageCalls } from './calls/messages.ts';
+import { knownOptions } from './calls/options.ts';
 import { queueCalls } from './calls/queues.ts';
 import { Requester } from './calls/requester.ts';
 import { reservationCalls } from './calls/reservations.ts';
@@ -21,6 +22,7 @@ import { taskCalls } from './calls/tasks.ts';
 import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
 import { voteCalls } from './calls/votes.ts';
 import { clientAccessOf } from './contexts/client-access.ts';
+import { warnOfUnknown, withWarnings } from './known-options.ts';
 import { ClientCells } from './link/cells.ts';
 import { Http } from './link/http.ts';
 import { directoryFor } from './link/voter-directory.ts';
@@ -28,6 +30,8 @@ import { realSurroundings, secureSurroundings, type Surroundings } from './surro
 import type { TaskDefinition } from './task-definition.ts';
 import type { CallOptions, ClientOptions, ClusterEvent, ClusterStatus, EventOptions } from './types.ts';
 import { Beats } from './worker/beats.ts';
+
+const clientOptions = { endpoints: true, context: true, learnVoters: true, memory: true, token: true, tls: true, timeoutMs: true } as const;
 
 /** Creates a client, which connects on the first call. Close it when done: its connection keeps the process alive. */
 export const createClient = (options: ClientOptions = {}): QuorateClient => new QuorateClient(options);
@@ -80,6 +84,7 @@ export class QuorateClient {
   constructor(given: ClientOptions = {}, simulated?: Surroundings) {
     // A client in other surroundings reads no variables, and opens no sockets of its own.
     const access = clientAccessOf(given, simulated === undefined ? process.env : {});
+    warnOfUnknown('createClient', given, clientOptions);
     const voters = simulated === undefined ? directoryFor({ ...access, signal: this.closed }) : undefined;
     const [{ endpoints, token, tls }, { timeoutMs = 10_000 }] = [access, given];
     const surroundings = simulated ?? (tls === undefined ? realSurroundings : secureSurroundings(tls));
@@ -94,24 +99,28 @@ export class QuorateClient {
     this.#via = via;
     this.beats = new Beats(surroundings, (kind, args, options) => via.request(kind, args, options));
 
-    this.tasks = taskCalls(via);
-    this.agents = agentCalls(via, (beat, options) => this.beats.send(beat, options));
+    this.tasks = withWarnings('tasks', taskCalls(via), knownOptions.tasks);
+    this.agents = withWarnings(
+      'agents',
+      agentCalls(via, (beat, options) => this.beats.send(beat, options)),
+      knownOptions.agents,
+    );
     this.steps = stepCalls(via);
     this.votes = voteCalls(via);
     this.sources = sourceCalls(via);
     this.landings = landingCalls(via);
-    this.kv = keyCalls(via);
-    this.sessions = sessionCalls(via);
-    this.queues = queueCalls(via);
-    this.routes = routeCalls(via);
-    this.groups = groupCalls(via);
-    this.swarms = swarmCalls(via);
-    this.batches = batchCalls(via);
-    this.history = historyCalls(via);
-    this.schedules = scheduleCalls(via);
-    this.messages = messageCalls(via);
-    this.reservations = reservationCalls(via);
-    this.secrets = secretCalls(this.#cells.http, oneEach);
+    this.kv = withWarnings('kv', keyCalls(via), knownOptions.kv);
+    this.sessions = withWarnings('sessions', sessionCalls(via), knownOptions.sessions);
+    this.queues = withWarnings('queues', queueCalls(via), knownOptions.queues);
+    this.routes = withWarnings('routes', routeCalls(via), knownOptions.routes);
+    this.groups = withWarnings('groups', groupCalls(via), knownOptions.groups);
+    this.swarms = withWarnings('swarms', swarmCalls(via), knownOptions.swarms);
+    this.batches = withWarnings('batches', batchCalls(via), knownOptions.batches);
+    this.history = withWarnings('history', historyCalls(via), knownOptions.history);
+    this.schedules = withWarnings('schedules', scheduleCalls(via), knownOptions.schedules);
+    this.messages = withWarnings('messages', messageCalls(via), knownOptions.messages);
+    this.reservations = withWarnings('reservations', reservationCalls(via), knownOptions.reservations);
+    this.secrets = withWarnings('secrets', secretCalls(this.#cells.http, oneEach), knownOptions.secrets);
   }
 
   /** The tasks of a type that `defineTask` has described. */
@@ -121,11 +130,13 @@ export class QuorateClient {
 
   /** The cluster as seen by the node that answers. */
   status(options: CallOptions = {}): Promise<ClusterStatus> {
+    warnOfUnknown('status', options, { signal: true, timeoutMs: true, cell: true });
     return this.#via.get('/v1/status', options);
   }
 
   /** The cluster's events as they happen, from any reachable node, until the signal aborts or the client is closed. */
   events(options: EventOptions = {}): AsyncGenerator<ClusterEvent> {
+    warnOfUnknown('events', options, { from: true, kinds: true, signal: true });
     return this.#cells.events(options);
   }
 

@@ -2,6 +2,7 @@
 
 export { createClient, QuorateClient } from './client.ts';
 export type { ConditionalOptions, Lifetime, PutOptions, TouchOptions } from './calls/keys.ts';
+export type { KeyUpdate, WatchOptions } from './calls/watches.ts';
 export type { SessionRecord } from './calls/sessions.ts';
 export type { QueueStatsRecord } from './calls/queue-stats.ts';
 export type { SecretRequest } from './calls/sealing.ts';

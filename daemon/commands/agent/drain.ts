@@ -87,7 +87,7 @@ const outcomes: Readonly<Record<string, string>> = { succeeded: 'finished', pend
 async function* departures(held: readonly TaskAnswer[], follow: Follow): AsyncGenerator<Report> {
   const left = new Map(held.map((task) => [task.id, task]));
   if (left.size === 0) return;
-  for await (const { data } of follow('task')) {
+  for await (const data of follow('task', 'wait').items) {
     const { kind, task: id = '', state, fence } = eventSchema.parse(data);
     if (kind === 'gap') throw new CliError(exitCodes.error, 'the node no longer has all its events');
     const task = left.get(id);

@@ -11,33 +11,54 @@ const maxWaiting = 40_000;
 
 export const priceOfTelling = (events: number, bytes: number): number => events + Math.floor(bytes / bytesPerEvent);
 
+interface Following {
+  readonly stop: () => void;
+  /** Runs the job once all events up to now have been told. It is dropped at a gap, or if another job waits. */
+  readonly afterPending: (job: () => void) => void;
+}
+
 /**
- * Passes on new events in the reader's turn, until the returned function is called. A thousand events for each of a
- * thousand readers take seconds. `tell` returns what that has cost (`priceOfTelling`).
+ * Passes on new events in the reader's turn, until it is stopped. A thousand events for each of a thousand readers take
+ * seconds. `tell` returns what that has cost (`priceOfTelling`).
  */
 export function followInTurns(
   node: Pick<NodeService, 'subscribe'>,
   turns: ClientTurns,
   tell: (events: readonly ToldEvent[]) => number,
-): () => void {
+): Following {
   let waiting: (readonly ToldEvent[])[] = [];
   let count = 0;
+  let next: { readonly after: readonly ToldEvent[]; readonly job: () => void } | undefined;
   const go = (): void => {
     for (let events = waiting[0]; events !== undefined && turns.take(go); events = waiting[0]) {
       waiting.shift();
       count -= events.length;
       turns.charge(tell(events) + Math.floor(events.length / skippedPerEvent));
+      if (next?.after !== events) continue;
+      next.job();
+      next = undefined;
     }
   };
   const unsubscribe = node.subscribe((events) => {
     if (events.length === 0) return;
     const lost = count > maxWaiting ? waiting.at(-1)?.at(-1) : undefined;
-    if (lost !== undefined) [waiting, count] = [[[{ kind: 'gap', index: lost.index }]], 1];
+    if (lost !== undefined) {
+      waiting = [[{ kind: 'gap', index: lost.index }]];
+      count = 1;
+      next = undefined;
+    }
     count += events.length;
     if (waiting.push(events) === 1) go();
   });
-  return () => {
-    waiting = [];
-    unsubscribe();
+  return {
+    stop: () => {
+      waiting = [];
+      unsubscribe();
+    },
+    afterPending: (job) => {
+      const after = waiting.at(-1);
+      if (after === undefined) job();
+      else next ??= { after, job };
+    },
   };
 }

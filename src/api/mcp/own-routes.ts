@@ -131,12 +131,12 @@ export class OwnRoutes {
       return priceOfTelling(wanted.length, sizeOf(wanted));
     };
     pass(this.#node.eventsAfter(from));
-    const unsubscribe = followInTurns(this.#node, this.#turns.of(outer.by ?? ''), pass);
+    const following = followInTurns(this.#node, this.#turns.of(outer.by ?? ''), pass);
     const end = (): void => refused.abort();
     signal.addEventListener('abort', end);
     if (!refused.signal.aborted) await once(refused.signal, 'abort');
     signal.removeEventListener('abort', end);
-    unsubscribe();
+    following.stop();
     if (refused.signal.reason instanceof QuorateError) throw refused.signal.reason;
   }
 }

@@ -8,6 +8,7 @@ import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { maySee } from '../callers.ts';
 import { type EventsText, eventsText, idLine, newEventsText, unpooled } from '../events/event-texts.ts';
 import { followInTurns, priceOfTelling } from '../events/new-events.ts';
+import { keepProving } from '../events/proofs.ts';
 import { RowEvents } from '../events/row-events.ts';
 import { sourceOf } from '../port/source.ts';
 import { removedNode } from '../problem.ts';
@@ -45,7 +46,7 @@ export function eventRoutes(node: NodeService): Route[] {
       isStream: true,
       query: eventsQuery,
       answers: { 200: 'text/event-stream' },
-      handle: ({ query: { from, kinds }, header, by, refusal, signal, reply }) => {
+      handle: ({ query: { from, kinds, proofs }, header, by, refusal, signal, reply }) => {
         if (node.isRemoved) throw new QuorateError(removedNode);
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const start = last === null ? from : Number(last[1]);
@@ -76,7 +77,7 @@ export function eventRoutes(node: NodeService): Route[] {
         own.hijack();
         for (const [name, value] of Object.entries(own.getHeaders())) if (value !== undefined) raw.setHeader(name, value);
         raw.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store', connection: 'close' });
-        const send = ({ bytes, place: after }: EventsText): void => {
+        const send = ({ bytes, place: after }: Pick<EventsText, 'bytes' | 'place'>): void => {
           place = after;
           const held = bytes.length + writeBytes;
           share.add(held);
@@ -99,7 +100,7 @@ export function eventRoutes(node: NodeService): Route[] {
           raw.end();
           return { body: undefined };
         }
-        const unsubscribe = followInTurns(node, turns.of(client), (events) => {
+        const following = followInTurns(node, turns.of(client), (events) => {
           const wanted = raw.destroyed ? [] : wantedOf(events);
           if (wanted.length === 0) return 0;
           const text = newEventsText(events, wanted, place);
@@ -108,6 +109,12 @@ export function eventRoutes(node: NodeService): Route[] {
           else raw.destroy();
           return priceOfTelling(wanted.length, text.bytes.length);
         });
+        const tellProof = (text: string): void => {
+          if (refusal() !== undefined) end();
+          else if (fits(text.length)) send({ bytes: Buffer.from(text), place });
+          else raw.destroy();
+        };
+        const stopProving = proofs && keepProving(node, systemTimers, (text) => following.afterPending(() => tellProof(text)));
         let isRowUnsent = false;
         const tellRows = (text: string): void => {
           if (refusal() !== undefined) return end();
@@ -117,13 +124,15 @@ export function eventRoutes(node: NodeService): Route[] {
           raw.write(text, () => (isRowUnsent = false));
         };
         const timer = setInterval(() => {
-          if (refusal() === undefined) raw.write(':\n\n');
-          else end();
+          if (refusal() !== undefined) end();
+          // A reader of proofs leaves a silent node, and so one that can prove nothing.
+          else if (proofs === undefined) raw.write(':\n\n');
         }, keepAliveMs);
         const end = (): void => {
           open.delete(end);
           clearInterval(timer);
-          unsubscribe();
+          following.stop();
+          stopProving?.();
           rows.leave(tellRows);
           raw.end();
         };

@@ -69,7 +69,7 @@ export class EventFeed {
     if (part.length > 0) this.#send(encodeEvents(part));
     for (const event of part) this.#place = placeAfter(this.#place, event);
     this.isBehind = part.length < past.length;
-    if (!this.isBehind) this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => this.#tell(events));
+    if (!this.isBehind) this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => this.#tell(events)).stop;
     return bytes;
   }
 

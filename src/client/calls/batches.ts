@@ -4,7 +4,7 @@ import type { BatchState, RowCounts } from '../../tasks/batches.ts';
 import type { FailedState, TaskState } from '../../tasks/task.ts';
 import { inPath, jsonOf } from '../arguments.ts';
 import { pause } from '../timers.ts';
-import type { CallOptions, ReadOptions, TaskRecord, TaskSubmission, Usage } from '../types.ts';
+import type { CallOptions, ReadOptions, TaskRecord, TaskSubmission, Usage, WriteOptions } from '../types.ts';
 import { patientReadMs, type Requester } from './requester.ts';
 import { ColumnFinder, feedRows, roomWaitMs, type TakenRows } from './row-feed.ts';
 
@@ -114,15 +114,15 @@ export const batchCalls = (via: Requester) => ({
    */
   retry: (
     id: string,
-    { states, from, ...options }: CallOptions & { readonly states?: readonly FailedState[]; readonly from?: string } = {},
+    { states, from, ...options }: WriteOptions & { readonly states?: readonly FailedState[]; readonly from?: string } = {},
   ): Promise<ChangedRows> => changeAll(via, pathOf(id, '/retry'), { states, from }, options),
   /** Cancels the unfinished rows, and stops a submission that is under way. */
-  cancel: (id: string, options: CallOptions = {}): Promise<ChangedRows> => changeAll(via, pathOf(id, '/cancel'), {}, options),
+  cancel: (id: string, options: WriteOptions = {}): Promise<ChangedRows> => changeAll(via, pathOf(id, '/cancel'), {}, options),
   /** Sets the limit for all rows together. All that the batch has spent counts. */
-  setBudget: (id: string, budget: Usage, options: CallOptions = {}): Promise<BatchRecord> =>
+  setBudget: (id: string, budget: Usage, options: WriteOptions = {}): Promise<BatchRecord> =>
     via.send('PUT', pathOf(id, '/budget'), { budget }, options),
-  pause: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/pause'), {}, options),
-  resume: (id: string, options: CallOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/resume'), {}, options),
+  pause: (id: string, options: WriteOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/pause'), {}, options),
+  resume: (id: string, options: WriteOptions = {}): Promise<BatchRecord> => via.send('POST', pathOf(id, '/resume'), {}, options),
 });
 
 async function submit(
@@ -145,12 +145,19 @@ async function submit(
   return last;
 }
 
-async function changeAll(via: Requester, path: string, body: object, options: CallOptions): Promise<ChangedRows> {
+async function changeAll(via: Requester, path: string, body: object, options: WriteOptions): Promise<ChangedRows> {
   const refused: ChangedRows['refused'][number][] = [];
   let changed = 0;
   let cursor: string | undefined;
   do {
-    const page: ChangedRows & { readonly cursor?: string } = await via.send('POST', path, { ...body, cursor }, options);
+    // Each page is a request of its own.
+    const idempotencyKey = options.idempotencyKey && [options.idempotencyKey, cursor].filter(Boolean).join('/');
+    const page: ChangedRows & { readonly cursor?: string } = await via.send(
+      'POST',
+      path,
+      { ...body, cursor },
+      { ...options, idempotencyKey },
+    );
     changed += page.changed;
     refused.push(...page.refused);
     cursor = page.cursor;

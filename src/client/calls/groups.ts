@@ -1,5 +1,5 @@
 import { inPath } from '../arguments.ts';
-import type { CallOptions, GroupCheckpoint, ReadOptions, WriteOptions } from '../types.ts';
+import type { GroupCheckpoint, ReadOptions, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 
 export interface GroupRecord {
@@ -20,6 +20,6 @@ export const groupCalls = (via: Requester) => ({
   checkpoint: (name: string, fence: number, checkpoint: GroupCheckpoint, options: WriteOptions = {}) =>
     via.send<GroupRecord>('POST', `/v1/groups/${inPath(name)}/checkpoint`, { ...checkpoint, fence }, options),
   /** For the holder: sends a change of the state to the other members. Best effort, up to 64 KiB of JSON. */
-  sendState: (name: string, fence: number, seq: number, data: unknown, options: CallOptions = {}) =>
+  sendState: (name: string, fence: number, seq: number, data: unknown, options: WriteOptions = {}) =>
     via.send<{ delivered: number; reachable: number }>('POST', `/v1/groups/${inPath(name)}/state`, { fence, seq, data }, options),
 });

@@ -131,9 +131,9 @@ export const historyCalls = (via: Requester) => ({
   /** Ended tasks. @throws QuorateError `unavailable` after the last one if some may lack, with `failure.data.gaps`. */
   list: (query: HistoryQuery = {}, options: ReadOptions = {}): AsyncGenerator<EndSummary> =>
     via.list('/v1/history', options, historyQueryOf(query)),
-  /** The same as whole tasks, the oldest first. */
-  export: (filter: HistoryFilter = {}, options: ReadOptions = {}): AsyncGenerator<EndRecord> =>
-    via.list('/v1/history', options, historyQueryOf({ ...filter, order: 'oldest', full: true })),
+  /** The same as whole tasks, by default the oldest first. */
+  export: (filter: HistoryFilter & Pick<HistoryQuery, 'order'> = {}, options: ReadOptions = {}): AsyncGenerator<EndRecord> =>
+    via.list('/v1/history', options, historyQueryOf({ ...filter, order: filter.order ?? 'oldest', full: true })),
   /** Every end, attempt and file of an id. */
   get: (id: string, options: ReadOptions = {}): Promise<TaskPast> => via.get(`/v1/history/tasks/${inPath(id)}`, options),
   /** Counts and usage, in all and for each group. @throws QuorateError `unavailable` if a cell doesn't answer. */

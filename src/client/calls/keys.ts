@@ -1,10 +1,11 @@
-import { failure, QuorateError } from '../../core/errors.ts';
-import { isReachableKey, maxValueLength } from '../../state/bounds.ts';
+import { maxValueLength } from '../../state/bounds.ts';
 import { failedWith, nodeTooOld } from '../answers.ts';
 import { checkChange, checkKeyName, checkLength, checkTransaction, checkVersion, checkWrite, freshnessOf } from '../arguments.ts';
 import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
+import { warnOnce } from '../warnings.ts';
 import type { Requester } from './requester.ts';
+import { type KeyUpdate, watchKey, type WatchOptions, watchPrefix } from './watches.ts';
 
 export interface ConditionalOptions extends WriteOptions {
   /** The version that the key must have; 0 if it must not exist. */
@@ -32,15 +33,28 @@ const streamFreshnessOf = (options: ReadOptions): readonly unknown[] => [
   ...(options.maxAgeMs === undefined ? [] : [options.maxAgeMs]),
 ];
 
-export async function* watchKey<T extends { readonly version: number }>(
-  via: Requester,
-  key: string,
-  path: () => string,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<T | undefined> {
-  checkKeyName(key);
-  if (!isReachableKey(key)) throw new QuorateError(failure('invalid_argument', `"${key}" can't be watched: no URL can name it`));
-  yield* via.watch<T>(path(), signal);
+interface KeyWatch {
+  /** Yields all keys that begin with the prefix, and then each change among them. Ends when the signal aborts. */
+  (prefix: string, options: WatchOptions & { readonly prefix: true }): AsyncGenerator<KeyUpdate>;
+  /**
+   * Yields the key now and after every change; `undefined` if it doesn't exist. Changes in quick succession may
+   * arrive as one. Ends when the signal aborts.
+   */
+  (key: string, options?: WatchOptions & { readonly prefix?: false | undefined }): AsyncGenerator<KeyRecord | undefined>;
+}
+
+function keyWatch(via: Requester): KeyWatch {
+  function watch(prefix: string, options: WatchOptions & { readonly prefix: true }): AsyncGenerator<KeyUpdate>;
+  function watch(key: string, options?: WatchOptions): AsyncGenerator<KeyRecord | undefined>;
+  function watch(key: string, options: WatchOptions & { readonly prefix?: unknown } = {}): AsyncGenerator<KeyUpdate | undefined> {
+    const { prefix } = options;
+    if (prefix === true) return watchPrefix(via, key, options);
+    // The command `kv watch` takes a name that ends with a slash for a prefix.
+    if (prefix === undefined ? typeof key === 'string' && key.endsWith('/') : prefix !== false)
+      warnOnce(`quorate watches only the key ${JSON.stringify(key)}; pass { prefix: true } for all keys that begin with it`);
+    return watchKey<KeyRecord>(via, key, () => `/v1/kv/${encodeURIComponent(key)}`, options);
+  }
+  return watch;
 }
 
 export const keyCalls = (via: Requester) =>
@@ -84,12 +98,7 @@ export const keyCalls = (via: Requester) =>
     /** All keys that begin with `prefix`, in order, fetched page by page. */
     list: (prefix = '', options: ReadOptions = {}): KeyListing =>
       withFirstPage(via.list('/v1/kv', options, { prefix }), () => via.get('/v1/kv', options, { prefix })),
-    /**
-     * Yields the key now and after every change; `undefined` if it doesn't exist. Changes in quick succession may
-     * arrive as one. Ends when the signal aborts.
-     */
-    watch: (key: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyRecord | undefined> =>
-      watchKey(via, key, () => `/v1/kv/${encodeURIComponent(key)}`, options.signal),
+    watch: keyWatch(via),
     /**
      * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has
      * expired, and `version_mismatch` if it has another version than `ifVersion`.

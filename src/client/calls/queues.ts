@@ -1,6 +1,6 @@
 import type { StrategyName } from '../../tasks/strategies/all.ts';
 import { checkFinite, inPath } from '../arguments.ts';
-import type { CallOptions, ReadOptions, TaskSubmission, WaitReason, WriteOptions } from '../types.ts';
+import type { ReadOptions, TaskSubmission, WaitReason, WriteOptions } from '../types.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { Requester } from './requester.ts';
 
@@ -69,6 +69,6 @@ export const queueCalls = (via: Requester) => ({
     checkFinite(changes);
     return await via.send<QueueRecord>('PUT', `/v1/queues/${inPath(name)}`, changes, options);
   },
-  delete: (name: string, options: CallOptions = {}) =>
+  delete: (name: string, options: WriteOptions = {}) =>
     via.send<{ index: number }>('DELETE', `/v1/queues/${inPath(name)}`, undefined, options),
 });

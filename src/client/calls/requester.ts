@@ -3,13 +3,14 @@ import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { isOfEarlierRelease, orNone } from '../answers.ts';
+import { isOfEarlierRelease } from '../answers.ts';
 import { freshnessOf, headerKey } from '../arguments.ts';
 import type { ClientCells } from '../link/cells.ts';
 import type { HttpQuery, Method } from '../link/http-options.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { pause } from '../timers.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../types.ts';
+import { warnOnce } from '../warnings.ts';
 import { itemsOf } from './pages.ts';
 
 /**
@@ -100,26 +101,9 @@ export class Requester {
   }
 
   list<T>(path: string, options: ReadOptions, query: HttpQuery = {}): AsyncGenerator<T> {
+    for (const name of ['limit', 'cursor'])
+      if (query[name] !== undefined) warnOnce(`quorate ignores the ${name} of a list, which yields all items; leave the loop early`);
     return itemsOf((page) => this.get(path, options, { ...query, ...page }));
-  }
-
-  async *watch<T extends { readonly version: number }>(path: string, signal: AbortSignal | undefined): AsyncGenerator<T | undefined> {
-    const isOver = (): boolean => signal?.aborted === true || this.closed.aborted;
-    let last: T | undefined;
-    for (let isFirst = true; !isOver(); isFirst = false) {
-      const query = isFirst ? {} : { index: last?.version ?? 0 };
-      const read = () =>
-        this.get<T | undefined>(path, { signal, timeoutMs: patientReadMs }, query, isFirst ? undefined : this.waitMsFor(path)).catch(
-          orNone,
-        );
-      const found = await this.patiently(signal, read).catch((error: unknown) => {
-        if (!isOver()) throw error;
-        return undefined;
-      });
-      if (isOver()) return;
-      if (isFirst || found?.version !== last?.version) yield found;
-      last = found ?? undefined;
-    }
   }
 
   /** Each cell has its own connections. */

@@ -1,5 +1,5 @@
 import { inPath } from '../arguments.ts';
-import type { CallOptions, ReadOptions, WriteOptions } from '../types.ts';
+import type { ReadOptions, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 
 export interface ReservationRequest {
@@ -41,6 +41,6 @@ export const reservationCalls = (via: Requester) => ({
     via.send<ReservationAnswer>('POST', '/v1/reservations', request, options),
   list: ({ agent, ...options }: ReadOptions & { readonly agent?: string | undefined } = {}) =>
     via.list<ReservationRecord>('/v1/reservations', options, { agent }),
-  release: (id: string, options: CallOptions = {}) =>
+  release: (id: string, options: WriteOptions = {}) =>
     via.send<{ index: number }>('DELETE', `/v1/reservations/${inPath(id)}`, undefined, options),
 });

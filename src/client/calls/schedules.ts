@@ -1,5 +1,5 @@
 import { inPath } from '../arguments.ts';
-import type { CallOptions, ReadOptions, TaskSubmission, WriteOptions } from '../types.ts';
+import type { ReadOptions, TaskSubmission, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 
 export interface ScheduleSettings {
@@ -27,6 +27,6 @@ export const scheduleCalls = (via: Requester) => ({
   pause: (name: string, options: WriteOptions = {}) => via.send<ScheduleRecord>('POST', `/v1/schedules/${inPath(name)}/pause`, {}, options),
   resume: (name: string, options: WriteOptions = {}) =>
     via.send<ScheduleRecord>('POST', `/v1/schedules/${inPath(name)}/resume`, {}, options),
-  delete: (name: string, options: CallOptions = {}) =>
+  delete: (name: string, options: WriteOptions = {}) =>
     via.send<{ index: number }>('DELETE', `/v1/schedules/${inPath(name)}`, undefined, options),
 });

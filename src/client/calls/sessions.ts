@@ -5,8 +5,9 @@ import { isReachableKey, maxValueLength } from '../../state/bounds.ts';
 import { orNone } from '../answers.ts';
 import { checkKeyName, jsonOf } from '../arguments.ts';
 import type { ReadOptions } from '../types.ts';
-import { type ConditionalOptions, keyCalls, type Lifetime, type PutOptions, type TouchOptions, watchKey } from './keys.ts';
+import { type ConditionalOptions, keyCalls, type Lifetime, type PutOptions, type TouchOptions } from './keys.ts';
 import type { Requester } from './requester.ts';
+import { watchKey, type WatchOptions } from './watches.ts';
 
 export interface SessionRecord {
   readonly id: string;
@@ -62,7 +63,7 @@ export function sessionCalls(via: Requester) {
     /** All sessions whose ids begin with `prefix`, in order, fetched page by page. */
     list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<SessionRecord> => via.list('/v1/sessions', options, { prefix }),
     /** Yields the session now and after every write; `undefined` if it has ended. Ends when the signal aborts. */
-    watch: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<SessionRecord | undefined> =>
-      watchKey(via, keyOf(id), () => pathOf(id), options.signal),
+    watch: (id: string, options: WatchOptions = {}): AsyncGenerator<SessionRecord | undefined> =>
+      watchKey(via, keyOf(id), () => pathOf(id), options),
   };
 }

@@ -1,6 +1,7 @@
 import { anySignal } from '../../core/any-signal.ts';
 import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom, drawnId, maxCells } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { isObject } from '../../core/object-of.ts';
 import { cellOfCommand } from '../../state/cells.ts';
 import type { CommandOf, SingleCommand } from '../../state/commands.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
@@ -162,6 +163,13 @@ export class ClientCells {
     const [, table, name = ''] = (home && /^\/v1\/(kv|tasks|sessions)\/([^/]+)/.exec(path)) ?? [];
     if (home === undefined || table === undefined) return this.http;
     return this.#ways[cellOfKey(`${table === 'sessions' ? 'sessions/' : ''}${decodeURIComponent(name)}`, home)]?.http ?? this.http;
+  }
+
+  /** One for each cell, because no node forwards server-sent events. Asks over HTTP, which a watch needs anyway. */
+  async httpOfEach(limits: Limits): Promise<readonly Http[]> {
+    const status = this.#layout.is === 'unknown' ? await this.http.request('GET', '/v1/status', limits) : undefined;
+    if (isObject(status) && status['cell'] !== undefined) await this.discover(limits);
+    return this.home === undefined ? [this.http] : this.#ways.map(({ http }) => http);
   }
 
   /** The events of all cells, each with its `cell`, and in order within that. */

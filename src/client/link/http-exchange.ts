@@ -20,7 +20,7 @@ interface Attempt extends RequestOptions {
 }
 
 /** A read whose response may have any length. */
-interface LongRead {
+export interface LongRead {
   readonly path: string;
   readonly query?: HttpQuery;
   readonly accept: string;
@@ -30,6 +30,8 @@ interface LongRead {
   readonly answerMs: number;
   readonly silenceMs: number;
   readonly watch?: NodeWatch | undefined;
+  /** Ends the read. It must also abort when the client's own signal does. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Makes single requests to the node that it is told, and never retries. Every failure is an `HttpError`. */
@@ -80,8 +82,9 @@ export class HttpExchange {
   }
 
   /** Returns the chunks of the response's body. */
-  async open(endpoint: string, { path, query, accept, lastId, answerMs, silenceMs, watch }: LongRead): Promise<AsyncIterable<Uint8Array>> {
-    const { surroundings, signal } = this.#options;
+  async open(endpoint: string, read: LongRead): Promise<AsyncIterable<Uint8Array>> {
+    const { surroundings } = this.#options;
+    const { path, query, accept, lastId, answerMs, silenceMs, watch, signal = this.#options.signal } = read;
     const headers = { ...this.#headers(endpoint, {}, accept), ...(lastId === undefined ? {} : { 'last-event-id': lastId }) };
     const abort = new AbortController();
     const ends: Failure[] = [];

@@ -1,4 +1,6 @@
+import { anySignal } from '../../core/any-signal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { proofEveryMs, proofEvent } from '../../core/proofs.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { jsonOf } from '../arguments.ts';
 import { Lane } from '../lane.ts';
@@ -6,8 +8,9 @@ import { pause } from '../timers.ts';
 import { nextStep } from './failover.ts';
 import { parseEvents, type ServerEvent } from './http-body.ts';
 import { HttpError, worseOf } from './http-error.ts';
-import { HttpExchange } from './http-exchange.ts';
+import { HttpExchange, type LongRead } from './http-exchange.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
+import { merged } from './merge.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Nodes, noNodeLeft } from './nodes.ts';
 
@@ -15,6 +18,8 @@ import { Nodes, noNodeLeft } from './nodes.ts';
 const [maxCalls, maxWaits] = [64, 256];
 /** A node sends a comment every 15 s while there are no events. */
 const eventSilenceMs = 35_000;
+/** A stream leaves a node that has missed two proofs. Another node can give one before the watch is stale. */
+const proofSilenceMs = 2.5 * proofEveryMs;
 /** The pause before a wait or a reader of events goes on at the next node. */
 const resumeMs = 250;
 /** The most time that a node has to show that it runs, if others remain. A long timeout is meant for the work. */
@@ -25,6 +30,14 @@ const maxShares = 10;
 const absences = 60_000 / resumeMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
 const [downloadAnswerMs, downloadSilenceMs] = [120_000, 60_000];
+
+/** Failures in a row that end a reader of events: before its first stream, by default three at each node, and later. */
+interface Tries {
+  readonly atFirst?: number | undefined;
+  readonly later: number;
+}
+
+type OpenEvents = (endpoint: string, read: LongRead) => Promise<AsyncIterable<ServerEvent>>;
 
 /** A request on its way from node to node. */
 interface Call {
@@ -118,23 +131,64 @@ export class Http {
    * next endpoint after the last event received. Ends only with an error: soon if no node answers at first, and later
    * after a minute without any.
    */
-  async *events(path: string, query: HttpQuery): AsyncGenerator<ServerEvent> {
-    const { signal, surroundings, timeoutMs } = this.#options;
+  events(path: string, query: HttpQuery): AsyncGenerator<ServerEvent> {
+    const open: OpenEvents = async (endpoint, read) => parseEvents(await this.#exchange.open(endpoint, read));
+    return this.#follow({ path, query, signal: this.#options.signal }, open, { later: absences });
+  }
+
+  /**
+   * The cluster's events, among which a `proofEvent` says that none is missing up to that moment. Once it has
+   * begun, it outlasts any outage, because a watch tells its user of those.
+   */
+  provenEvents(query: HttpQuery, end: AbortSignal, { atFirst }: Pick<Tries, 'atFirst'> = {}): AsyncGenerator<ServerEvent> {
+    const signal = this.#options.signal === undefined ? end : anySignal(this.#options.signal, end);
+    return this.#follow({ path: '/v1/events', query, signal }, (endpoint, read) => this.#openProven(endpoint, read), {
+      atFirst,
+      later: Infinity,
+    });
+  }
+
+  async #openProven(endpoint: string, read: LongRead): Promise<AsyncIterable<ServerEvent>> {
+    try {
+      return parseEvents(
+        await this.#exchange.open(endpoint, { ...read, query: { ...read.query, proofs: 'true' }, silenceMs: proofSilenceMs }),
+      );
+    } catch (error) {
+      if (!(error instanceof HttpError) || error.code !== 'invalid_argument') throw error;
+    }
+    // A node before release 1.3.0 gives no proofs. Its readiness stands in: it has a leader, and is up to date.
+    const left = new AbortController();
+    const signal = read.signal === undefined ? left.signal : anySignal(read.signal, left.signal);
+    const events = parseEvents(await this.#exchange.open(endpoint, { ...read, signal }));
+    async function* untilEnd(): AsyncGenerator<ServerEvent> {
+      yield* events;
+      left.abort();
+    }
+    return merged([untilEnd(), this.#whileReady(endpoint, signal)], () => left.abort());
+  }
+
+  async *#whileReady(endpoint: string, signal: AbortSignal): AsyncGenerator<ServerEvent> {
+    for (; !signal.aborted; await pause(this.#options.surroundings, proofEveryMs, signal))
+      if ((await this.#look(endpoint, signal)) === 'ready') yield { id: '', event: proofEvent, data: {} };
+  }
+
+  async *#follow(wanted: Pick<LongRead, 'path' | 'query' | 'signal'>, open: OpenEvents, tries: Tries): AsyncGenerator<ServerEvent> {
+    const { surroundings, timeoutMs } = this.#options;
     if (this.#options.voters !== undefined) await this.#learnVoters({});
     const answerMs = this.#hasChoice ? this.#lookMs / this.#shares : timeoutMs;
     const watch = this.#hasChoice ? this.#watch : undefined;
-    const read = { path, query, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs, watch };
+    const read = { ...wanted, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs, watch };
     let lastId: string | undefined;
     let hasBegun = false;
-    let triesLeft = 3 * this.#nodes.endpoints.length;
+    let triesLeft = tries.atFirst ?? 3 * this.#nodes.endpoints.length;
     for (;;) {
       const endpoint = this.#nodes.preferred;
       try {
         if (endpoint === '') throw noNode();
-        const stream = await this.#exchange.open(endpoint, { ...read, lastId });
+        const stream = await open(endpoint, { ...read, lastId });
         hasBegun = true;
-        triesLeft = absences;
-        for await (const event of parseEvents(stream)) {
+        triesLeft = tries.later;
+        for await (const event of stream) {
           lastId = event.id === '' ? lastId : event.id;
           if (event.data !== undefined) yield event;
         }
@@ -146,7 +200,7 @@ export class Http {
         // Also in place of a retry here: no other call shares this connection, and the next node may have room.
         this.#report(endpoint, error);
       }
-      await pause(surroundings, resumeMs, signal);
+      await pause(surroundings, resumeMs, wanted.signal);
     }
   }
 

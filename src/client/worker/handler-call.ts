@@ -4,6 +4,7 @@ import { maxModelLength } from '../../state/bounds.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
+import { warnOfUnknown } from '../known-options.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
 import { pause } from '../timers.ts';
@@ -214,12 +215,18 @@ class HandlerContext implements TaskContext {
     this.output = (text) => news.write(text);
     this.attach = (name, content) => call.attach(name, content);
     this.step = (name, run, options) => excused(call.steps.step(name, run, options));
-    this.save = (value, options) => excused(call.steps.save(value, options?.stay === true).then((saved) => void (this.saved = saved)));
+    this.save = (value, options) =>
+      excused(
+        call.steps.save(value, warnOfUnknown('save', options, { stay: true })?.stay === true).then((saved) => void (this.saved = saved)),
+      );
     this.sleep = (name, time) => excused(call.steps.sleep(name, time));
-    this.waitFor = (name, signals, options) => excused(call.steps.waitFor(name, signals, options?.timeout));
+    this.waitFor = (name, signals, options) =>
+      excused(call.steps.waitFor(name, signals, warnOfUnknown('waitFor', options, { timeout: true })?.timeout));
     this.ask = (name, question) => excused(call.steps.ask(name, question));
-    this.spawn = (name, tasks, options) => excused(call.steps.spawn(name, tasks, options?.detached === true));
-    this.join = (name, spawns, options) => excused(call.steps.join(name, spawns, options?.first === true));
+    this.spawn = (name, tasks, options) =>
+      excused(call.steps.spawn(name, tasks, warnOfUnknown('spawn', options, { detached: true })?.detached === true));
+    this.join = (name, spawns, options) =>
+      excused(call.steps.join(name, spawns, warnOfUnknown('join', options, { first: true })?.first === true));
     this.onCancel = (name, cleanUp) => excused(call.steps.onCancel(name, cleanUp));
     this.onPause = (cleanUp) => call.steps.onPause(cleanUp);
     const { saved } = call.loaded;

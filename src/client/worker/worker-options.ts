@@ -1,4 +1,5 @@
 import type { QuorateClient } from '../client.ts';
+import type { Names } from '../known-options.ts';
 import type { AgentCommand, AgentRegistration } from '../types.ts';
 
 export interface WorkerOptions {
@@ -23,6 +24,16 @@ export interface WorkerOptions {
   /** Called when a node accepts a heartbeat again, after `onError` was told that none does. */
   readonly onHeard?: (() => void) | undefined;
 }
+
+export const workerOptions: Names<WorkerOptions> = {
+  client: true,
+  agent: true,
+  patienceMs: true,
+  onRegistered: true,
+  onCommands: true,
+  onError: true,
+  onHeard: true,
+};
 
 /** The default of `onError`. */
 export const warn = (error: unknown): void => process.emitWarning(error instanceof Error ? error : String(error));

@@ -6,6 +6,7 @@ import { isTemporary } from '../../core/retry.ts';
 import { defaultTtlMs, maxTags } from '../../state/bounds.ts';
 import { checkHandler } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
+import { warnOfUnknown } from '../known-options.ts';
 import type { TaskDefinition } from '../task-definition.ts';
 import { checkLimits, pause } from '../timers.ts';
 import type { AgentCommand, SeatState } from '../types.ts';
@@ -17,7 +18,7 @@ import { holdMsOf } from './patience.ts';
 import { Registration, type RegistrationParts } from './registration.ts';
 import { TaskRunner } from './task-runner.ts';
 import { checkedHandler, type TypedHandler } from './typed-handler.ts';
-import { warn, type WorkerOptions } from './worker-options.ts';
+import { warn, type WorkerOptions, workerOptions } from './worker-options.ts';
 import { type StateChange, WorkerSeat } from './worker-seat.ts';
 
 export const createWorker = (options: WorkerOptions): Worker => new Worker(options);
@@ -54,6 +55,7 @@ export class Worker {
   /** @param like deprecated: a worker whose handlers this one shares. */
   constructor(options: WorkerOptions, like?: Worker) {
     const { client, agent, patienceMs, onCommands = () => {}, onError: tell = warn, onHeard = () => {}, onRegistered } = options;
+    warnOfUnknown('createWorker', options, workerOptions);
     // An error that a callback throws is the program's, but must not end the loop that calls it.
     const onError = (trouble: unknown): void => void Promise.resolve().then(() => tell(trouble));
     const stopping = this.#stopping.signal;
@@ -192,7 +194,9 @@ export class Worker {
    * Stops claiming and lets running tasks finish until the deadline or the signal. Then stops and releases the rest,
    * and deregisters. Rejects only for wrong options: other errors go to `onError`.
    */
-  async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
+  async drain(options: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
+    const { deadlineMs = 10_000, signal } = options;
+    warnOfUnknown('worker.drain', options, { deadlineMs: true, signal: true });
     checkLimits({ signal, timeoutMs: deadlineMs }, 'deadlineMs');
     const runner = this.#runner;
     const isIdle = (): boolean => !this.#claimer.isActive && runner.size === 0 && runner.busy === 0;

@@ -5,6 +5,7 @@ const { count } = requestParts;
 
 export const eventsQuery = z.strictObject({
   from: count(Number.MAX_SAFE_INTEGER).optional(),
+  proofs: z.literal('true').optional().describe('adds an event `current` every 2 s, while the node can prove that no event is missing'),
   kinds: z
     .string()
     .transform((text) => text.split(',').filter((kind) => kind !== ''))

@@ -15,11 +15,12 @@ function readersOf(count: number) {
   };
   const turns = eventTurns({ defer: (job) => void jobs.push(job) }).of('');
   const told = Array.from({ length: count }, (): (readonly ToldEvent[])[] => []);
-  const ends = told.map((own) =>
-    followInTurns({ subscribe }, turns, (events) => {
-      own.push(events);
-      return events.length;
-    }),
+  const ends = told.map(
+    (own) =>
+      followInTurns({ subscribe }, turns, (events) => {
+        own.push(events);
+        return events.length;
+      }).stop,
   );
   const append = (index: number): void => {
     const event = { kind: 'member', index, ts: 0, term: 1, change: 'joined', node: nodeId('n'), name: 'n' } as const;

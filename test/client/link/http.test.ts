@@ -526,7 +526,7 @@ describe('client: HTTP', () => {
     it('ends its waits at once when it is closed, also while no node answers', async () => {
       serve(absent, absent, absent);
       const { signal } = new AbortController();
-      const waits = [client.tasks.result('t'), client.tasks.result('t', { signal }), client.kv.watch('k').next()];
+      const waits = [client.tasks.result('t'), client.tasks.result('t', { signal }), client.kv.watch('k', { onStale: () => {} }).next()];
       const ended = Promise.allSettled(waits);
       await cluster.run(20_000);
 
@@ -601,9 +601,9 @@ describe('client: HTTP', () => {
       expect(values).to.deep.equal(['a', 'b', undefined]);
       expect(asked.slice(0, 4)).to.deep.equal([
         'n1 /v1/kv/k',
-        'n1 /v1/kv/k?index=3&wait=10000ms',
-        'n1 /v1/kv/k?index=5&wait=10000ms',
-        'n1 /v1/kv/k?index=0&wait=10000ms',
+        'n1 /v1/kv/k?index=3&wait=2000ms',
+        'n1 /v1/kv/k?index=5&wait=2000ms',
+        'n1 /v1/kv/k?index=0&wait=2000ms',
       ]);
     });
   });

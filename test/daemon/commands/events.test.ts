@@ -54,7 +54,7 @@ describe('daemon: events of a node', () => {
     expect(await printed('events', '--follow', '--type', 'task,vote')).to.deep.equal([7, 8, 9, 10]);
     await printed('events', '--kinds', 'task', '--from', '6');
 
-    expect(asked).to.deep.equal(['/v1/events?kinds=task%2Cvote', '/v1/events?from=6&kinds=task']);
+    expect(asked).to.deep.equal(['/v1/events?kinds=task%2Cvote&proofs=true', '/v1/events?from=6&kinds=task&proofs=true']);
   });
 
   it('are those of one task, and gaps', async () => {
