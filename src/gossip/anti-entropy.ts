@@ -251,7 +251,7 @@ export function goneFrom(
       const isSeen = siblings.every(
         ({ dot }) => (dot.node === from || !isMember(dot.node)) && (places.get(dot.node)?.get(bootOf(dot.counter)) ?? 0) >= dot.counter,
       );
-      return isSeen && !listed.has(key) && ((whole >>> bucketOf(key)) & 1) === 1;
+      return isSeen && !listed.has(key);
     })
     .map(([key]) => key);
 }
@@ -260,6 +260,6 @@ export function goneFrom(
 export function latestIn(entries: DeltaMessage['entries']): ReadonlyMap<NodeId, number> {
   const latest = new Map<NodeId, number>();
   for (const [, { vector }] of entries)
-    for (const { node, counter } of vector) if (counter > (latest.get(node) ?? 0)) latest.set(node, counter);
+    for (const { node, counter } of vector) latest.set(node, Math.max(counter, latest.get(node) ?? counter));
   return latest;
 }

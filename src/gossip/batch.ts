@@ -61,7 +61,7 @@ export const isPlausible = ({ low, high, count }: BatchHeader): boolean =>
 export function isOfHeader(updates: readonly Update[], { origin, low, high, count }: BatchHeader): boolean {
   let last = low - 1;
   for (const { counter, vector } of updates) {
-    if (counter <= last || counter > high || !namesOnce(vector, origin)) return false;
+    if (counter <= last || !namesOnce(vector, origin)) return false;
     last = counter;
   }
   return updates.length === count && last === high;

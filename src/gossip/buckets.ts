@@ -1,6 +1,4 @@
-import type { NodeId } from '../core/ids.ts';
 import { type GossipEntry, isTombstone } from './entry.ts';
-import { gossipLimits } from './limits.ts';
 
 export const bucketCount = 16;
 
@@ -32,7 +30,6 @@ export const bucketOf = (key: string): number => (hashText(key) >>> 7) % bucketC
  */
 export class Buckets {
   readonly #halves = new Int32Array(2 * bucketCount);
-  readonly #nodes = new Map<NodeId, number>();
   /** A copy of the halves; undefined after a change. */
   #hashes: BucketHashes | undefined;
 
@@ -46,7 +43,7 @@ export class Buckets {
     part.low = part.high = 0;
     if (entry === undefined || isTombstone(entry)) return;
     for (const { dot, value } of entry.siblings) {
-      let low = mix(mix(part.ofKey, this.#hashOf(dot.node)), dot.counter | 0);
+      let low = mix(mix(part.ofKey, hashText(dot.node)), dot.counter | 0);
       low = mix(low, Math.floor(dot.counter / 2 ** 32));
       // A loop by index, because this runs for each update and an iterator is several times slower.
       if (value !== undefined) for (let i = 0; i < value.length; i++) low = mix(low, value[i] ?? 0);
@@ -63,14 +60,6 @@ export class Buckets {
     this.#halves[at] = (this.#halves[at] ?? 0) ^ low;
     this.#halves[at + 1] = (this.#halves[at + 1] ?? 0) ^ high;
     this.#hashes = undefined;
-  }
-
-  #hashOf(node: NodeId): number {
-    // The cache is bounded, because a liar can invent any number of writers.
-    if (this.#nodes.size > 2 * gossipLimits.vectorNodes) this.#nodes.clear();
-    let hash = this.#nodes.get(node);
-    if (hash === undefined) this.#nodes.set(node, (hash = hashText(node)));
-    return hash;
   }
 }
 

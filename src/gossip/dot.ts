@@ -1,4 +1,5 @@
 import type { NodeId } from '../core/ids.ts';
+import { byText } from '../core/text-order.ts';
 
 /**
  * Identifies one write of one node. The counter is `boot * 2^32 + number`, so a node that remembers only its count of
@@ -33,7 +34,7 @@ export const counterOf = (boot: number, number: number): number => boot * writes
 export const isSameDot = (a: Dot, b: Dot): boolean => a.counter === b.counter && a.node === b.node;
 
 /** Sorts dots of different nodes into a vector. */
-export const vectorOf = (dots: readonly Dot[]): VersionVector => dots.toSorted((a, b) => (a.node < b.node ? -1 : 1));
+export const vectorOf = (dots: readonly Dot[]): VersionVector => dots.toSorted((a, b) => byText(a.node, b.node));
 
 /** The counter of a node in a vector; 0 if it is not included. */
 export function heldOf(vector: VersionVector, node: NodeId): number {

@@ -1,5 +1,6 @@
 import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
+import { byText } from '../core/text-order.ts';
 import { covers, type Dot, isSameDot, joinVectors, type VersionVector } from './dot.ts';
 import { latestStamp } from './hybrid-clock.ts';
 import { gossipLimits } from './limits.ts';
@@ -25,11 +26,13 @@ export interface Sibling {
  * counter. No two values are equal in all of them.
  */
 export function compareSiblings(a: Sibling, b: Sibling): number {
-  if (a.generation !== b.generation) return a.generation - b.generation;
-  if (a.role !== b.role) return a.role === 'owner' ? 1 : -1;
-  if (a.stamp !== b.stamp) return a.stamp - b.stamp;
-  if (a.dot.node !== b.dot.node) return a.dot.node > b.dot.node ? 1 : -1;
-  return a.dot.counter - b.dot.counter;
+  return (
+    a.generation - b.generation ||
+    Number(a.role === 'owner') - Number(b.role === 'owner') ||
+    a.stamp - b.stamp ||
+    byText(a.dot.node, b.dot.node) ||
+    a.dot.counter - b.dot.counter
+  );
 }
 
 /**
@@ -55,7 +58,6 @@ export const write = (seen: GossipEntry | undefined, { dot, stamp, generation, r
  * itself if `b` adds nothing.
  */
 export function merge(a: GossipEntry, b: GossipEntry): GossipEntry {
-  if (a === b) return a;
   // The common, fast case: `b` is a write by a node that had seen all of `a`.
   if (replaces(b, a)) return b;
   const kept = a.siblings.flatMap((sibling) => {
@@ -63,9 +65,9 @@ export function merge(a: GossipEntry, b: GossipEntry): GossipEntry {
     if (twin !== undefined) return [betterTwin(sibling, twin)];
     return covers(b.vector, sibling.dot) ? [] : [sibling];
   });
-  const added = b.siblings.filter(({ dot }) => !covers(a.vector, dot) && !a.siblings.some((own) => isSameDot(own.dot, dot)));
+  const added = b.siblings.filter(({ dot }) => !covers(a.vector, dot));
   const vector = joinVectors(a.vector, b.vector);
-  const isSame = added.length === 0 && kept.length === a.siblings.length && kept.every((sibling, i) => sibling === a.siblings[i]);
+  const isSame = kept.length === a.siblings.length && kept.every((sibling, i) => sibling === a.siblings[i]);
   if (isSame && vector === a.vector) return a;
   // Each side has replaced the other's values, which correct nodes never do. Both are kept, so that nodes converge and
   // nothing is lost.
@@ -88,17 +90,12 @@ const ranked = (siblings: readonly Sibling[]): Sibling[] =>
   siblings.toSorted((a, b) => compareSiblings(b, a)).slice(0, gossipLimits.siblings);
 
 /** A dot has one value unless a node reused it. Then all nodes choose the same one. */
-function betterTwin(a: Sibling, b: Sibling): Sibling {
-  if (a.stamp !== b.stamp) return a.stamp > b.stamp ? a : b;
-  return compareBytes(a.value, b.value) >= 0 ? a : b;
-}
+const betterTwin = (a: Sibling, b: Sibling): Sibling => ((a.stamp - b.stamp || compareBytes(a.value, b.value)) >= 0 ? a : b);
 
+/** A tombstone ranks above all bytes. */
 function compareBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): number {
-  if (a === undefined || b === undefined || a === b) return a === b ? 0 : a === undefined ? 1 : -1;
-  for (let i = 0; i < a.length && i < b.length; i++) {
-    const difference = (a[i] ?? 0) - (b[i] ?? 0);
-    if (difference !== 0) return difference;
-  }
+  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
+  for (const [i, byte] of a.entries()) if (byte !== b[i]) return byte - (b[i] ?? -Infinity);
   return a.length - b.length;
 }
 

@@ -12,7 +12,7 @@ import { gossipLimits } from './limits.ts';
 import { KnownMembers } from './known-members.ts';
 import type { DeltaMessage, DigestMessage, GossipMessage, OutgoingGossip, Range } from './messages.ts';
 import { batchId, FlushPace, UpdateOutbox } from './outbox.ts';
-import type { GossipReady, GossipRefusal, GossipVerdict } from './ready.ts';
+import type { GossipReady, GossipVerdict } from './ready.ts';
 import { type GossipCounters, Refusals } from './refusals.ts';
 import { type Merged, Reunion } from './reunion.ts';
 import { type HasRoom, Store } from './store.ts';
@@ -225,7 +225,7 @@ export class Gossip {
   write(key: string, value: Uint8Array | undefined, { generation, role }: { generation: number; role: WriterRole }, now: Moment): boolean {
     const isFair = key.length > 0 && key.length <= gossipLimits.keyLength && (value?.length ?? 0) <= gossipLimits.valueBytes;
     const seen = this.#store.get(key);
-    if (!isFair || (seen === undefined && this.#store.isFull(key))) return false;
+    if (!isFair || this.#store.isFull(key)) return false;
     if (seen === undefined && value === undefined) return true;
     const dot = { node: this.#self, counter: ++this.#counter };
     assert(numberOf(dot.counter) > 0, 'a boot has fewer than 2^32 writes');
@@ -330,7 +330,10 @@ export class Gossip {
     this.#chores.charge(
       prices.dot * dots.filter(({ node }) => !this.#members.isKnown(node)).length + (isAhead ? prices.update * count : 0),
     );
-    if (isAhead) return this.#missed(from, batch.header, 'ahead', now);
+    if (isAhead) {
+      this.#missed(from, batch.header, now);
+      return this.refusals.ignore('ahead');
+    }
     this.#budgets.serve(origin, prices.signedUpdate * count, () => {});
     return this.#apply(from, batch.header, updates, now);
   }
@@ -353,13 +356,13 @@ export class Gossip {
       this.#antiEntropy.busyWriters.onBatch(header, now.ms);
     } else {
       this.#early.set(batchId(origin, high), true);
-      this.#missed(from, header, undefined, now);
+      this.#missed(from, header, now);
     }
     return fair.length === updates.length ? taken : this.refusals.reject('spoofed', origin);
   }
 
   /** Requests the missing writes before this batch from the peer that sent it. */
-  #missed(from: NodeId, { origin, high }: BatchHeader, why: GossipRefusal | undefined, now: Moment): GossipVerdict {
+  #missed(from: NodeId, { origin, high }: BatchHeader, now: Moment): void {
     this.counters.gaps++;
     if (now.ms - (this.#neededMs.get(origin) ?? Number.NEGATIVE_INFINITY) >= needPauseMs) {
       this.#neededMs.set(origin, now.ms);
@@ -367,7 +370,6 @@ export class Gossip {
       this.#messages.push({ to: from, message: { type: 'need', have } });
       this.#antiEntropy.hurry(now.ms);
     }
-    return why === undefined ? taken : this.refusals.ignore(why);
   }
 
   /**

@@ -78,7 +78,6 @@ export class Reunion {
    * lacks them, because a stream is dropped once all its values are replaced.
    */
   onTold(peer: NodeId, told: StreamDigest): void {
-    if (!this.isApart(peer)) return;
     const places = countersOf(told);
     this.settle(peer, ({ node, counter }) => counter <= (places.get(node)?.get(bootOf(counter)) ?? 0));
   }

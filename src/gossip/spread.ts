@@ -23,7 +23,7 @@ export type ChosenSpread = { readonly [Setting in keyof SpreadSettings]?: number
  */
 export function spreadFor(n: number): SpreadSettings {
   if (n <= directMembers) return { fanout: Math.max(1, n - 1), ttl: 1 };
-  const fanout = Math.max(3, Math.ceil(Math.log(n)) + 3);
+  const fanout = Math.ceil(Math.log(n)) + 3;
   return { fanout, ttl: Math.ceil(Math.log(n) / Math.log(fanout)) + 3 };
 }
 

@@ -150,20 +150,13 @@ export class Store {
     }
   }
 
-  /**
-   * Drops tombstones that all these members have seen, after a minimum age, and those that are too old. Returns their
-   * number.
-   */
-  dropTombstones(others: readonly NodeId[], nowMs: number): number {
-    let dropped = 0;
+  /** Drops tombstones that all these members have seen, after a minimum age, and those that are too old. */
+  dropTombstones(others: readonly NodeId[], nowMs: number): void {
     for (const [key, { sinceMs, seenBy }] of this.#tombstones) {
       const ageMs = nowMs - sinceMs;
       const isStable = ageMs >= gossipLimits.tombstoneMinMs && others.every((member) => seenBy.has(member));
-      if (!isStable && ageMs < gossipLimits.tombstoneMs) continue;
-      this.delete(key);
-      dropped++;
+      if (isStable || ageMs >= gossipLimits.tombstoneMs) this.delete(key);
     }
-    return dropped;
   }
 
   #replace(key: string, known: Slot | undefined, after: GossipEntry | undefined, nowMs: number): void {

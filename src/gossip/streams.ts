@@ -1,3 +1,4 @@
+import { firstIndex } from '../core/first-index.ts';
 import type { NodeId } from '../core/ids.ts';
 import { type Dot, bootOf, counterOf, numberOf } from './dot.ts';
 
@@ -67,21 +68,12 @@ class Stream {
       this.#order = [...new Set(this.#order)].toSorted((a, b) => a - b);
       this.#isSorted = true;
     }
-    for (let i = this.#firstAfter(counter); i < this.#order.length; i++) {
+    const first = firstIndex(this.#order.length, (i) => (this.#order[i] ?? 0) > counter);
+    for (let i = first; i < this.#order.length; i++) {
       const next = this.#order[i] ?? 0;
       const key = this.#keys.get(shortOf(next));
       if (key !== undefined) yield [next, key];
     }
-  }
-
-  #firstAfter(counter: number): number {
-    let [low, high] = [0, this.#order.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#order[middle] ?? 0) > counter) high = middle;
-      else low = middle + 1;
-    }
-    return low;
   }
 }
 
@@ -130,7 +122,6 @@ export class Streams {
   }
 
   advance({ node, counter }: Dot): void {
-    if (!this.#isMember(node) && !this.#nodes.has(node)) return;
     const stream = this.#stream(node, bootOf(counter));
     stream.have = Math.max(stream.have, counter);
     this.#prune(node);

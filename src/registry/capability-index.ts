@@ -27,7 +27,7 @@ const noAgents: SetView<AgentId> = new Set();
 export class CapabilityIndex {
   readonly #byCapability = new SteadyMap<string, SteadySet<AgentId>>();
   readonly #bySwarm = new SteadyMap<string, SteadySet<AgentId>>();
-  readonly #swarms = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  readonly #swarms = new SortedList<string>(byText);
   readonly #sorted = new WeakMap<SetView<AgentId>, SortedList<AgentId>>();
 
   /** Number of different capabilities and swarms. */

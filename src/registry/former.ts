@@ -35,7 +35,6 @@ export class Former<K, V> {
 
   /** Must be called before a record changes. `copy` makes the version that open views show. */
   keep(key: K, copy: () => V): void {
-    if (this.#views.size === 0) return;
     for (const versions of this.#views) if (!versions.has(key)) versions.set(key, copy());
   }
 }

@@ -4,6 +4,7 @@ import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
+import { byText } from '../core/text-order.ts';
 import { type Agent, type AgentState, type Breaker, type AgentProfile, registrationLength, type Rest } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
@@ -18,12 +19,10 @@ const maxUnion = 10_000;
 /** Limit of the accounts whose rest is remembered. The oldest rest makes room. */
 const maxRestedAccounts = 10_000;
 
-const byId = (a: AgentId, b: AgentId): number => (a < b ? -1 : a > b ? 1 : 0);
-
 const mayRest = ({ rest, account }: Agent): boolean => (rest ?? account) !== undefined;
 
 const rankOf = ({ breaker, role }: Agent): number => 2 * Number(breaker?.trialTs !== undefined) + Number(role !== 'primary');
-const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a.registeredIndex - b.registeredIndex || byId(a.id, b.id);
+const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a.registeredIndex - b.registeredIndex || byText(a.id, b.id);
 
 /**
  * The agents that the log knows, by id, capability and swarm. It holds only facts from the log, not the agents' current
@@ -35,20 +34,20 @@ export class Registry {
   /** The last rest of each account, oldest first. It outlasts the account's agents. Only `apply` may change it. */
   readonly accountRests = new BoundedMap<string, Rest>(maxRestedAccounts);
   readonly #agents = new Map<AgentId, AgentRecord>();
-  readonly #ids = new SortedList<AgentId>(byId);
+  readonly #ids = new SortedList<AgentId>(byText);
   readonly #index = new CapabilityIndex();
   readonly #former = new Former<AgentId, Agent>();
   /** The agents that are up, with an index of their own, so that a search for a worker skips those that are down. */
   readonly #up = new SteadySet<AgentId>();
   readonly #upIndex = new CapabilityIndex();
   /** The agents that are down, in the order of their registration. */
-  readonly #down = new SortedList<Agent>((a, b) => a.registeredIndex - b.registeredIndex || byId(a.id, b.id));
+  readonly #down = new SortedList<Agent>((a, b) => a.registeredIndex - b.registeredIndex || byText(a.id, b.id));
   /** Number of primaries that are up, by group. */
   readonly #primaries = new Map<string, number>();
   /** The agents that are up, by group. */
   readonly #groups = new Map<string, SortedList<Agent>>();
   /** The agents that are up and have a `rest` or an `account`. */
-  readonly #restable = new SortedList<Agent>((a, b) => byId(a.id, b.id));
+  readonly #restable = new SortedList<Agent>((a, b) => byText(a.id, b.id));
   /** How many agents that are up name each queue. */
   readonly #queues = new Map<string, number>();
   /** Number of agents that are up and have an open breaker. */
@@ -203,7 +202,7 @@ export class Registry {
     if (this.#agents.has(id)) this.remove(id);
     // Sorted, because the order of an object's fields must not depend on the node that accepted the request, nor on a
     // restored snapshot.
-    const sorted = objectOf(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+    const sorted = objectOf(Object.entries(labels).toSorted(([a], [b]) => byText(a, b)));
     const agent: Agent = {
       id,
       generation: index,
@@ -335,8 +334,10 @@ export class Registry {
     if (mayRest(agent)) this.#restable.delete(agent);
     for (const queue of agent.queues ?? []) addToCount(this.#queues, queue, -1);
     this.#countBroken(agent, -1);
-    const members = this.#groups.get(agent.group ?? '');
-    if (members?.delete(agent) === true && members.size === 0) this.#groups.delete(agent.group ?? '');
+    if (agent.group === undefined) return;
+    const members = defined(this.#groups.get(agent.group), 'an agent that is up is in its group');
+    members.delete(agent);
+    if (members.size === 0) this.#groups.delete(agent.group);
   }
 
   #countBroken({ state, breaker }: Agent, by: 1 | -1): void {
@@ -354,7 +355,7 @@ export class Registry {
     const isEarlier = (id: AgentId): boolean => afterId !== undefined && id <= afterId;
     if (few === undefined) return this.#ids.from(isEarlier);
     if (few === rarest && few.size >= minKeptSorted) return this.#index.sorted(few).from(isEarlier);
-    return [...few].filter((id) => !isEarlier(id)).toSorted(byId);
+    return [...few].filter((id) => !isEarlier(id)).toSorted(byText);
   }
 
   #union(capabilities: readonly string[]): SetView<AgentId> | undefined {

@@ -1,26 +1,41 @@
 import { expect } from 'chai';
-import { nodeId } from '../../src/core/ids.ts';
-import { collectGarbage } from '../garbage.ts';
-import { Circle, dot, n1, n2, sibling } from './support.ts';
+import { bucketOf, differing, hashText } from '../../src/gossip/buckets.ts';
+import { type GossipEntry, merge } from '../../src/gossip/entry.ts';
+import { Store } from '../../src/gossip/store.ts';
+import { dot, entry, n1, n2, text, tombstone } from './support.ts';
 
-function heapBytes(): number {
-  collectGarbage();
-  return process.memoryUsage().heapUsed;
+/** The hashes after these entries of one key. */
+function hashesAfter(key: string, ...entries: GossipEntry[]): readonly number[] {
+  const store = new Store(() => true);
+  for (const each of entries) {
+    expect(store.buckets).to.have.length(32);
+    store.put(key, each, 0);
+  }
+  return store.buckets;
 }
 
-describe('gossip: the hashes of buckets @slow', () => {
-  it('keep nothing of made-up writers whose values are replaced', () => {
-    const circle = new Circle([n1, n2]);
-    const madeUp = (i: number) => dot(nodeId(String(i).padStart(128, '0')), 1);
-    const before = heapBytes();
+describe('gossip: the hashes of buckets', () => {
+  it('begin with FNV-1a of the key', () => {
+    expect(['', 'a', 'foobar'].map((key) => hashText(key) >>> 0)).to.deep.equal([0x811c9dc5, 0xe40c292c, 0xbf9cf968]);
+  });
 
-    for (let i = 1; i <= 50_000; i++) {
-      circle.nowMs += 0.1;
-      const entry = { vector: [madeUp(i - 1), madeUp(i)], siblings: [sibling(madeUp(i), { role: 'observer' })] };
-      circle.step(n1, n2, { type: 'delta', ranges: [], entries: [['agent:a', entry]], whole: 0, isPart: false });
-    }
+  it('are those of the released nodes, which compare theirs with them', () => {
+    const both = merge(entry(dot(n1, 7, 3), { value: text('busy') }), tombstone(dot(n2, 9)));
 
-    expect(heapBytes() - before).to.be.below(4_000_000);
-    expect(circle.node(n1).counters.repaired).to.equal(50_000);
+    const halves = [...hashesAfter('agent:a', both).entries()].filter(([, half]) => half !== 0);
+
+    expect([bucketOf('agent:a'), halves.flat()]).to.deep.equal([3, [6, 1_609_236_362, 7, 308_866_943]]);
+  });
+
+  it('depend on the current values alone, and not on tombstones', () => {
+    expect(hashesAfter('k', entry(dot(n1, 1)), entry(dot(n1, 2)))).to.deep.equal(hashesAfter('k', entry(dot(n1, 2))));
+    expect(hashesAfter('k', entry(dot(n1, 1)), tombstone(dot(n1, 2)))).to.deep.equal(hashesAfter('k'));
+  });
+
+  it('differ in a bucket if either of its halves does', () => {
+    const zeros = hashesAfter('k');
+
+    expect([0, 1, 2, 31].map((half) => differing(zeros, zeros.with(half, 1)))).to.deep.equal([1, 1, 2, 2 ** 15]);
+    expect(differing(zeros, [...zeros, 1]), 'there are 16').to.equal(0);
   });
 });

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { covers, vectorOf } from '../../src/gossip/dot.ts';
-import { compareSiblings, type GossipEntry, merge, project, resolve, type Sibling, write } from '../../src/gossip/entry.ts';
+import { covers, heldOf, vectorOf } from '../../src/gossip/dot.ts';
+import { compareSiblings, type GossipEntry, isTombstone, merge, project, resolve, type Sibling, write } from '../../src/gossip/entry.ts';
 import { latestStamp } from '../../src/gossip/hybrid-clock.ts';
-import { dot, n1, n2, n3, n4, sibling, text } from './support.ts';
+import { dot, entry as entryAt, n1, n2, n3, n4, sibling, text } from './support.ts';
 
 const nodes = [n1, n2, n3, n4];
 
@@ -141,11 +141,66 @@ describe('gossip: dotted version vectors', () => {
     );
   });
 
-  it('takes the same one of two values of one dot on all nodes', () => {
-    const a = write(undefined, sibling(dot(n1, 1), { value: text('a') }));
-    const b = write(undefined, sibling(dot(n1, 1), { value: text('b') }));
+  const twins: [string, Partial<Sibling>, Partial<Sibling>][] = [
+    ['the later one', { stamp: 2, value: text('a') }, { value: text('b') }],
+    ['the higher bytes', { value: text('ba') }, { value: text('abc') }],
+    ['the higher bytes after equal ones', { value: text('ab') }, { value: text('aa') }],
+    ['the longer one', { value: text('a\0') }, { value: text('a') }],
+    ['a tombstone', { value: undefined }, { value: text('a') }],
+  ];
+  for (const [what, winner, loser] of twins)
+    it(`takes ${what} of two values of one dot, on all nodes`, () => {
+      const [a, b] = [entryAt(dot(n1, 1), winner), entryAt(dot(n1, 1), loser)];
 
-    expect(merge(a, b)).to.deep.equal(merge(b, a));
+      expect([merge(a, b), merge(b, a)]).to.deep.equal([a, a]);
+    });
+
+  it('gives back the same object for an equal copy, and for a part of itself', () => {
+    const both = merge(entryAt(dot(n1, 1)), entryAt(dot(n2, 1), { value: undefined }));
+
+    for (const other of [structuredClone(both), entryAt(dot(n1, 1))]) expect(merge(both, other)).to.equal(both);
+  });
+
+  it('takes any one change: a longer vector, a value that was replaced, or a better value of a dot', () => {
+    const both = merge(entryAt(dot(n1, 1)), entryAt(dot(n2, 1)));
+    const longer = { ...both, vector: [...both.vector, dot(n3, 1)] };
+    const fewer = { ...both, siblings: both.siblings.slice(0, 1) };
+
+    expect([merge(both, longer), merge(both, fewer)]).to.deep.equal([longer, fewer]);
+    expect(merge(both, entryAt(dot(n1, 1), { stamp: 2 })).siblings.map(({ stamp }) => stamp)).to.deep.equal([2, 1]);
+  });
+
+  it('takes a write that has seen everything as it is, and puts several new values in order', () => {
+    const [old, next] = [entryAt(dot(n1, 1)), entryAt(dot(n1, 2))];
+    const unsorted = { vector: [dot(n1, 2), dot(n2, 1)], siblings: [sibling(dot(n1, 2)), sibling(dot(n2, 1))] };
+
+    expect(merge(old, next)).to.equal(next);
+    expect(merge(old, unsorted).siblings).to.deep.equal(unsorted.siblings.toReversed());
+  });
+
+  it('keeps the newest value of each node when liars say that each side replaced the other', () => {
+    const vector = [dot(n1, 2), dot(n2, 5)];
+
+    const merged = merge({ vector, siblings: [sibling(dot(n1, 1)), sibling(dot(n2, 5))] }, { vector, siblings: [sibling(dot(n1, 2))] });
+
+    expect(merged.siblings).to.deep.equal([sibling(dot(n2, 5)), sibling(dot(n1, 2))]);
+  });
+
+  it('holds nothing of a node that it does not name', () => {
+    expect(heldOf([dot(n1, 1)], n2)).to.equal(0);
+  });
+
+  it('is a tombstone only if no value stands beside the removal', () => {
+    const removal = entryAt(dot(n1, 1), { value: undefined });
+
+    expect([removal, merge(removal, entryAt(dot(n2, 1)))].map(isTombstone)).to.deep.equal([true, false]);
+  });
+
+  it('keeps the counters of all former members whose values stay', () => {
+    const both = merge(entryAt(dot(n3, 1)), entryAt(dot(n4, 1)));
+    const none = (): boolean => false;
+
+    expect(project({ ...both, vector: [dot(n2, 1), ...both.vector] }, none, none)).to.deep.equal(both);
   });
 
   it('leaves values of nodes that left only where no member has one', () => {
@@ -213,6 +268,13 @@ describe('gossip: the resolver', () => {
     });
   }
 
+  it('prefers the higher node, and then the higher counter, if all else is equal', () => {
+    const siblings = [sibling(dot(n1, 9)), sibling(dot(n2, 2)), sibling(dot(n2, 1))];
+
+    expect(resolve(siblings, 0)?.winner).to.equal(siblings[1]);
+    expect(resolve([], 0)).to.equal(undefined);
+  });
+
   it('ranks a time in the far future last until it has come, so that a wrong clock does not always win', () => {
     const unixMs = 1_000_000;
     const sane = sibling(dot(n1, 1), { stamp: latestStamp(unixMs) });
@@ -220,6 +282,7 @@ describe('gossip: the resolver', () => {
     const entry = { vector: [], siblings: [fast, sane] };
 
     expect(resolve(entry.siblings, unixMs)?.winner).to.equal(sane);
+    expect(resolve(entry.siblings.toReversed(), unixMs)?.winner).to.equal(sane);
     expect(resolve(entry.siblings, unixMs + 1)?.winner).to.equal(fast);
   });
 });

@@ -22,7 +22,7 @@ describe('gossip: when own updates leave', () => {
     expect(intervalAfter(0)).to.equal(10);
     expect(intervalAfter(5)).to.equal(20);
     expect(intervalAfter(1000)).to.equal(50);
-    expect(intervalAfter(0)).to.be.within(10, 49);
+    expect(intervalAfter(0)).to.be.closeTo(46, 1e-9);
     for (let i = 0; i < 100; i++) intervalAfter(0);
     expect(intervalAfter(0)).to.be.closeTo(10, 0.1);
   });
@@ -36,5 +36,13 @@ describe('gossip: when own updates leave', () => {
     });
 
     expect(intervals).to.deep.equal([10, 10, 20, 80, 10]);
+  });
+
+  it('takes two flushes in one millisecond as one interval apart', () => {
+    const pace = new FlushPace(10);
+
+    for (const updates of [1, 20]) pace.onFlush(0, updates);
+
+    expect(pace.nextMs(0)).to.equal(40);
   });
 });

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Update } from '../../src/gossip/batch.ts';
 import { gossipLimits } from '../../src/gossip/limits.ts';
 import { UpdateOutbox } from '../../src/gossip/outbox.ts';
+import { dot, n1, n2 } from './support.ts';
 
 const update = (key: string, counter: number, bytes = 10): Update => ({
   key,
@@ -43,13 +44,44 @@ describe('gossip: updates that wait for a flush', () => {
     expect(flushes.flatMap(({ updates }) => updates)).to.have.length(2000);
   });
 
-  it('are bounded by bytes: the oldest go, and leave a gap that others notice', () => {
+  it('go in batches of 512 at most', () => {
     const outbox = new UpdateOutbox(0);
-    let dropped = 0;
-    for (let i = 1; i <= 60_000; i++) dropped += outbox.add(update(`k${i}`, i, 512));
+    for (let i = 1; i <= 513; i++) outbox.add(update(`${i}`, i, 0));
 
-    expect(outbox.bytes).to.be.at.most(gossipLimits.pendingBytes);
-    expect(dropped).to.be.above(0);
-    expect(outbox.take()[0]?.low).to.equal(dropped + 1);
+    expect(outbox.take().map(({ updates }) => updates.length)).to.deep.equal([512, 1]);
+  });
+
+  it('count the most bytes that their encoding can take, once for each key, until they are taken', () => {
+    const outbox = new UpdateOutbox(0);
+    outbox.add(update('key', 1, 500));
+    outbox.add({ ...update('key', 2), vector: [dot(n1, 1), dot(n2, 1)] });
+    outbox.add({ ...update('k', 3), value: undefined });
+    expect([outbox.size, outbox.bytes]).to.deep.equal([2, 48 + 9 + 280 + 10 + (48 + 3)]);
+
+    outbox.take();
+
+    expect([outbox.size, outbox.bytes]).to.deep.equal([0, 0]);
+  });
+
+  /** An update of a key with one letter that counts as so many bytes. */
+  const sized = (key: string, counter: number, bytes: number): Update => update(key, counter, bytes - 51);
+
+  it('fill a message of 48 KiB, of which 256 bytes are for the header', () => {
+    const countsWith = (bytes: number): number[] => {
+      const outbox = new UpdateOutbox(0);
+      for (const [i, key] of ['a', 'b', 'c', 'd'].entries()) outbox.add(sized(key, i + 1, i % 2 === 0 ? 48 * 1024 - 356 : bytes));
+      return outbox.take().map(({ updates }) => updates.length);
+    };
+
+    expect([countsWith(100), countsWith(101)].map(String)).to.deep.equal(['2,2', '1,1,1,1']);
+  });
+
+  it('are bounded by 32 MiB: the oldest go, and leave a gap that others notice', () => {
+    const outbox = new UpdateOutbox(0);
+
+    const dropped = [100, 100, 2 ** 25 - 200, 100, 101].map((bytes, i) => outbox.add(sized(`${i}`, i + 1, bytes)));
+
+    expect([dropped, outbox.bytes]).to.deep.equal([[0, 0, 0, 1, 2], 201]);
+    expect(outbox.take()[0]?.low).to.equal(4);
   });
 });

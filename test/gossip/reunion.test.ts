@@ -1,5 +1,8 @@
 import { expect } from 'chai';
-import { Circle, dot, n1, n2, n3 } from './support.ts';
+import type { Dot } from '../../src/gossip/dot.ts';
+import { type GossipEntry, merge } from '../../src/gossip/entry.ts';
+import { Reunion } from '../../src/gossip/reunion.ts';
+import { Circle, delta, dot, entry, n1, n2, n3, n4, range, tombstone } from './support.ts';
 
 /** n1 and n2 can't reach each other, and each has written `a`. */
 function apart(): Circle {
@@ -167,5 +170,132 @@ describe('gossip: meeting a lost peer', () => {
     circle.node(n1).setMembers([n1, n3], 2, circle.now);
 
     expect(circle.node(n1).isMerged(n2)).to.equal(true);
+  });
+
+  it('awaits its own writes of an earlier start, and those of others from a later start than its own', () => {
+    const awaits = (missing: Dot): boolean => {
+      const circle = new Circle([n1, n2, n3], { boot: 2 });
+      circle.node(n1).meetPeer(n2, [missing], circle.now);
+      return !circle.node(n1).isMerged(n2);
+    };
+
+    expect([dot(n1, 1, 1), dot(n3, 1, 3)].map(awaits)).to.deep.equal([true, true]);
+  });
+
+  it('awaits no lost peer that has left', () => {
+    const circle = apart();
+
+    circle.node(n1).setMembers([n1, n3], 2, circle.now);
+
+    expect(circle.node(n1).isMerged(n2)).to.equal(true);
+  });
+
+  it('neither awaits nor asks a node that is no member', () => {
+    const circle = apart();
+
+    circle.node(n1).lostPeer(n4);
+    expect(circle.node(n1).isMerged(n4)).to.equal(true);
+    circle.node(n1).meetPeer(n4, [dot(n2, 9)], circle.now);
+
+    expect([circle.node(n1).isMerged(n4), circle.messages(n1)]).to.deep.equal([true, []]);
+  });
+
+  it('awaits a lost member through a change of members, but no write of a node that is no member', () => {
+    const circle = apart();
+    circle.node(n1).setMembers([n1, n2], 2, circle.now);
+    expect(circle.node(n1).isMerged(n2)).to.equal(false);
+
+    circle.node(n1).meetPeer(n2, [dot(n3, 9)], circle.now);
+
+    expect(circle.node(n1).isMerged(n2)).to.equal(true);
+  });
+
+  it('is done when the writes have come from another node', () => {
+    const circle = apart();
+    circle.write(n3, 'c', 'three');
+    circle.node(n1).meetPeer(n2, [dot(n3, 1)], circle.now);
+
+    circle.give(n1, n3, circle.batches(n3));
+
+    expect(circle.node(n1).isMerged(n2)).to.equal(true);
+  });
+
+  it('counts a key that the complete buckets of the peer lack as removed', () => {
+    const circle = new Circle([n1, n2]);
+    circle.step(n1, n2, delta({ a: entry(dot(n2, 1)) }));
+    circle.node(n1).lostPeer(n2);
+
+    circle.step(n1, n2, { ...delta({}, [range(n2, 1, 1)]), whole: 0xffff });
+
+    expect(circle.node(n1).merged).to.deep.equal({ values: 1, removed: 1, conflicts: [] });
+  });
+});
+
+describe('gossip: what a lost peer still owes', () => {
+  /** n2 is back with five writes of n3, which are not here. */
+  function met(): Reunion {
+    const reunion = new Reunion();
+    reunion.onMet(n2, [dot(n3, 5)], () => false);
+    return reunion;
+  }
+
+  it('is asked for only once the peer is back, and not if nothing is missing', () => {
+    const reunion = met();
+    reunion.onLost(n3);
+    reunion.onMet(n4, [dot(n3, 5)], () => true);
+
+    expect(reunion.awaited).to.deep.equal([n2]);
+  });
+
+  it('is paid when the peer has told of the last write', () => {
+    const reunion = met();
+
+    const apartAfter = [dot(n1, 5), dot(n3, 4), dot(n3, 5)].map((told) => {
+      reunion.onTold(n2, [told]);
+      return reunion.isApart(n2);
+    });
+
+    expect(apartAfter).to.deep.equal([true, true, false]);
+  });
+
+  it("shrinks with the peer's digest, but never grows", () => {
+    const reunion = met();
+    for (const number of [3, 9]) reunion.onDigest(n2, [dot(n3, number)]);
+    reunion.onTold(n2, [dot(n3, 2)]);
+    expect(reunion.isApart(n2)).to.equal(true);
+
+    reunion.onTold(n2, [dot(n3, 3)]);
+
+    expect(reunion.isApart(n2)).to.equal(false);
+  });
+
+  it('counts as removed only a key that had a value, and nothing from other peers or earlier splits', () => {
+    const [value, removal] = [entry(dot(n1, 1)), tombstone(dot(n2, 1))];
+    const removedBy = (before: GossipEntry | undefined, after: GossipEntry | undefined, peer = n2): number => {
+      const reunion = met();
+      reunion.onTaken(n2, 'earlier', value, undefined, 0);
+      reunion.begin();
+      reunion.onTaken(peer, 'k', before, after, 0);
+      return reunion.merged.removed;
+    };
+
+    expect([removedBy(value, removal), removedBy(value, undefined)]).to.deep.equal([1, 1]);
+    expect([
+      removedBy(undefined, removal),
+      removedBy(removal, removal),
+      removedBy(value, value),
+      removedBy(value, removal, n3),
+    ]).to.deep.equal([0, 0, 0, 0]);
+  });
+
+  it('lists 1,000 conflicts, and keeps those up to date', () => {
+    const reunion = met();
+    const conflict = (number: number): GossipEntry => merge(entry(dot(n1, 1)), entry(dot(n2, number)));
+    for (let i = 0; i <= 1000; i++) reunion.onTaken(n2, `k${i}`, undefined, conflict(1), 0);
+
+    reunion.onTaken(n2, 'k0', undefined, conflict(2), 0);
+
+    const { values, conflicts } = reunion.merged;
+    expect([values, conflicts.length, conflicts[0]?.winner]).to.deep.equal([1002, 1000, dot(n2, 2)]);
   });
 });

@@ -34,4 +34,22 @@ describe('gossip: the slot of a key', () => {
 
     expect([given, taken]).to.deep.equal([entries(), entries()]);
   });
+
+  it('has a tombstone after concurrent values', () => {
+    const slot = new Slot('key', merge(entry('a', 5, [5]), entry('b', 6, [6])));
+
+    slot.write(entry('a', 7));
+
+    expect(slot.read()).to.deep.equal(entry('a', 7));
+  });
+
+  it("overwrites one writer's value in place, so that an update leaves nothing for the garbage collector", () => {
+    const slot = new Slot('key', entry('a', 1, [1]));
+    slot.write(entry('a', 1, [1]));
+    const bytes = slot.peek().siblings[0]?.value;
+
+    slot.write(entry('a', 2, [2]));
+
+    expect(bytes).to.deep.equal(Uint8Array.of(2));
+  });
 });

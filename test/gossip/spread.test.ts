@@ -38,4 +38,25 @@ describe('gossip: fanout and time to live', () => {
     expect([...chosen].toSorted()).to.deep.equal([n2, n3, n5]);
     expect(targetsOf([n1, n2], { fanout: 8, ttl: 3 }, random, [n1])).to.deep.equal([n2]);
   });
+
+  it('send an own batch to all linked peers of a small cluster', () => {
+    const mesh = new Mesh(new SeededRandom(1));
+    for (const peer of [n2, n3, n4]) mesh.linkUp(peer);
+    expect(mesh.publish(), 'before the members are known').to.have.length(1);
+
+    mesh.setMembers(4);
+    mesh.linkDown(n3);
+
+    expect(mesh.publish()).to.have.members([n2, n4]);
+  });
+
+  it('may be chosen, and then let a batch go on until its last link, but not back', () => {
+    const mesh = new Mesh(new SeededRandom(1), { fanout: 2, ttl: 2 });
+    mesh.setMembers(5);
+    for (const peer of [n2, n3, n4, n5]) mesh.linkUp(peer);
+
+    expect(mesh.publish()).to.have.length(2);
+    expect(mesh.relay(n2, n3, 1)).to.have.members([n4, n5]);
+    expect(mesh.relay(n2, n3, 2)).to.deep.equal([]);
+  });
 });

@@ -2,9 +2,9 @@ import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { SealedBatch } from '../../src/gossip/batch.ts';
 import { type Dot, counterOf } from '../../src/gossip/dot.ts';
-import { resolve, type Sibling } from '../../src/gossip/entry.ts';
+import { type GossipEntry, resolve, type Sibling } from '../../src/gossip/entry.ts';
 import { Gossip, type GossipOptions, type Moment } from '../../src/gossip/gossip.ts';
-import type { GossipMessage, OutgoingGossip } from '../../src/gossip/messages.ts';
+import type { DeltaMessage, DigestMessage, GossipMessage, OutgoingGossip, Range } from '../../src/gossip/messages.ts';
 import type { GossipVerdict, Suspect } from '../../src/gossip/ready.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
 import { LightSeals } from '../../sim/gossip/light-seals.ts';
@@ -23,6 +23,47 @@ export const sibling = (at: Dot, fields: Partial<Sibling> = {}): Sibling => ({
   value: text(`${at.node}/${at.counter}`),
   ...fields,
 });
+
+export const entry = (at: Dot, fields: Partial<Sibling> = {}): GossipEntry => ({ vector: [at], siblings: [sibling(at, fields)] });
+export const tombstone = (at: Dot): GossipEntry => entry(at, { value: undefined });
+
+export const range = (node: NodeId, after: number, upTo: number): Range => ({ node, after: counterOf(1, after), upTo: counterOf(1, upTo) });
+
+export const delta = (entries: Readonly<Record<string, GossipEntry | undefined>>, ranges: readonly Range[] = []): DeltaMessage => ({
+  type: 'delta',
+  ranges,
+  entries: Object.entries(entries).flatMap(([key, one]) => (one === undefined ? [] : [[key, one] as const])),
+  whole: 0,
+  isPart: false,
+});
+
+/** A digest with the hashes of an empty store. */
+export const digest = (have: readonly Dot[]): DigestMessage => ({
+  type: 'digest',
+  have,
+  buckets: Array.from({ length: 32 }, () => 0),
+  epoch: 1,
+  isAnswer: false,
+});
+
+/** Budgets that add up all charges, by a clock that stands still. */
+export class Bill extends Budgets<NodeId> {
+  total = 0;
+  chores: Bill | undefined;
+
+  constructor() {
+    super({ monotonicMs: () => 0 });
+  }
+
+  override aside(): Bill {
+    return (this.chores = new Bill());
+  }
+
+  override charge(price: number): void {
+    this.total += price;
+    super.charge(price);
+  }
+}
 
 const startUnixMs = 1_800_000_000_000;
 export const at = (ms: number): Moment => ({ ms, unixMs: startUnixMs + ms });
@@ -101,8 +142,8 @@ export class Circle {
   }
 
   read(node: NodeId, key: string): string | undefined {
-    const entry = this.node(node).get(key);
-    const value = entry === undefined ? undefined : resolve(entry.siblings, this.now.unixMs)?.winner.value;
+    const held = this.node(node).get(key);
+    const value = held === undefined ? undefined : resolve(held.siblings, this.now.unixMs)?.winner.value;
     return value === undefined ? undefined : new TextDecoder().decode(value);
   }
 

@@ -1,15 +1,8 @@
 import { expect } from 'chai';
-import { registrationOf } from '../../sim/balance/bare-leader.ts';
 import * as fc from 'fast-check';
 import { agentId } from '../../src/core/ids.ts';
-import type { Agent, AgentProfile } from '../../src/registry/agent.ts';
-import type { RegistryQuery } from '../../src/registry/capability-index.ts';
 import { Registry } from '../../src/registry/registry.ts';
-
-const everyAgent: RegistryQuery = { all: [], any: [], none: [], swarm: undefined };
-const registration = (fields: Partial<AgentProfile> = {}): AgentProfile => ({ ...registrationOf(agentId('a')), ...fields });
-
-const idsOf = (agents: Iterable<Agent>): string[] => Array.from(agents, (agent) => agent.id);
+import { everyAgent, idsOf, registration } from './support.ts';
 
 describe('registry: agents by capability and swarm', () => {
   it('answers every query as a scan of all agents would, page by page', () => {

@@ -86,3 +86,89 @@ describe('registry: sorted list', () => {
     expect(() => list.add(1)).to.throw(InvariantError);
   });
 });
+
+const range = (from: number, count: number, stride = 1): number[] => Array.from({ length: count }, (_, k) => from + k * stride);
+
+describe('registry: the work of a sorted list', () => {
+  /** The even numbers from 0 to 3,998, in four chunks. `cost` counts the comparisons of a change. */
+  function evens(): { list: SortedList<number>; cost: (change: () => unknown) => number } {
+    let comparisons = 0;
+    const list = new SortedList<number>((a, b) => {
+      comparisons++;
+      return a - b;
+    });
+    for (const item of range(0, 2000, 2)) list.add(item);
+    const cost = (change: () => unknown): number => {
+      comparisons = 0;
+      change();
+      return comparisons;
+    };
+    return { list, cost };
+  }
+
+  it('has no search for new last items, or for the deletion of first ones', () => {
+    const { list, cost } = evens();
+
+    expect(cost(() => list.add(5000))).to.equal(1);
+    expect(cost(() => list.addAll([5001, 5002, 5003]))).to.equal(1);
+    expect(cost(() => list.delete(0))).to.be.at.most(1);
+    expect(cost(() => list.deleteAll([2, 4, 6]))).to.equal(0);
+  });
+
+  it('has one search for many items of one gap, and one for each chunk from which items are deleted', () => {
+    const { list, cost } = evens();
+
+    expect(cost(() => list.addAll(range(3990.01, 40, 0.01)))).to.be.below(25);
+    expect(cost(() => list.deleteAll(range(100, 1000, 2)))).to.be.below(45);
+  });
+
+  it('takes no item twice, wherever it is, and deletes none that it lacks', () => {
+    for (const item of [0, 1022, 1024, 3998]) {
+      expect(() => evens().list.add(item)).to.throw('in a sorted list once');
+      expect(() => evens().list.addAll([item, 5000])).to.throw('in a sorted list once');
+      expect(evens().list.delete(item + 1)).to.equal(false);
+    }
+    expect(() => evens().list.addAll([3997, 3998])).to.throw('in a sorted list once');
+    expect(() => evens().list.deleteAll([1])).to.throw('only an item of a sorted list');
+  });
+
+  it('keeps a view as it was through single changes, also after the release of another view', () => {
+    const { list } = evens();
+    const [released, view] = [list.freeze(), list.freeze()];
+    released.release();
+
+    list.add(1);
+    list.delete(2000);
+    list.add(5000);
+
+    expect([...view].join()).to.equal(range(0, 2000, 2).join());
+  });
+
+  it('takes single items and many in turn, in any chunk', () => {
+    const { list } = evens();
+
+    for (const item of range(1, 600, 2)) list.add(item);
+    list.addAll(range(0.5, 1200));
+
+    expect([...list].join()).to.equal([...range(0, 2400, 0.5), ...range(1200, 1400, 2)].join());
+  });
+
+  it('copies no chunk once its last view is released', () => {
+    const { list } = evens();
+    const views = [list.freeze(), list.freeze()];
+    for (const view of views) view.release();
+
+    list.delete(0);
+
+    expect([...(views[0] ?? [])][0], 'the chunk has changed in place').to.equal(2);
+  });
+
+  it('asks few questions to find where to go backwards from', () => {
+    let questions = 0;
+
+    const [item] = evens().list.backwards((each) => ++questions > 0 && each < 5);
+
+    expect(item).to.equal(4);
+    expect(questions).to.be.below(15);
+  });
+});
