@@ -48,10 +48,11 @@ export function decodeConfigurationChange(data: Uint8Array): ConfigurationChange
   }
 }
 
+/** A value that is no object has none of the fields that are asked for. */
+const fieldsOf = (value: unknown): Readonly<Record<string, unknown>> => Object(value);
+
 function checkedChange(value: unknown): ConfigurationChange | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  if (!('transition' in value && 'changes' in value && 'context' in value)) return undefined;
-  const { transition, changes, context } = value;
+  const { transition, changes, context } = fieldsOf(value);
   if (transition !== 'auto' && transition !== 'joint-implicit' && transition !== 'joint-explicit') return undefined;
   if (typeof context !== 'string' || context.length > maxChangeContext) return undefined;
   if (!Array.isArray(changes) || changes.length > maxMemberChanges) return undefined;
@@ -65,8 +66,7 @@ function checkedChange(value: unknown): ConfigurationChange | undefined {
 }
 
 function checkedMemberChange(value: unknown): MemberChange | undefined {
-  if (typeof value !== 'object' || value === null || !('type' in value && 'node' in value)) return undefined;
-  const { type, node } = value;
+  const { type, node } = fieldsOf(value);
   if (type !== 'add-voter' && type !== 'add-learner' && type !== 'remove') return undefined;
   if (typeof node !== 'string' || !isName(node)) return undefined;
   return { type, node: nodeId(node) };

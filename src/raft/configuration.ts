@@ -60,10 +60,7 @@ function changeOne(configuration: Configuration, changes: readonly MemberChange[
   if (isJoint(configuration)) return refused('the joint configuration must be left first');
   const draft = new Draft(configuration);
   draft.apply(changes);
-  const next = draft.finish(false);
-  const differing = difference(configuration.voters, next.voters) + difference(next.voters, configuration.voters);
-  if (differing > 1) return refused('more than one voter would change without a joint configuration');
-  return checked(next);
+  return checked(draft.finish(false));
 }
 
 function enterJoint(configuration: Configuration, changes: readonly MemberChange[], autoLeave: boolean): ChangeResult {
@@ -139,8 +136,6 @@ function checked(configuration: Configuration): ChangeResult {
 }
 
 const refused = (reason: string): ChangeResult => ({ ok: false, reason });
-
-const difference = (from: readonly NodeId[], without: readonly NodeId[]): number => from.filter((id) => !without.includes(id)).length;
 
 const sorted = (ids: Iterable<NodeId>): readonly NodeId[] => [...new Set(ids)].toSorted();
 

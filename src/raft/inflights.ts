@@ -39,7 +39,7 @@ export class Inflights {
       this.#bytes -= message.bytes;
       freed++;
     }
-    if (freed > 0) this.#sent.splice(0, freed);
+    this.#sent.splice(0, freed);
   }
 
   reset(): void {

@@ -145,24 +145,19 @@ export class Progress {
   /**
    * Handles a rejection of the entries after `rejected`. The logs may still be equal up to `agree`, so `next` goes back
    * to `agree + 1`. `match` goes back too, because the member's log may have been replaced by an older copy. If the
-   * rejection was only late, the next answer raises `match` again. Returns false if the rejection is stale.
+   * rejection was only late, the next answer raises `match` again. A stale rejection changes nothing.
    */
-  onRejected(rejected: LogIndex, agree: LogIndex): boolean {
+  onRejected(rejected: LogIndex, agree: LogIndex): void {
     if (this.readmission.state.kind !== 'whole' && rejected <= this.match) {
       // A late acknowledgement from before the disk loss had raised `match`.
       this.#forgetMatch();
-      return true;
+    } else if (this.state === 'replicate') {
+      if (rejected > this.match) this.becomeProbe();
+    } else if (this.next - 1 === rejected) {
+      this.match = Math.min(agree, this.match);
+      this.next = agree + 1;
+      this.probeSent = false;
     }
-    if (this.state === 'replicate') {
-      if (rejected <= this.match) return false;
-      this.becomeProbe();
-      return true;
-    }
-    if (this.next - 1 !== rejected) return false;
-    this.match = Math.min(agree, this.match);
-    this.next = agree + 1;
-    this.probeSent = false;
-    return true;
   }
 
   #become(state: ProgressState): void {

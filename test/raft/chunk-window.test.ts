@@ -134,3 +134,70 @@ describe('raft: chunks in flight', () => {
     expect(link.wanted).to.be.above(50);
   });
 });
+
+describe('raft: the window of chunks, step by step', () => {
+  const open = (): ChunkWindow => new ChunkWindow(snapshot, { electionTicks: 4, maxInflightBytes: 1000 });
+
+  /** Sends all chunks that have room, of one byte each. */
+  function fill(window: ChunkWindow, chunks = 100): number[] {
+    const sent: number[] = [];
+    for (let chunk = window.take(); chunk !== undefined; chunk = window.take()) {
+      window.onSent(chunk, { bytes: 1, chunks });
+      sent.push(chunk);
+    }
+    return sent;
+  }
+  const answer = (window: ChunkWindow, wanted: number): string => {
+    window.onWanted(wanted);
+    return fill(window).join();
+  };
+  function ticksToLoss(window: ChunkWindow): number {
+    let ticks = 1;
+    while (!window.tick()) ticks++;
+    return ticks;
+  }
+
+  it('doubles while answers come in the tick of their chunks, and has one chunk again after a loss', () => {
+    const window = open();
+    fill(window);
+
+    expect([1, 2, 4, 4, 5].map((wanted) => answer(window, wanted))).to.deep.equal(['1', '2,3', '4,5,6,7', '4', '5']);
+  });
+
+  it('goes back once for repeated requests, and again after an acknowledgement or for another chunk', () => {
+    const window = open();
+    fill(window);
+
+    expect([0, 0, 1, 1, 1, 0].map((wanted) => answer(window, wanted))).to.deep.equal(['0', '', '1', '1', '', '0']);
+  });
+
+  it('counts no chunk as sent that the member has stopped wanting during its read', () => {
+    const window = open();
+    window.take();
+    window.onWanted(3);
+
+    window.onSent(0, { bytes: 1, chunks: 100 });
+
+    expect(fill(window)).to.deep.equal([3]);
+  });
+
+  it('starts over for a member that asks for the chunk after the last', () => {
+    const window = open();
+    fill(window, 1);
+
+    expect(answer(window, 1)).to.equal('0');
+  });
+
+  it('suspects a loss one timeout after its last event, without the time of a read', () => {
+    const window = open();
+    expect(ticksToLoss(window)).to.equal(4);
+
+    for (const event of [() => fill(window), () => window.onWanted(1), () => window.goBack()]) {
+      event();
+      expect(ticksToLoss(window)).to.equal(4);
+    }
+    window.goBack();
+    window.take();
+    expect([1, 2, 3, 4].some(() => window.tick())).to.equal(false);
+  });
+});

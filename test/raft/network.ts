@@ -38,36 +38,35 @@ export const requestVote = (fields: Partial<RequestVote> = {}): RequestVote => (
   ...fields,
 });
 
+export const optionsOf = (id: NodeId, options: Partial<RaftOptions> = {}): RaftOptions => ({
+  id,
+  electionTicks,
+  heartbeatTicks: 1,
+  preVote: false,
+  checkQuorum: false,
+  maxInflight: 16,
+  maxInflightBytes: 1024 * 1024,
+  maxSizePerMessage: 1024,
+  maxUncommittedBytes: 1024 * 1024,
+  leaseMs: 0,
+  random: new SeededRandom(id.charCodeAt(1)),
+  ...options,
+});
+
 export function makeRaft(
   id: NodeId,
   voters: readonly NodeId[],
   disk: Partial<Disk> & { readonly learners?: readonly NodeId[] } = {},
   options: Partial<RaftOptions> = {},
 ): Raft {
-  return new Raft(
-    {
-      id,
-      electionTicks,
-      heartbeatTicks: 1,
-      preVote: false,
-      checkQuorum: false,
-      maxInflight: 16,
-      maxInflightBytes: 1024 * 1024,
-      maxSizePerMessage: 1024,
-      maxUncommittedBytes: 1024 * 1024,
-      leaseMs: 0,
-      random: new SeededRandom(id.charCodeAt(1)),
-      ...options,
-    },
-    {
-      hardState: disk.hardState ?? { currentTerm: disk.entries?.at(-1)?.term ?? 0, votedFor: undefined, commitIndex: 0, rejoining: 0 },
-      configuration: configurationOf(voters, disk.learners),
-      snapshot: { index: 0, term: 0 },
-      compacted: { index: 0, term: 0 },
-      entries: disk.entries ?? [],
-      appliedIndex: 0,
-    },
-  );
+  return new Raft(optionsOf(id, options), {
+    hardState: disk.hardState ?? { currentTerm: disk.entries?.at(-1)?.term ?? 0, votedFor: undefined, commitIndex: 0, rejoining: 0 },
+    configuration: configurationOf(voters, disk.learners),
+    snapshot: { index: 0, term: 0 },
+    compacted: { index: 0, term: 0 },
+    entries: disk.entries ?? [],
+    appliedIndex: 0,
+  });
 }
 
 /**
