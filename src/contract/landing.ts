@@ -109,6 +109,17 @@ export type ReadyItem = LandingItem & { readonly change: Change };
 export const mayLand = (item: LandingItem): item is ReadyItem =>
   item.change !== undefined && ['queued', 'checking', 'blocked', 'open'].includes(item.state);
 
+export const isFinal = ({ state }: LandingItem): boolean => ['merged', 'failed', 'rejected'].includes(state);
+
+/**
+ * Whether a landing has ended before it looked for its merged changes in the target. It looks once all its changes are
+ * settled, and then succeeds unless one has failed.
+ */
+export function hasEndedUnconfirmed(state: string, items: readonly LandingItem[]): boolean {
+  const merged = items.filter((item) => item.state === 'merged').length;
+  return merged > 0 && (merged === items.length ? state !== 'succeeded' : !items.every((item) => isFinal(item)));
+}
+
 export const landingAnswer = z.object({ onto: text, items: z.array(itemAnswer) });
 
 export const startedLandingAnswer = z.object({

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { hasEndedUnconfirmed, isFinal, landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isTerminal, taskStates } from '../../../src/tasks/task.ts';
@@ -39,8 +39,8 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
       say(id, `The landing waits for a worker; see \`quorate explain task ${taskArgument(id)}\``);
     const hasEnded = isTerminal(state);
     if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
-      // A landing compares its notes with the target before it waits, and once all its changes are settled.
-      const isUnconfirmed = hasEnded && !items.every((item) => isFinal(item)) && items.some((item) => item.state === 'merged');
+      // A landing also compares its notes with the target before it waits.
+      const isUnconfirmed = hasEnded && hasEndedUnconfirmed(state, items);
       printLanding({ ...started, items, isUnconfirmed: isUnconfirmed || undefined }, session);
       if (state === 'succeeded' && items.every((item) => item.state === 'merged')) return;
       throw hasEnded
@@ -53,8 +53,6 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
 }
 
 const lineOf = ({ id, state, detail }: LandingItem): string => `${id}  ${state}${detail === undefined ? '' : `  ${detail.split('\n')[0]}`}`;
-
-export const isFinal = ({ state }: LandingItem): boolean => ['merged', 'failed', 'rejected'].includes(state);
 
 const needsOnlyApprovals = (items: readonly LandingItem[]): boolean =>
   items.some(({ state }) => state === 'unapproved') &&

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
-import { pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { isFinal, pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isFailure, taskStates } from '../../../src/tasks/task.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
@@ -13,7 +13,7 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
 import { sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { few } from '../explain/explanations.ts';
-import { followLanding, isFinal, printLanding } from './following.ts';
+import { followLanding, printLanding } from './following.ts';
 
 interface LandFlags {
   readonly batch?: string;

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type LandingItem, type LandingOrder, type LandingRequest } from '../../contract/landing.ts';
+import { hasEndedUnconfirmed, type LandingItem, type LandingOrder, type LandingRequest } from '../../contract/landing.ts';
 import { familyOf, idInFamily, isSamePlace, mayBeSame } from '../../contract/repository.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
 import { defined } from '../../core/assert.ts';
@@ -69,7 +69,7 @@ export async function startLanding(node: NodeService, { batch, tasks, ...terms }
         ? itemOfLineage(node, change, lineage, { ...terms, id }, context)
         : landingItemOf(node, change, { ...terms, id }, context)),
     );
-  const isUnconfirmed = ended === undefined && items.some(({ state }) => state === 'merged');
+  const isUnconfirmed = ended === undefined ? items.some(({ state }) => state === 'merged') : hasEndedUnconfirmed(ended.state, items);
   return { id: ended?.state === 'succeeded' ? undefined : id, isUnconfirmed: isUnconfirmed || undefined, onto: terms.onto, items, skipped };
 }
 

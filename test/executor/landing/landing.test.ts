@@ -100,6 +100,18 @@ describe('landing @slow', () => {
     expect(subjects()).to.deep.equal(['touch one', 'touch two', 'touch three']);
   });
 
+  it('calls no change landed if the repeated landing dies before it has looked at the target', async () => {
+    await worker(shop.first, '--push', 'origin');
+    await approvedNight('touch one');
+    await land();
+    shop.git(shop.remote, 'branch', '-m', 'main', 'elsewhere');
+
+    const [started, followed] = [await line('land --batch night --onto main'), await land()];
+
+    for (const { out } of [started, followed]) expect(out).to.contain('1 of 1 were merged earlier').and.not.contain('landed');
+    expect(followed.code).to.equal(1);
+  });
+
   it('says why a change that one target has gets no resolution for another', async () => {
     await worker(shop.first, '--push', 'origin');
     await approvedNight('echo 2 >> price.txt');
