@@ -99,7 +99,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. `worker` leaves the check to `agent`. */
 const reads =
-  /^(agent (get|list|query|messages)|(token|reservation|machine) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|batch (submit|results)|worker|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation|machine) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|batch (submit|results)|worker|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|lock|(kv|session) (get|list|watch)|explain (agent|task|lock)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

@@ -38,6 +38,7 @@ const groups: Groups = {
     group: async () => (await import('./commands/group.ts')).addGroupCommands,
     reservation: async () => (await import('./commands/reservation.ts')).addReservationCommands,
     kv: async () => (await import('./commands/kv.ts')).addKvCommands,
+    lock: async () => (await import('./commands/lock/lock.ts')).addLockCommand,
     session: async () => (await import('./commands/session.ts')).addSessionCommands,
   },
   'Decide by vote:': {

@@ -19,6 +19,7 @@ const firstCommands: Readonly<Record<string, Readonly<Record<string, string>>>> 
   },
   'Agree:': {
     kv: 'read and write replicated keys',
+    lock: 'run a command under a lock, or elect a leader',
     vote: 'hold Byzantine fault-tolerant votes, and verify certificates',
     sim: 'simulate a cluster under splits, crashes and liars',
   },

@@ -36,6 +36,8 @@ const byFailure: Readonly<Record<string, ExitCode>> = {
   version_mismatch: exitCodes.conflict,
   stale_generation: exitCodes.conflict,
   stale_fence: exitCodes.conflict,
+  lock_busy: exitCodes.conflict,
+  lock_lost: exitCodes.conflict,
   id_conflict: exitCodes.conflict,
   step_conflict: exitCodes.conflict,
   already_completed: exitCodes.conflict,
@@ -87,6 +89,8 @@ const advice: Readonly<Record<string, string>> = {
   version_mismatch: 'read the key again and retry with its version',
   stale_generation: 'the agent was registered again; use the latest generation',
   stale_fence: 'the task was assigned to another agent; discard the result',
+  lock_busy: '`quorate explain lock NAME` shows its holders and waiters',
+  lock_lost: 'another holder may have begun; take the lock again, and check what was left half done',
   id_conflict: 'choose another --id, or submit exactly the same task',
   timeout: 'retry, or raise --timeout',
   outcome_unknown: 'read the state before you retry: the write may have taken effect',
@@ -131,6 +135,17 @@ export class CliError extends Error {
     super(why, options);
     this.exitCode = exitCode;
     this.next = next;
+  }
+}
+
+/** Ends the process with the exit code of a program that it has run. That program has said what went wrong. */
+export class CommandExit extends Error {
+  override readonly name = 'CommandExit';
+  readonly exitCode: number;
+
+  constructor(exitCode: number) {
+    super(`the command has exited with ${exitCode}`);
+    this.exitCode = exitCode;
   }
 }
 

@@ -1,11 +1,12 @@
 import { type Command, CommanderError } from 'commander';
 import * as z from 'zod';
 import type { Context } from './context.ts';
-import { CliError, type ExitCode, exitCodes, messageOf } from './errors.ts';
+import { CliError, CommandExit, type ExitCode, exitCodes, messageOf } from './errors.ts';
 import { visible } from './output.ts';
 
 /** Prints a failure as one line, `quorate: <command>: <reason> — <next step>`, and returns its exit code. */
-export function reportFailure(error: unknown, program: Command, args: readonly string[], context: Pick<Context, 'err'>): ExitCode {
+export function reportFailure(error: unknown, program: Command, args: readonly string[], context: Pick<Context, 'err'>): number {
+  if (error instanceof CommandExit) return error.exitCode;
   const what = commandPath(program, args);
   const tell = (why: string, next: string | undefined): void => {
     const line = [`quorate: ${what === '' ? '' : `${what}: `}${why}`, ...(next === undefined ? [] : [next])].join(' — ');

@@ -9,7 +9,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import { backgroundTime } from '../../src/core/system-time.ts';
 import { factsOf } from '../../src/executor/process/process-list.ts';
 import type { Context } from './context.ts';
-import { type ExitCode, exitCodes, interrupted, usageError } from './errors.ts';
+import { exitCodes, interrupted, usageError } from './errors.ts';
 import { reportFailure } from './report.ts';
 import { inSources } from './stack-traces.ts';
 import { bytesWithin } from './user-file.ts';
@@ -72,7 +72,7 @@ function kill(): void {
 const diskLookMs = 20;
 
 /** After a signal it waits for the disk before `process.exit`, so that the last resort can still end the process. */
-function exit(code: ExitCode): void {
+function exit(code: number): void {
   if (interrupt.signal.aborted && waitsForDisk()) setTimeout(() => exit(code), diskLookMs);
   else process.exit(code);
 }
@@ -195,7 +195,7 @@ function failUnfinished(): void {
 }
 
 /** Ends the process when its output is written: a pipe takes 64 KiB, and then waits for its reader. */
-function end(code: ExitCode): void {
+function end(code: number): void {
   process.exitCode = code;
   for (const signal of signals) process.off(signal, onSignal);
   process.stdout.write('', () => exit(code));

@@ -1,6 +1,6 @@
 import { endpointOf } from '../../src/client/link/endpoints.ts';
 import type { VoterMemory } from '../../src/client/link/voter-list.ts';
-import type { ClientTls } from '../../src/client/types.ts';
+import type { ClientOptions, ClientTls } from '../../src/client/types.ts';
 import { editDistance, nearest } from '../../src/core/edit-distance.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { choiceIn, durationMs } from './arguments.ts';
@@ -83,6 +83,14 @@ export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Node
     origins,
   });
 }
+
+/** The options with which another process reaches the same cluster. By the context, it finds the learned voters too. */
+export const reachOf = ({ endpoints, context, token, tls, learnVoters }: ClientSettings): ClientOptions => ({
+  ...(context === undefined ? { endpoints } : { context }),
+  token,
+  tls,
+  learnVoters,
+});
 
 export const clientVariables = [
   'CONTEXT',

@@ -18,6 +18,7 @@ const eventTypes = [
   'breaker',
   'message',
   'reservation',
+  'lock',
   'key',
   'member',
   'partition',

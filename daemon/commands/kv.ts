@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { keyFeed } from '../../src/client/watch/key-feed.ts';
 import { pageWith } from '../../src/contract/lenient.ts';
 import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
+import type { LockGrant } from '../../src/state/locking.ts';
 import { keySchema, writtenSchema } from '../cli/answers/keys.ts';
 import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
 import { eventsFromNow } from '../cli/cells.ts';
@@ -25,7 +26,24 @@ export const wholeVersion = wholeNumber(0, Number.MAX_SAFE_INTEGER);
 
 type Keyed<T> = readonly (readonly [key: string, T])[];
 
+interface PutFlags {
+  readonly ifVersion?: number;
+  readonly ifHeld?: LockGrant;
+  readonly ttl?: number;
+}
+
+/** For commander: a lock and a fence. The name may have colons of its own. */
+function grant(text: string): LockGrant {
+  const [, name, fence] = /^(.+):(\d+)$/s.exec(text) ?? [];
+  if (name === undefined || fence === undefined)
+    throw new InvalidArgumentError('Expected a lock, : and a fence, such as deploy:$QUORATE_LOCK_FENCE under `quorate lock`.');
+  return { name, fence: wholeVersion(fence) };
+}
+
+const ifHeldFlag = ['--if-held <lock:fence>', 'only if the lock is still held under this fence; exit 5 otherwise', grant] as const;
+
 interface TransactionFlags {
+  readonly ifHeld?: LockGrant;
   readonly if?: Keyed<number>;
   readonly put?: Keyed<string>;
   readonly delete?: readonly string[];
@@ -65,16 +83,15 @@ export function addKvCommands(program: Command, context: Context): void {
     .argument('<key>')
     .argument('<value>', 'text, @file, or - for stdin')
     .option('--if-version <version>', 'only if the key has this version; 0 if it must not exist', wholeVersion)
+    .option(...ifHeldFlag)
     .option('--ttl <duration>', 'delete it once it was neither written nor renewed for this long', timeToLive)
     .addHelpText('after', example('quorate kv put app/config @config.json'))
-    .action(
-      async (key: string, value: string, { ifVersion, ttl }: { readonly ifVersion?: number; readonly ttl?: number }, command: Command) => {
-        const { http, printer } = openSession(command, context);
-        const body = { value: await keyValueOf(value, context), ifVersion, ttlMs: ttl };
-        const answer = await http.request('PUT', pathOf(key), { body, isRepeatable: true, idempotencyKey: randomUUID() });
-        printer.value(answer, () => `${key} at version ${writtenSchema.parse(answer).version ?? ''}`);
-      },
-    );
+    .action(async (key: string, value: string, { ifVersion, ifHeld, ttl }: PutFlags, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const body = { value: await keyValueOf(value, context), ifVersion, ifHeld, ttlMs: ttl };
+      const answer = await http.request('PUT', pathOf(key), { body, isRepeatable: true, idempotencyKey: randomUUID() });
+      printer.value(answer, () => `${key} at version ${writtenSchema.parse(answer).version ?? ''}`);
+    });
 
   kv.command('delete')
     .aliases(['del', 'rm'])
@@ -91,13 +108,14 @@ export function addKvCommands(program: Command, context: Context): void {
   kv.command('txn')
     .description('write, delete and check several keys, all or none')
     .option('--if <key=version>', 'only if the key has this version; 0 if it must not exist (repeatable)', keyed(wholeVersion))
+    .option(...ifHeldFlag)
     .option('--put <key=value>', 'set the value: text, @file, or - for stdin (repeatable)', keyed(String))
     .option('--delete <key...>', 'delete the key, if it exists (repeatable)')
-    .addHelpText('after', example('quorate kv txn --if app/lock=0 --put app/lock=me --put app/config=@config.json --delete app/draft'))
+    .addHelpText('after', example('quorate kv txn --if app/owner=0 --put app/owner=me --put app/config=@config.json --delete app/draft'))
     .action(async (flags: TransactionFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const changes = await changesOf(flags, context);
-      const answer = await http.request('POST', '/v1/txn', { body: { changes }, isRepeatable: true, idempotencyKey: randomUUID() });
+      const body = { changes: await changesOf(flags, context), ifHeld: flags.ifHeld };
+      const answer = await http.request('POST', '/v1/txn', { body, isRepeatable: true, idempotencyKey: randomUUID() });
       printer.value(answer, () => `committed at version ${writtenSchema.parse(answer).index}`);
     });
 

@@ -49,7 +49,7 @@ export interface Aftermath {
 const patienceUs = 30_000_000;
 /** The kinds of records that a restore keeps as they are. */
 const kept: ReadonlySet<unknown> = new Set(
-  'key logbook task sibling purged orphan agent session results idempotent queue routes schedule message mailbox reservation history erasure'.split(
+  'key lock logbook task sibling purged orphan agent session results idempotent queue routes schedule message mailbox reservation history erasure'.split(
     ' ',
   ),
 );

@@ -24,9 +24,11 @@ export interface Caller {
   readonly refusalOf: (need: Scope | 'token', subject?: () => Subject) => Failure | undefined;
 }
 
-/** False for the event of a key that the caller may not read: its name may be the id of a session. */
-export const maySee = ({ refusalOf }: Pick<Caller, 'refusalOf'>, event: ToldEvent): boolean =>
-  event.kind !== 'key' || refusalOf('read', () => ({ keys: [event.key] }))?.code !== 'forbidden';
+/** False for the event of a key or lock that the caller may not read: its name may be the id of a session. */
+export function maySee({ refusalOf }: Pick<Caller, 'refusalOf'>, event: ToldEvent): boolean {
+  const name = event.kind === 'key' ? event.key : event.kind === 'lock' ? event.lock : undefined;
+  return name === undefined || refusalOf('read', () => ({ keys: [name] }))?.code !== 'forbidden';
+}
 
 /** The sender of a request that needs no token. */
 export const anyone: Caller = { id: undefined, refusalOf: () => undefined };

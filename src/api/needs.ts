@@ -21,4 +21,6 @@ export const streamNeeds: ReadonlyMap<string, Scope | 'token'> = new Map<string,
   ['tbeat', 'work'],
   ['claim', 'work'],
   ['steps', 'work'],
+  ['renew', 'work'],
+  ['turn', 'work'],
 ]);

@@ -10,6 +10,8 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   version_mismatch: 409,
   stale_generation: 409,
   stale_fence: 409,
+  lock_busy: 409,
+  lock_lost: 409,
   id_conflict: 409,
   step_conflict: 409,
   already_completed: 409,

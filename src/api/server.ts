@@ -49,6 +49,7 @@ import { historyStatsRoute } from './routes/history-stats.ts';
 import { holdingsRoute } from './routes/holdings.ts';
 import { kvRoutes } from './routes/kv.ts';
 import { layoutRoutes } from './routes/layout.ts';
+import { lockRoutes } from './routes/locks.ts';
 import { mcpRoute } from './routes/mcp.ts';
 import { memberDrainRoute } from './routes/member-drain.ts';
 import { memberRoutes } from './routes/members.ts';
@@ -114,6 +115,7 @@ const workRoutes = (node: NodeService): Route[] => [
   ...agentRoutes(node),
   ...messageRoutes(node),
   ...reservationRoutes(node),
+  ...lockRoutes(node),
   ...taskRoutes(node),
   ...stepRoutes(node),
   ...sourceRoutes(node),

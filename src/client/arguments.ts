@@ -7,6 +7,8 @@ import { isObject } from '../core/object-of.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
 import type { CommandOf } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
+import type { LockGrant } from '../state/locking.ts';
+import { isLockName, lockNameRule } from '../state/locks.ts';
 import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
 import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
@@ -20,7 +22,7 @@ export const sha256Of = (text: string): string => hash('sha256', text);
 const optionalFields = new Set(['requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames]);
 const taskFields = ['type', 'payload', 'id', ...optionalFields];
 const callFields = ['idempotencyKey', 'signal', 'timeoutMs', 'cell'];
-const writeFields = ['ifVersion', ...callFields];
+const writeFields = ['ifVersion', 'ifHeld', ...callFields];
 const purgeFields = ['queue', 'type', ...callFields];
 const changeFields = ['key', 'value', 'delete', 'ifVersion'];
 const agentFields = [
@@ -117,6 +119,21 @@ export function checkVersion(ifVersion: number): void {
     throw new QuorateError(failure('invalid_argument', `ifVersion is ${JSON.stringify(ifVersion)}; it must be a whole number from 0`));
 }
 
+/** @throws QuorateError */
+export function checkLockName(name: string): void {
+  if (typeof name !== 'string' || !isLockName(name))
+    throw new QuorateError(failure('invalid_argument', `the name of a lock ${lockNameRule}`));
+}
+
+/** A copy of the grant that a write names. @throws QuorateError if it is none: null would drop the condition. */
+export function grantIn({ ifHeld }: { readonly ifHeld?: LockGrant | undefined }): LockGrant | undefined {
+  if (ifHeld === undefined) return undefined;
+  if (!Number.isSafeInteger(ifHeld?.fence))
+    throw new QuorateError(failure('invalid_argument', 'ifHeld must have the name of a lock, and its fence as a number'));
+  checkLockName(ifHeld.name);
+  return { name: ifHeld.name, fence: ifHeld.fence };
+}
+
 /** An idempotency key for a header. @throws QuorateError if `fetch` would change it, or fail like a lost node. */
 export function headerKey(key: string): string {
   if (typeof key === 'string' && /^[!-~]([ -~]*[!-~])?$/.test(key)) return key;
@@ -142,7 +159,7 @@ export function freshnessOf({ consistency, maxAgeMs }: ReadOptions): {
 }
 
 /** @throws QuorateError for options of a transaction that would be ignored, such as a condition. */
-export const checkTransaction = (options: object): void => checkFields('transaction', options, callFields);
+export const checkTransaction = (options: object): void => checkFields('transaction', options, ['ifHeld', ...callFields]);
 
 /** @throws QuorateError for a change of a transaction that would do something else than it says. */
 export function checkChange(change: KeyChange): void {

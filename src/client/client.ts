@@ -6,6 +6,7 @@ import { groupCalls } from './calls/groups.ts';
 import { historyCalls } from './calls/history.ts';
 import { keyCalls } from './calls/keys.ts';
 import { landingCalls } from './calls/landings.ts';
+import { lockCalls, ticketCalls } from './calls/locks.ts';
 import { messageCalls } from './calls/messages.ts';
 import { knownOptions } from './calls/options.ts';
 import { queueCalls } from './calls/queues.ts';
@@ -26,6 +27,7 @@ import { warnOfUnknown, withWarnings } from './known-options.ts';
 import { ClientCells } from './link/cells.ts';
 import { Http } from './link/http.ts';
 import { directoryFor } from './link/voter-directory.ts';
+import { type HeldLock, holdLock, type LockOptions } from './calls/hold-lock.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
 import type { TaskDefinition } from './task-definition.ts';
 import type { CallOptions, ClientOptions, ClusterEvent, ClusterStatus, EventOptions } from './types.ts';
@@ -52,6 +54,8 @@ export class QuorateClient {
   readonly kv: ReturnType<typeof keyCalls>;
   /** Keys with a time to live, for the sessions of an application (docs/guide/workers.md#sessions). */
   readonly sessions: ReturnType<typeof sessionCalls>;
+  /** The holders and waiters of locks. `lock` takes one. */
+  readonly locks: ReturnType<typeof lockCalls>;
   readonly queues: ReturnType<typeof queueCalls>;
   readonly routes: ReturnType<typeof routeCalls>;
   readonly groups: ReturnType<typeof groupCalls>;
@@ -73,6 +77,8 @@ export class QuorateClient {
   readonly surroundings: Surroundings;
   /** @internal The heartbeats of the client's workers. */
   readonly beats: Beats;
+  /** @internal For `quorate lock`. */
+  readonly tickets: ReturnType<typeof ticketCalls>;
   /** @internal The steps of their handlers. */
   readonly steps: ReturnType<typeof stepCalls>;
   /** @internal For `agent run --worktree`. */
@@ -107,10 +113,12 @@ export class QuorateClient {
     );
     this.steps = stepCalls(via);
     this.votes = voteCalls(via);
+    this.tickets = ticketCalls(via);
     this.sources = sourceCalls(via);
     this.landings = landingCalls(via);
     this.kv = withWarnings('kv', keyCalls(via), knownOptions.kv);
     this.sessions = withWarnings('sessions', sessionCalls(via), knownOptions.sessions);
+    this.locks = withWarnings('locks', lockCalls(via), knownOptions.locks);
     this.queues = withWarnings('queues', queueCalls(via), knownOptions.queues);
     this.routes = withWarnings('routes', routeCalls(via), knownOptions.routes);
     this.groups = withWarnings('groups', groupCalls(via), knownOptions.groups);
@@ -126,6 +134,17 @@ export class QuorateClient {
   /** The tasks of a type that `defineTask` has described. */
   task<Given, Result>(definition: TaskDefinition<Given, unknown, unknown, Result>): TypedTasks<Given, Result> {
     return typedTasks(this.tasks, definition);
+  }
+
+  /**
+   * Waits for a lock, calls `work`, and releases the lock when `work` has ended (docs/guide/locks.md). Returns what
+   * `work` returns.
+   *
+   * @throws QuorateError `lock_busy` if `waitMs` ends first, and `lock_lost` if the lock was lost before `work` ended,
+   * whatever `work` has returned.
+   */
+  lock<T>(name: string, options: LockOptions, work: (lock: HeldLock) => T | Promise<T>): Promise<T> {
+    return holdLock(this.#via, name, options, work);
   }
 
   /** The cluster as seen by the node that answers. */

@@ -1,8 +1,11 @@
 // The client, its worker and their errors. It loads no node code and has no global side effects.
 
 export { createClient, QuorateClient } from './client.ts';
-export type { ConditionalOptions, Lifetime, PutOptions, TouchOptions } from './calls/keys.ts';
+export type { ConditionalOptions, FencedOptions, Lifetime, PutOptions, TouchOptions } from './calls/keys.ts';
 export type { KeyUpdate, WatchOptions } from './calls/watches.ts';
+export type { LockHolderRecord, LockRecord, LockWaiterRecord } from './calls/locks.ts';
+export type { HeldLock, LockOptions } from './calls/hold-lock.ts';
+export type { LockGrant } from '../state/locking.ts';
 export type { SessionRecord } from './calls/sessions.ts';
 export type { QueueStatsRecord } from './calls/queue-stats.ts';
 export type { SecretRequest } from './calls/sealing.ts';

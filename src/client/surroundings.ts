@@ -1,5 +1,5 @@
 import { randomFillSync } from 'node:crypto';
-import { uptime } from 'node:os';
+import { hostname, uptime } from 'node:os';
 import { takeBackRequire } from './link/lent-require.ts';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
@@ -38,6 +38,8 @@ export interface Surroundings extends Timers {
   random(): number;
   /** Returns what a worker calls in place of this handler. A simulator aims its faults by it. */
   watched?(handler: TaskHandler): TaskHandler;
+  /** The host and the process, by which people recognise the holder of a lock. */
+  readonly processName?: string;
   /** A simulator has none, because paths and line numbers would change its runs. */
   readonly stackOf?: (error: Error) => string | undefined;
 }
@@ -109,6 +111,7 @@ export const realSurroundings: Surroundings = {
   ),
   id: randomIds(),
   random: () => Math.random(),
+  processName: `${hostname()}:${process.pid}`,
   stackOf: ({ stack }) => stack,
 };
 

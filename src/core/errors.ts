@@ -11,6 +11,8 @@ export const failureCodes = [
   'version_mismatch',
   'stale_generation',
   'stale_fence',
+  'lock_busy',
+  'lock_lost',
   'id_conflict',
   'step_conflict',
   'already_completed',

@@ -199,4 +199,6 @@ export const versionWith = {
   answeringModels: 8,
   /** A row keeps the exact values of its workbook's cells, and a trial the number of rows of its whole list. */
   exactTables: 8,
+  /** Clients hold locks, and a write of keys may need one. */
+  locks: 8,
 } as const;

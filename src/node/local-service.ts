@@ -78,6 +78,7 @@ import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views
 import type { Voting } from '../voting/votes.ts';
 import { untilCertified } from './votes/vote-wait.ts';
 import { Deletions, settle, Waits } from './waits.ts';
+import { LockDesk } from './work/lock-desk.ts';
 import { workMetrics } from './telemetry/work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
 import { doorRefusal } from './door-refusal.ts';
@@ -110,6 +111,7 @@ export class LocalService implements NodeService {
   readonly outputs: TaskOutputs;
   readonly history: HistoryService;
   readonly steps: UpgradeSteps;
+  readonly locks: LockDesk;
   readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
@@ -141,6 +143,7 @@ export class LocalService implements NodeService {
     const own = (this.#outputKeeper = this.#makeOutputKeeper());
     this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), own, heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
+    this.locks = new LockDesk(this.#replica, this.#waits);
     this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
   }
 

@@ -24,6 +24,7 @@ import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { AuditResult } from '../replica/audit/state-audit.ts';
 import type { Command, CommandOf, SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
+import type { Ticket } from '../state/locks.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { SeatCheckpoint } from '../registry/seats.ts';
 import type { Learning } from '../tasks/strategies/learning.ts';
@@ -179,6 +180,16 @@ export interface TaskBeatAnswer {
   readonly cancelRequested: boolean;
   /** The node is crowded, and no one follows the output. */
   readonly unhurried?: boolean;
+}
+
+/** Calls about a ticket reject with `not_found` once it has ended. */
+export interface LockService {
+  /** Gives a ticket its full time again. The result has the fence that the leader knows. */
+  renew(lock: string, id: string, signal?: Interruption, by?: string): Promise<Ticket>;
+  /** Resolves when the ticket holds its lock, after `waitMs`, or when the signal aborts. */
+  waitForTurn(lock: string, id: string, waitMs: number, signal?: Interruption): Promise<Ticket>;
+  /** Resolves when the lock no longer has this version, which is 0 while it is free. Otherwise like `waitForKey`. */
+  waitForChange(lock: string, version: LogIndex, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void>;
 }
 
 export interface KeyLife {
@@ -357,6 +368,7 @@ export interface NodeService {
   timeToLive(key: string, renews: boolean, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
   /** Renews a key, like `timeToLive`. If it has another version than `ifVersion`, rejects with `version_mismatch`. */
   touch(key: string, ifVersion: LogIndex | undefined, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
+  readonly locks: LockService;
   agent(id: AgentId): AgentView | undefined;
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView>;
 

@@ -10,7 +10,7 @@ import type { Interruption } from './service.ts';
 const maxWaits = 100_000;
 
 type Look = (isCutOff: boolean) => void;
-type Subject = `task ${string}` | `key ${string}`;
+type Subject = `task ${string}` | `key ${string}` | `lock ${string}` | `ticket ${number}`;
 
 /**
  * Clients that wait for events: for all, or for a task to end or a key to change. The latter are grouped by task or
@@ -92,6 +92,7 @@ export class Waits {
   #onEvent(event: NodeEvent | EventGap): void {
     if (event.kind === 'task') this.#wake(this.#bySubject.get(`task ${event.task}`));
     else if (event.kind === 'key') this.#wake(this.#bySubject.get(`key ${event.key}`));
+    else if (event.kind === 'lock') for (const subject of subjectsOf(event)) this.#wake(this.#bySubject.get(subject));
     // After a gap in the events, any subject may have changed.
     else if (event.kind === 'gap') for (const looks of this.#bySubject.values()) this.#wake(looks);
   }
@@ -100,6 +101,12 @@ export class Waits {
     for (const look of looks) look(isCutOff);
   }
 }
+
+/** A release wakes the watchers of its lock, and of the waiters only the one that gets the lock. */
+const subjectsOf = ({ lock, number }: { readonly lock: string; readonly number: LogIndex }): readonly Subject[] => [
+  `lock ${lock}`,
+  `ticket ${number}`,
+];
 
 /** Limit of remembered deletions. Clients that wait for a missing key ask again once for each so many. */
 const maxDeletions = 10_000;

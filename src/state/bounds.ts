@@ -7,7 +7,17 @@ export const isReachableKey = (key: string): boolean => key !== '.' && key !== '
 export const maxValueLength = 1024 * 1024;
 /** Time to live of a key. */
 export const keyTtlMs = { min: 100, max: 365 * 86_400_000 };
-/** Keys of one `ExpireKeys`. So many of the longest fit into a command. */
+/** Limits of one lock. `tickets` are its holders and waiters; so many of the longest fit into a snapshot's record. */
+export const lockBounds = {
+  nameLength: 256,
+  ownerLength: 128,
+  valueLength: 512,
+  tickets: 1000,
+  minTtlMs: 1000,
+  defaultTtlMs: 30_000,
+  maxTtlMs: 86_400_000,
+};
+/** Items of one `ExpireKeys` or `ExpireTickets`. So many of the longest keys fit into a command. */
 export const maxExpiredKeys = 256;
 /** Changes in one transaction; the limit of etcd. */
 export const maxKeyChanges = 128;

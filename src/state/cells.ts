@@ -18,7 +18,7 @@ export function apartFailure(what: 'key' | 'task', names: readonly string[]): Fa
   const [first = ''] = names;
   const other = names.find((name) => hashedPart(name) !== hashedPart(first));
   if (other === undefined) return undefined;
-  const tied = what === 'key' ? 'the keys of a transaction' : 'a task and those in its after';
+  const tied = what === 'key' ? 'the keys of a transaction, and the lock of a fenced write,' : 'a task and those in its after';
   const detail = `${first} and ${other} may be in different cells; ${tied} must share a part in braces, like {job}a and {job}b`;
   return failure('invalid_argument', detail);
 }

@@ -51,6 +51,7 @@ import { drainAgent } from './commands/drain-agent.ts';
 import { eraseTasks } from './commands/erase-tasks.ts';
 import { expireKeys } from './commands/expire-keys.ts';
 import { expireLeases } from './commands/expire-leases.ts';
+import { expireTickets } from './commands/expire-tickets.ts';
 import { failTask } from './commands/fail-task.ts';
 import { fireSchedule } from './commands/fire-schedule.ts';
 import { forgetMember } from './commands/forget-member.ts';
@@ -89,6 +90,7 @@ import { reportUsage } from './commands/report-usage.ts';
 import { requeueTasks } from './commands/requeue-tasks.ts';
 import { reservePaths } from './commands/reserve-paths.ts';
 import { retryTask } from './commands/retry-task.ts';
+import { returnTicket } from './commands/return-ticket.ts';
 import { revokeAllTokens } from './commands/revoke-all-tokens.ts';
 import { revokeMachine } from './commands/revoke-machine.ts';
 import { revokeToken } from './commands/revoke-token.ts';
@@ -102,6 +104,7 @@ import { submitTask } from './commands/submit-task.ts';
 import { submitTasks } from './commands/submit-tasks.ts';
 import { takeShare } from './commands/take-share.ts';
 import { takeTask } from './commands/take-task.ts';
+import { takeTicket } from './commands/take-ticket.ts';
 import { tick } from './commands/tick.ts';
 import { transactKeys } from './commands/transact-keys.ts';
 import { described, Flaw } from './field.ts';
@@ -211,6 +214,9 @@ const types = [
   putHandleKey,
   reportCopy,
   beginRequest,
+  takeTicket,
+  returnTicket,
+  expireTickets,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -41,7 +41,8 @@ export const maySucceedSingly = ({ code }: Failure): boolean =>
 /** The length of a command's payload, values or result. */
 export function contentLengthOf(command: SingleCommand): number {
   if (command.op === 'TransactKeys') return command.changes.reduce((length, { value = '' }) => length + value.length, 0);
-  return ('payload' in command ? command.payload : 'value' in command ? command.value : 'result' in command ? command.result : '').length;
+  const content = 'payload' in command ? command.payload : 'value' in command ? command.value : 'result' in command ? command.result : '';
+  return content?.length ?? 0;
 }
 
 /** The position after the last call that can share a batch with the one at `start`. */

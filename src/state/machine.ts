@@ -11,6 +11,7 @@ import type { Copies } from './copies.ts';
 import type { Decisions } from './decisions.ts';
 import type { IdempotencyKeys } from './idempotency.ts';
 import type { KeyValue } from './key-value.ts';
+import type { Locks } from './locks.ts';
 import type { MemberTable } from './members.ts';
 import type { Messages } from './messages.ts';
 import type { NotifierTable } from './notifier.ts';
@@ -29,6 +30,7 @@ export interface Machine extends TaskMachine {
   readonly rules: RuleTable;
   readonly schedules: Map<string, Schedule>;
   readonly keys: KeyValue;
+  readonly locks: Locks;
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members: MemberTable;

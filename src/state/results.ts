@@ -16,6 +16,8 @@ export type ResultValue =
   | { readonly kind: 'session'; readonly session: number }
   | { readonly kind: 'key'; readonly version: LogIndex }
   | { readonly kind: 'agent'; readonly generation: number }
+  /** A ticket of a lock, with its fence if it holds the lock. */
+  | { readonly kind: 'ticket'; readonly number: LogIndex; readonly fence: number | undefined }
   | {
       readonly kind: 'task';
       readonly task: TaskId;

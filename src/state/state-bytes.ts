@@ -6,7 +6,7 @@ import type { ClusterState } from './state.ts';
  */
 export function bytesOfState(state: ClusterState): number {
   const { keys, tasks, registry, seats, messages, reservations, queues, schedules, secrets, sessions, idempotency } = state;
-  let bytes = keys.text + keys.memory + state.batches.memory;
+  let bytes = keys.text + keys.memory + state.batches.memory + 2500 * state.locks.tickets.size;
   bytes += tasks.liveText + tasks.liveOtherText + tasks.memory + 350 * (tasks.purgedIds().size + state.history.erasures.size);
   for (const { text, otherText } of [tasks.ended, tasks.needed, tasks.dead]) bytes += text + otherText;
   bytes += registry.text.all + registry.memory + 1200 * seats.size + messages.memory + 2500 * reservations.size;

@@ -39,6 +39,7 @@ import { Decisions } from './decisions.ts';
 import { deedOf, enact, type GuardedCommand } from './enact.ts';
 import { IdempotencyKeys } from './idempotency.ts';
 import { KeyValue } from './key-value.ts';
+import { Locks } from './locks.ts';
 import type { CommandOutcome, Machine } from './machine.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { Messages } from './messages.ts';
@@ -86,6 +87,7 @@ const housekeepingMs = 10_000;
 export class ClusterState {
   readonly limits: StateLimits;
   readonly keys = new KeyValue();
+  readonly locks = new Locks();
   readonly registry = new Registry();
   readonly tasks: TaskTable;
   readonly history = new HistoryTable();
@@ -385,6 +387,7 @@ export class ClusterState {
       },
       limits,
       keys,
+      locks: this.locks,
       registry,
       tasks,
       queues: this.queues,

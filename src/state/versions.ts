@@ -46,6 +46,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
  * - 8: `RevokeMachine`.
  *   `model` of `CompleteTask`, `reusedModels`, `cells` and `trialOf` of `SubmitRows`, and `cells` of `ReviveRows`.
+ *   `TakeTicket`, `ReturnTicket` and `ExpireTickets`, and `ifHeld` of the writes of keys.
  */
 export const newestVersion = 8;
 

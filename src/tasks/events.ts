@@ -27,6 +27,9 @@ export type QueueChange =
 /** Changes of a reservation. `lost`: its agent is down, has left or has registered again. */
 export type ReservationChange = 'granted' | 'renewed' | 'released' | 'expired' | 'lost';
 
+/** Changes of a lock's ticket. `joined`: it is new in the line. `released`: its client has returned it. */
+export type LockChange = 'joined' | 'granted' | 'released' | 'expired';
+
 /** Changes of a member. `promoted`: it became a voter. `demoted`: it stopped being one. */
 export type MemberStep = 'joined' | 'promoted' | 'demoted' | 'left' | 'leader';
 
@@ -125,6 +128,18 @@ type Change =
       readonly path: string;
       readonly fence: number;
       readonly change: ReservationChange;
+    }
+  | {
+      readonly kind: 'lock';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly lock: string;
+      /** The same in all events of one ticket: the index at which it has joined. */
+      readonly number: LogIndex;
+      readonly change: LockChange;
+      readonly owner: string | undefined;
+      /** Set once the ticket has got the lock. */
+      readonly fence: number | undefined;
     }
   | {
       readonly kind: 'member';

@@ -88,6 +88,8 @@ export interface StateLimits {
   /** Reservations of all agents, and of one. More are rejected as `overloaded`. */
   readonly maxReservations: number;
   readonly maxOwnReservations: number;
+  /** Holders and waiters of all locks. More are rejected as `overloaded`. */
+  readonly maxTickets: number;
   /** Erased ids of which the history may still have records. More are rejected as `overloaded`. */
   readonly maxErasures: number;
   /** Limit of changes of each kind in one Tick, so that it doesn't hold up the log. */
@@ -135,6 +137,7 @@ export const defaultLimits: StateLimits = {
   messageMs: 7 * 86_400_000,
   maxReservations: 10_000,
   maxOwnReservations: 500,
+  maxTickets: 10_000,
   maxErasures: 100_000,
   maxMovesPerTick: 1_000,
 };

@@ -189,6 +189,8 @@ function valueFields(value: ResultValue): readonly unknown[] {
       return ['key', value.version];
     case 'agent':
       return ['agent', value.generation];
+    case 'ticket':
+      return ['ticket', value.number, value.fence ?? null];
     case 'saved':
       return ['saved', value.next];
     case 'task':
@@ -221,7 +223,7 @@ export function readResult(fields: unknown): CommandResult | undefined {
 }
 
 function readValue(reader: FieldReader): ResultValue | undefined {
-  const kind = reader.oneOf(['session', 'key', 'agent', 'saved', 'task', 'decision', 'batch', 'none']);
+  const kind = reader.oneOf(['session', 'key', 'agent', 'ticket', 'saved', 'task', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: reader.int() };
@@ -229,6 +231,8 @@ function readValue(reader: FieldReader): ResultValue | undefined {
       return { kind, version: reader.int() };
     case 'agent':
       return { kind, generation: reader.int() };
+    case 'ticket':
+      return { kind, number: reader.int(), fence: reader.optional(() => reader.int()) };
     case 'saved':
       return { kind, next: reader.oneOf(movesAfterSave) ?? 'continue' };
     case 'task':

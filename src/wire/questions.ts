@@ -97,6 +97,8 @@ export type Question =
     }
   /** Asks how long a key has left to live, and `renews` it first. From state version 5 on; `ifVersion` from 8 on. */
   | { readonly kind: 'ttl'; readonly key: string; readonly renews: boolean; readonly ifVersion?: LogIndex | undefined }
+  /** Renews the ticket of a lock. Tickets exist from state version 8 on. */
+  | { readonly kind: 'ticket'; readonly number: LogIndex }
   /** Asks what autopilot does; from state version 5 on. */
   | { readonly kind: 'autopilot' }
   /** Asks for a chunk of the leader's state at this index or later. */
@@ -135,6 +137,8 @@ export type Reply =
       readonly replication?: Replication | undefined;
     }
   | { readonly kind: 'ttl'; readonly version: LogIndex; readonly expiresInMs: number }
+  /** `fence` is set if the ticket holds its lock. */
+  | { readonly kind: 'ticket'; readonly fence: number | undefined }
   | ({ readonly kind: 'autopilot' } & AutopilotReport)
   /** A chunk of the stored snapshot at `index`. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number; readonly chunks: number; readonly data: Uint8Array }
@@ -202,6 +206,8 @@ export function questionFields(question: Question): readonly unknown[] {
       return ['upgrade', question.knows, question.holds, question.finish, question.without];
     case 'ttl':
       return ['ttl', question.key, question.renews, ...ifGiven(question.ifVersion)];
+    case 'ticket':
+      return ['ticket', question.number];
     case 'autopilot':
       return ['autopilot'];
     case 'state':
@@ -229,7 +235,8 @@ export function weightOfQuestion(question: Question): number {
 }
 
 function readFields(r: FieldReader, admits: (values: number) => boolean): Question {
-  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'autopilot', 'state', 'ttl']) ?? 'beat';
+  const kind =
+    r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'autopilot', 'state', 'ttl', 'ticket']) ?? 'beat';
   switch (kind) {
     case 'beat':
       return { kind, agent: agentNameIn(r), generation: r.int(), report: readReport(r), ...r.optional(() => ({ seq: r.int() })) };
@@ -260,6 +267,8 @@ function readFields(r: FieldReader, admits: (values: number) => boolean): Questi
       return { kind, from: nodeNameIn(r), to: r.optional(() => nodeNameIn(r)) };
     case 'ttl':
       return { kind, key: r.text(maxKeyLength, 1), renews: r.boolean(), ...r.optional(() => ({ ifVersion: r.int() })) };
+    case 'ticket':
+      return { kind, number: r.int(1) };
     case 'state':
       return { kind, index: r.int(), chunk: r.int(0, maxSnapshotChunks) };
     case 'autopilot':
@@ -333,6 +342,8 @@ export function replyFields(reply: Reply): readonly unknown[] {
       ];
     case 'ttl':
       return ['ttl', reply.version, reply.expiresInMs];
+    case 'ticket':
+      return ['ticket', reply.fence ?? null];
     case 'autopilot':
       return ['autopilot', ...autopilotFields(reply)];
     case 'state':
@@ -346,7 +357,8 @@ export function replyFields(reply: Reply): readonly unknown[] {
 
 export function readReply(r: FieldReader): Reply {
   const kind =
-    r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'autopilot', 'state', 'ttl', 'failure']) ?? 'claim';
+    r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'autopilot', 'state', 'ttl', 'ticket', 'failure']) ??
+    'claim';
   switch (kind) {
     case 'beat':
       return { kind, ttlMs: r.int(), cancelled: r.names(maxConcurrency, taskId), ...r.optional(() => readOrders(r)) };
@@ -371,6 +383,8 @@ export function readReply(r: FieldReader): Reply {
       };
     case 'ttl':
       return { kind, version: r.int(1), expiresInMs: r.int() };
+    case 'ticket':
+      return { kind, fence: r.optional(() => r.int()) };
     case 'state':
       return {
         kind,

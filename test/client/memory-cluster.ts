@@ -9,6 +9,8 @@ import { type AgentId, nodeId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { CellBook } from '../../src/node/members/cell-book.ts';
 import type { Interruption, NodeStatus } from '../../src/node/service.ts';
+import { waitUntil } from '../../src/node/waits.ts';
+import { LockDesk } from '../../src/node/work/lock-desk.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 import { handedLength, textsOf } from '../../src/tasks/handed-texts.ts';
 import { claimed, type HandedTask, type ClaimRequest } from '../../src/replica/work/claims.ts';
@@ -247,6 +249,31 @@ export class MemoryCluster implements Surroundings {
         this.after(this.#logFreeMs - this.now(), answer);
       },
       touch: () => Promise.reject(new Error('no key expires here')),
+      locks: new LockDesk(
+        {
+          state: this.state,
+          requests: {
+            read: (_consistency, _timeoutMs, done) =>
+              done({ ok: true, value: { index: 0, term: 1, ageMs: 0, consistency: 'linearizable' } }),
+            // No ticket expires here by itself.
+            ask: (_question, _timeoutMs, answer) =>
+              void admit('renew').then(
+                () => answer({ ok: true, value: { kind: 'ticket', fence: undefined } as never }),
+                (error: QuorateError) => answer({ ok: false, failure: error.failure }),
+              ),
+          },
+        },
+        {
+          until: (_subject, holds, waitMs, signal) => {
+            const watch = (end: () => void) => {
+              const look = (): void => void (holds() && end());
+              this.#listeners.add(look);
+              return () => void this.#listeners.delete(look);
+            };
+            return waitUntil(this, watch, holds() ? 0 : waitMs, signal);
+          },
+        },
+      ),
       readPoint: async () => {
         await admit('read');
         return { index: this.state.index, term: 1, ageMs: 0, consistency: 'linearizable' };

@@ -115,6 +115,20 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(await ask(0, 'GET /openapi.json')).to.have.nested.property('body.paths./v1/cells');
   });
 
+  it('hold a lock in the cell of its name, and fence only the keys that share that cell', async () => {
+    const [name, client] = [inCell('deploy', 1), createClient({ endpoints: [urls[0] ?? ''], token: admin })];
+
+    const seen = await client.lock(name, {}, async ({ fence }) => {
+      const fenced = (key: string) => command('kv', 'put', key, 'v', '--if-held', `${name}:${fence}`);
+      const rival = await ask(0, `PUT /v1/locks/${name}/tickets/${'t'.repeat(16)}`, { queue: false });
+      const listed = await everyPage('/v1/locks?limit=1');
+      return [rival.body['code'], listed.length, (await fenced(`{${name}}state`)).code, (await fenced(inCell('state', 0))).code];
+    });
+    client.close();
+
+    expect(seen).to.deep.equal(['lock_busy', 1, 0, 2]);
+  });
+
   it('refuse what is of another cell on a stream, if it was forwarded before, or if it names the wrong cell', async () => {
     const key = inCell('k', 1);
     const stream = new ClientStream(new Nodes([urls[0] ?? ''], realSurroundings), realSurroundings, admin);

@@ -141,6 +141,9 @@ const ops: readonly Step['op'][] = [
   'ReadMessages',
   'ReservePaths',
   'ReleaseReservation',
+  'TakeTicket',
+  'ReturnTicket',
+  'ExpireTickets',
   'PutHandleKey',
   'ReportCopy',
   'BeginRequest',
@@ -411,6 +414,14 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, agent, generation, paths: [`d${step.task % 2}/*`, 'f'], ttlMs: 9000, isShared: step.bit, why: undefined };
     case 'ReleaseReservation':
       return { op: step.op, fence: state.reservations.next?.fence ?? 0 };
+    case 'TakeTicket': {
+      const ticket = `${step.task}`.repeat(16);
+      return { op: step.op, lock: 'gpu', ticket, slots: 2, ttlMs: 9000, queues: step.bit, owner: agent, value: undefined };
+    }
+    case 'ReturnTicket':
+      return { op: step.op, lock: 'gpu', ticket: `${step.task}`.repeat(16) };
+    case 'ExpireTickets':
+      return { op: step.op, expired: (state.locks.get('gpu')?.tickets ?? []).slice(0, step.small).map(({ number }) => ({ number })) };
     case 'ReportCopy':
       return { op: step.op, kind: step.small % 2 === 0 ? 'drill' : 'failure', index: step.small, stateHash: '', tookMs: 1, ageMs: 2 };
     case 'BeginRequest':

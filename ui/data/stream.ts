@@ -16,6 +16,7 @@ const kinds = [
   'decision',
   'divergence',
   'reservation',
+  'lock',
   'row',
 ] as const;
 

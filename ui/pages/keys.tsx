@@ -5,6 +5,7 @@ import { windowSize } from '../data/readings.ts';
 import { get } from '../data/request.ts';
 import { Card, Empty, Heading, Loaded, Pager, Table, Text } from '../parts/basics.tsx';
 import { Filters } from '../parts/filters.tsx';
+import { Locks } from '../parts/locks.tsx';
 import { counted, number } from '../words.ts';
 
 export function Keys() {
@@ -25,6 +26,7 @@ export function Keys() {
           ))}
         </nav>
       )}
+      <Locks prefix={prefix} />
       <section class="card">
         <Loaded read={read}>
           {(page) => (
@@ -44,7 +46,7 @@ export function Keys() {
                 />
               ) : prefix === '' && cursor === undefined ? (
                 <Empty title="No keys yet" command="quorate kv put greeting hello">
-                  Agents share notes, settings and locks as keys.
+                  Agents share notes and settings as keys.
                 </Empty>
               ) : (
                 <Empty title="No such keys" />

@@ -32,7 +32,7 @@ import { maxLabelLength } from '../../../src/state/bounds.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
-import type { ClientSettings } from '../../cli/settings.ts';
+import { type ClientSettings, reachOf } from '../../cli/settings.ts';
 import type { DetachedWorker } from '../../machine/workers.ts';
 import type { CommandAccess } from './command-access.ts';
 import type { Judge } from './judge.ts';
@@ -183,9 +183,7 @@ async function serve(
 
 /** Gives the watchdog each registration of a patient agent, so that its tasks don't wait after a crash. */
 function armingWatchdog({ settings, agent }: CommandWorkerOptions): WorkerOptions['onRegistered'] {
-  const { endpoints, context, token, tls, learnVoters } = settings;
-  // By its context, the watchdog finds the voters that this worker has learned.
-  const client = { ...(context === undefined ? { endpoints } : { context }), token, tls, learnVoters };
+  const client = reachOf(settings);
   const generations = new Map<number | undefined, number>();
   return (registered) => {
     if (registered.holdMs === undefined) return;

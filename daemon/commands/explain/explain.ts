@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { cellOf } from '../../../src/core/cell.ts';
 import { type AgentAnswer, agentSchema, groupSchema } from '../../cli/answers/agents.ts';
+import { lockIn, lockPath } from '../../cli/answers/locks.ts';
 import { membersSchema, statusSchema } from '../../cli/answers/status.ts';
 import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
@@ -10,6 +11,7 @@ import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
+import { orMissing } from '../../cli/watch.ts';
 import { lostStores, viewsOf } from '../../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
 import { historySchema, partitionSchema } from '../../cli/answers/partition.ts';
@@ -23,6 +25,7 @@ import {
   type Explanation,
   explanationText,
 } from './explanations.ts';
+import { explainLock } from './lock-explanation.ts';
 
 const agentStatuses = ['available', 'busy', 'suspect', 'draining', 'down'];
 const heldStates = ['assigned', 'running', 'cancelling'];
@@ -31,7 +34,7 @@ const limit = 1000;
 
 /** `explain …`: explains a state with the evidence of the node that was asked. */
 export function addExplainCommands(program: Command, context: Context): void {
-  const explain = program.command('explain').description('explain the state of an agent, a task, the leader or a partition');
+  const explain = program.command('explain').description('explain the state of an agent, a task, a lock, the leader or a partition');
   const session = (command: Command): Session => openSession(command, context);
 
   explain
@@ -46,6 +49,12 @@ export function addExplainCommands(program: Command, context: Context): void {
     .argument('<id>')
     .addHelpText('after', example('quorate explain task 7f3c'))
     .action(onTask(context, 'reads', (id, opened) => showTask(opened, id)));
+  explain
+    .command('lock')
+    .description('explain the state of a lock: its holders, its waiters, and when it passes on')
+    .argument('<name>')
+    .addHelpText('after', example('quorate explain lock deploy'))
+    .action(async (name: string, _flags: unknown, command: Command) => showLock(session(command), name));
   explain
     .command('leader')
     .description('show the leader, or explain why there is none')
@@ -138,6 +147,12 @@ async function onlyElsewhere(id: string, able: readonly AgentAnswer[], { http }:
   return [
     `it is in cell ${cell}, and only cell ${cells} has a capable agent: register one at a node of cell ${cell}, or use \`quorate agent run\``,
   ];
+}
+
+async function showLock(session: Session, name: string): Promise<void> {
+  const query = { consistency: session.settings.consistency };
+  const answer = await session.http.request('GET', lockPath(name), { query }).catch(orMissing);
+  show(session, explainLock(lockIn(answer), Date.now()), { lock: answer });
 }
 
 async function memberAt(session: Session, id: string): Promise<Session['http']> {

@@ -75,5 +75,5 @@ export class LeaderChecks {
 function needsQuorum(question: Question, reply: Reply): boolean {
   if (reply.kind === 'failure') return question.kind === 'beat' || question.kind === 'claim' || question.kind === 'taskBeat';
   if (reply.kind === 'beat') return reply.seat?.holder !== undefined;
-  return question.kind === 'ttl' ? question.renews : reply.kind === 'taskBeat' || reply.kind === 'transfer';
+  return question.kind === 'ttl' ? question.renews : reply.kind === 'taskBeat' || reply.kind === 'ticket' || reply.kind === 'transfer';
 }

@@ -15,6 +15,7 @@ export function contentsOf(state: ClusterState): unknown {
     index: state.index,
     ts: state.ts,
     keys: { all: keys, text: keys.text, memory: keys.memory, expiring: [...keys.expiring.keys()].toSorted() },
+    locks: { all: state.locks.all(), tickets: [...state.locks.tickets].toSorted(([a], [b]) => a - b) },
     registry: {
       all: registry.all(),
       text: registry.text,

@@ -34,7 +34,7 @@ const a2aName = z
 const homes: readonly (readonly [RegExp, Home])[] = [
   [/ \/v1\/kv\/\*$/, ({ name, own }) => (name.startsWith(upgradeKeys) ? undefined : cellOf(name, own.of))],
   [/ \/v1\/sessions\/[:*]/, ({ name, own }) => cellOfKey(`sessions/${name}`, own)],
-  [/ \/v1\/(tasks|batches|groups|schedules)\/:/, byName],
+  [/ \/v1\/(tasks|batches|groups|schedules|locks)\/:/, byName],
   [/ \/v1\/history\/tasks\/:/, byName],
   [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
   [/^POST \/v1\/touch$/, ({ body, own }) => cellOfKey(withKey.safeParse(body).data?.key ?? '', own)],
@@ -104,6 +104,7 @@ const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
 const ways = new Map<string, Way>([
   ['GET /v1/kv', listingKeys],
   ['GET /v1/sessions', mergedBy('id')],
+  ['GET /v1/locks', mergedBy('name')],
   ['POST /v1/tasks', submitting],
   ['GET /v1/tasks', tasksInOrderOf('createdAt')],
   ['GET /v1/history', tasksInOrderOf('endedAt')],

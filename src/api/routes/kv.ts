@@ -35,8 +35,8 @@ export const kvRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: keyBody,
     answers: { 200: writtenKeyAnswer },
-    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs }, idempotencyKey, submit, header, check }) => {
-      const put = (version: number | undefined) => submit({ op: 'PutKey', key, value, ifVersion: version, ttlMs }, idempotencyKey);
+    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs, ifHeld }, idempotencyKey, submit, header, check }) => {
+      const put = (version: number | undefined) => submit({ op: 'PutKey', key, value, ifVersion: version, ttlMs, ifHeld }, idempotencyKey);
       const { index } = resultOf(await writeIfMatching(node, { key, ifVersion, header, check }, put));
       return { headers: indexHeader(index), body: { key, version: index, index } };
     },
@@ -99,7 +99,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
     answers: { 200: indexAnswer },
     handle: async ({ body, idempotencyKey, submit }) => {
       const changes = body.changes.map((change) => ({ value: undefined, ifVersion: undefined, ...change }));
-      const { index } = resultOf(await submit({ op: 'TransactKeys', changes }, idempotencyKey));
+      const { index } = resultOf(await submit({ op: 'TransactKeys', changes, ifHeld: body.ifHeld }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

@@ -34,6 +34,7 @@ import {
   type Message,
   requestsIn,
   taskReportIn,
+  ticketFor,
   touchFor,
 } from './requests.ts';
 import { asFirstWritten, isRoamingSession, soleSubscription } from '../legacy.ts';
@@ -84,6 +85,7 @@ export type StreamService = TaskReader &
     | 'atReadPoint'
     | 'state'
     | 'touch'
+    | 'locks'
     | 'heartbeat'
     | 'taskHeartbeat'
     | 'claim'
@@ -291,7 +293,7 @@ export class ClientConnection {
       return;
     }
     // Thousands of requests may arrive together, so only those that need a signal get one.
-    const wait = kind === 'claim' ? new AbortController() : undefined;
+    const wait = kind === 'claim' || kind === 'turn' ? new AbortController() : undefined;
     const end = (reply: StreamReply): void => {
       this.#requests.delete(id);
       this.#room.requests.free(bytes);
@@ -403,6 +405,9 @@ export class ClientConnection {
       }
       case 'touch':
         return await touchFor(this.#caller, node, r);
+      case 'renew':
+      case 'turn':
+        return await ticketFor(kind, this.#caller, node, r, signal);
       case 'beat': {
         const beat = beatIn(r);
         await knowRegistration(node, beat.generation);
@@ -437,7 +442,7 @@ export class ClientConnection {
         return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
       }
       case 'sub': {
-        const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.optional(() => r.int())];
+        const [from, kinds, ts] = [r.int(), r.texts(32, 16), r.optional(() => r.int())];
         check();
         return await this.#subscribe(id, { from, ts, kinds });
       }

@@ -10,7 +10,15 @@ import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '
 import type { ClaimRequest } from '../../replica/work/claims.ts';
 import type { Subject } from '../../state/subject.ts';
 import { answerLength } from '../../tasks/handed-texts.ts';
-import { maxKeyLength, maxNameLength, maxOutputBytes, maxProgress, maxProgressNoteLength, maxTags } from '../../state/bounds.ts';
+import {
+  lockBounds,
+  maxKeyLength,
+  maxNameLength,
+  maxOutputBytes,
+  maxProgress,
+  maxProgressNoteLength,
+  maxTags,
+} from '../../state/bounds.ts';
 import { type Command, commandsIn, jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { runsOf } from '../../wire/claimed-runs.ts';
@@ -150,6 +158,25 @@ export async function touchFor(caller: Caller, node: Pick<NodeService, 'touch' |
   checkCell(key, node.cells);
   const { version, expiresInMs } = await node.touch(key, ifVersion, { by: caller.id });
   return { version, expiresInMs };
+}
+
+/** The longest wait of a `turn`. Its client asks again. */
+const turnWaitMs = 60_000;
+
+/** Renews the ticket of a lock, or waits for its turn. Returns its fence, or null while it waits. */
+export async function ticketFor(
+  kind: 'renew' | 'turn',
+  caller: Caller,
+  { locks, cells }: Pick<NodeService, 'locks' | 'cells'>,
+  r: FieldReader,
+  signal: AbortSignal | undefined,
+): Promise<number | null> {
+  const lock = r.text(lockBounds.nameLength, 1);
+  const id = r.text(maxNameLength, 1);
+  checkRequest(kind, r, caller, { keys: [lock] });
+  checkCell(lock, cells);
+  const { fence } = await (kind === 'renew' ? locks.renew(lock, id, signal, caller.id) : locks.waitForTurn(lock, id, turnWaitMs, signal));
+  return fence ?? null;
 }
 
 /** The part of a node's status that every client may know. Agents are registered with the name. */

@@ -1,13 +1,19 @@
 import { maxValueLength } from '../../state/bounds.ts';
+import type { LockGrant } from '../../state/locking.ts';
 import { failedWith, nodeTooOld } from '../answers.ts';
-import { checkChange, checkKeyName, checkLength, checkTransaction, checkVersion, checkWrite, freshnessOf } from '../arguments.ts';
+import { checkChange, checkKeyName, checkLength, checkTransaction, checkVersion, checkWrite, freshnessOf, grantIn } from '../arguments.ts';
 import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
 import { warnOnce } from '../warnings.ts';
 import type { Requester } from './requester.ts';
 import { type KeyUpdate, watchKey, type WatchOptions, watchPrefix } from './watches.ts';
 
-export interface ConditionalOptions extends WriteOptions {
+export interface FencedOptions extends WriteOptions {
+  /** The write fails with `lock_lost` unless this lock is still held under this fence (docs/guide/locks.md). */
+  readonly ifHeld?: LockGrant | undefined;
+}
+
+export interface ConditionalOptions extends FencedOptions {
   /** The version that the key must have; 0 if it must not exist. */
   readonly ifVersion?: number | undefined;
 }
@@ -66,7 +72,10 @@ export const keyCalls = (via: Requester) =>
         checkLength(`value of ${key}`, value, maxValueLength);
         checkWrite(options, 'ttlMs');
         const { ifVersion, ttlMs } = options;
-        return { command: { op: 'PutKey', key, value, ifVersion, ttlMs }, answer: ({ index }) => ({ version: index }) };
+        return {
+          command: { op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld: grantIn(options) },
+          answer: ({ index }) => ({ version: index }),
+        };
       }),
     get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {
       checkKeyName(key);
@@ -77,19 +86,20 @@ export const keyCalls = (via: Requester) =>
     delete: async (key: string, options: ConditionalOptions = {}): Promise<void> => {
       checkKeyName(key);
       checkWrite(options);
-      await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion }, options);
+      await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion, ifHeld: grantIn(options) }, options);
     },
     /**
      * Writes, deletes and checks up to 128 keys, all or none. If a version differs, fails with `version_mismatch`, and
      * `failure.data` names the key and its version. Returns the version of all written keys.
      */
-    txn: async (changes: readonly KeyChange[], options: WriteOptions = {}): Promise<{ version: number }> => {
+    txn: async (changes: readonly KeyChange[], options: FencedOptions = {}): Promise<{ version: number }> => {
       checkTransaction(options);
       for (const change of changes) checkChange(change);
       const { index } = await via.write(
         {
           op: 'TransactKeys',
           changes: changes.map(({ key, value, delete: isDelete = false, ifVersion }) => ({ key, value, delete: isDelete, ifVersion })),
+          ifHeld: grantIn(options),
         },
         options,
       );

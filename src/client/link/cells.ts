@@ -160,7 +160,7 @@ export class ClientCells {
   /** Any node would forward a request. This saves it the hop for keys, sessions and tasks. */
   httpFor(path: string): Http {
     const home = this.home;
-    const [, table, name = ''] = (home && /^\/v1\/(kv|tasks|sessions)\/([^/]+)/.exec(path)) ?? [];
+    const [, table, name = ''] = (home && /^\/v1\/(kv|tasks|sessions|locks)\/([^/]+)/.exec(path)) ?? [];
     if (home === undefined || table === undefined) return this.http;
     return this.#ways[cellOfKey(`${table === 'sessions' ? 'sessions/' : ''}${decodeURIComponent(name)}`, home)]?.http ?? this.http;
   }
@@ -194,6 +194,11 @@ export class ClientCells {
   reconnect(graceMs: number, cell: number | undefined): void {
     this.#first.reconnect(graceMs);
     for (const [number, { stream }] of this.#ways.entries()) if (number === (cell ?? number)) stream.reconnect(graceMs);
+  }
+
+  /** Makes a stream that pauses in an outage try its nodes at once. `cell` is undefined if the cluster has one. */
+  endPause(cell: number | undefined): void {
+    (cell === undefined ? this.#first : this.#streamOf(cell)).endPause();
   }
 
   close(): void {

@@ -111,6 +111,11 @@ export class Dialer {
     this.#drop(state.connection, 'the node did not answer');
   }
 
+  /** Tries the next node now, if all have failed and the stream pauses. A herd would overrun the first that returns. */
+  endPause(): void {
+    if (this.#state.is === 'pausing' && !this.herd.isMember) this.#dialNext();
+  }
+
   /** Leaves a node that can't serve. False if no other is worth a try. */
   moveOn(): boolean {
     const state = this.#state;

@@ -18,7 +18,7 @@ interface PendingRequest {
   /**
    * - `due`: the node should answer at once.
    * - `waiting`: a claim, which may wait at the node for as long as the caller wants.
-   * - `listening`: a wait for a result. The node needn't answer once the caller has aborted it.
+   * - `listening`: a wait for a result or a lock. The node needn't answer once the caller has aborted it.
    * - `withdrawn`: a claim that the caller has aborted, and the node has yet to answer.
    * - `probe`: only asks whether the node answers.
    *
@@ -164,7 +164,7 @@ export class ClientStream {
         this.#dialer.connect();
         throw new QuorateError(unopened);
       }
-      const id = this.#ask(kind === 'claim' ? 'waiting' : kind === 'result' ? 'listening' : 'due', kind, args, settle);
+      const id = this.#ask(kind === 'claim' ? 'waiting' : kind === 'result' || kind === 'turn' ? 'listening' : 'due', kind, args, settle);
       end = limit(this.#timer, limits, (why) => this.#giveUp(id, why));
     });
   }
@@ -193,6 +193,10 @@ export class ClientStream {
     // Another node would need all of it again. The dialer still leaves one that stays silent.
     if (graceMs > 0 && this.#dialer.isOpen && this.#isSendingMuch) return;
     this.#dialer.reconnect(graceMs);
+  }
+
+  endPause(): void {
+    this.#dialer.endPause();
   }
 
   /** With `why`, all that is pending fails with it. */

@@ -28,6 +28,7 @@ export const eventsQuery = z.strictObject({
           'row',
           'message',
           'reservation',
+          'lock',
         ]),
       ),
     )

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { isReachableKey, keyTtlMs, maxKeyChanges, maxKeyLength, maxValueLength } from '../../state/bounds.ts';
 import { areOfDifferentKeys, changeRule, isOneChange } from '../../state/commands/transact-keys.ts';
+import { lockCondition } from './locks.ts';
 import { requestParts } from './parts.ts';
 
 const { index, count, duration, consistency, limit, cursor } = requestParts;
@@ -14,7 +15,7 @@ export const keyTtl = z
   .min(keyTtlMs.min)
   .max(keyTtlMs.max)
   .describe('it is deleted once it was neither written nor renewed for this long');
-export const keyBody = z.strictObject({ value: keyValue, ifVersion: index.optional(), ttlMs: keyTtl.optional() });
+export const keyBody = z.strictObject({ value: keyValue, ifVersion: index.optional(), ttlMs: keyTtl.optional(), ifHeld: lockCondition });
 export const touchCondition = index.optional().describe('only if it still has this version; otherwise nothing is renewed');
 export const touchBody = z.strictObject({ key, ifVersion: touchCondition });
 const keyChange = z
@@ -22,6 +23,7 @@ const keyChange = z
   .refine(isOneChange, changeRule);
 export const transactionBody = z.strictObject({
   changes: z.array(keyChange).min(1).max(maxKeyChanges).refine(areOfDifferentKeys, 'each key may be named once'),
+  ifHeld: lockCondition,
 });
 
 export const keyQuery = z.strictObject({ consistency, index: count(Number.MAX_SAFE_INTEGER).optional(), wait: duration.default(30_000) });

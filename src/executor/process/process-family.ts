@@ -17,12 +17,13 @@ const lookMs = 20;
 export const newMark = (): number => randomInt(2 ** 40, 2 ** 43);
 
 /**
- * A command line that runs this one with the mark, in the same process. It first waits for a line on stdin, so that it
- * never runs if the worker dies before the watchdog knows of it.
+ * A command line that runs this one with the mark, in the same process. It first waits for a line on the descriptor
+ * `gate`, so that it never runs if the worker dies before the watchdog knows of it.
  */
-export function withMark(mark: number, command: readonly string[]): readonly string[] {
+export function withMark(mark: number, command: readonly string[], gate = 0): readonly string[] {
   const marking = process.platform === 'linux' ? `ulimit -S -m ${mark} 2>/dev/null; ` : '';
-  return ['/bin/sh', '-c', `${marking}read -r quorate_go && exec "$@"`, 'sh', ...command];
+  const run = gate === 0 ? 'read -r quorate_go && exec "$@"' : `read -r quorate_go <&${gate} && exec "$@" ${gate}<&-`;
+  return ['/bin/sh', '-c', marking + run, 'sh', ...command];
 }
 
 /** A command that leads a session, and its descendants: all that have its mark, or a session or parent among them. */
@@ -36,6 +37,21 @@ export class ProcessFamily {
     this.leader = leader;
     this.mark = mark;
     this.#sessions = new Set([leader]);
+  }
+
+  /** Reads what `toString` has written. */
+  static parse(text: string): ProcessFamily | undefined {
+    const [, leader, mark] = /^([1-9]\d*):(\d+)$/.exec(text) ?? [];
+    return leader === undefined ? undefined : new ProcessFamily(Number(leader), Number(mark));
+  }
+
+  toString(): string {
+    return `${this.leader}:${this.mark}`;
+  }
+
+  /** Sends the signal to the command's own group, as a terminal does. */
+  signalCommand(signal: NodeJS.Signals): void {
+    signalGroup(this.leader, signal);
   }
 
   /** Sends the signal, and terminates those that are left 2 s later. */

@@ -7,31 +7,33 @@ import type { CrashNotice } from './watchdog.ts';
 // The program that the watchdog runs after its worker has died. Each argument is a family to kill, as LEADER:MARK.
 // Stdin may have a `CrashNotice`, as JSON in Base64.
 
-/** How long it tries to reach the cluster. After that, the tasks move as those of a lost machine do. */
+/** How long it tries to reach the cluster. After that, tasks and locks move as those of a lost machine do. */
 const tellMs = 10_000;
 const retryMs = 250;
 
 /** Returns false if a process has survived. */
 async function kill(argument: string): Promise<boolean> {
-  const [, leader, mark] = /^([1-9]\d*):(\d+)$/.exec(argument) ?? [];
-  if (leader === undefined) return true;
-  const family = new ProcessFamily(Number(leader), Number(mark));
+  const family = ProcessFamily.parse(argument);
+  if (family === undefined) return true;
   await family.kill();
   return !(await family.isAlive());
 }
 
-async function tell({ client: options, agent, registrations }: CrashNotice): Promise<void> {
+async function tell(notice: CrashNotice): Promise<void> {
   // Only now, so that loading the client doesn't delay the kills.
   const { createClient } = await import('../../client/client.ts');
-  const client = createClient(options);
+  const client = createClient(notice.client);
   const signal = AbortSignal.timeout(tellMs);
-  await Promise.all(
-    registrations.map(async ({ generation, cell }) => {
-      const mustRepeat = (): Promise<boolean> =>
-        client.agents.reportCrash(agent, generation, { cell, signal }).then(() => false, isTemporary);
-      while (!signal.aborted && (await mustRepeat())) await pause(retryMs);
-    }),
-  );
+  const insist = async (call: () => Promise<unknown>): Promise<void> => {
+    while (!signal.aborted && (await call().then(() => false, isTemporary))) await pause(retryMs);
+  };
+  if ('lock' in notice) await insist(() => client.tickets.giveBack(notice.lock, notice.ticket, { signal }));
+  else
+    await Promise.all(
+      notice.registrations.map(({ generation, cell }) =>
+        insist(() => client.agents.reportCrash(notice.agent, generation, { cell, signal })),
+      ),
+    );
   client.close();
 }
 

@@ -23,7 +23,8 @@ import { Alarm } from './alarm.ts';
 import { Autopilot } from './autopilot.ts';
 import { isInForce } from './changes.ts';
 import { Enactments } from './enactments.ts';
-import { KeyTimers } from './key-timers.ts';
+import { expiringKeys, expiringTickets } from './expiring.ts';
+import { TtlTimers } from './ttl-timers.ts';
 import { type DispatchParts, Dispatch } from '../work/dispatch.ts';
 import { Membership } from './membership.ts';
 import { FirstReplies } from './first-replies.ts';
@@ -71,7 +72,8 @@ export class Leader {
   #dispatch: Dispatch;
   /** Without it, a queue with a rate would start at most one burst in each patrol. */
   readonly #refill: Alarm;
-  readonly #keyTimers: KeyTimers;
+  readonly #keyTimers: TtlTimers<string, QuestionOf<'ttl'>>;
+  readonly #ticketTimers: TtlTimers<LogIndex, QuestionOf<'ticket'>>;
   readonly #membership: Membership;
   readonly #roles: RoleKeeper;
   readonly #enactments: Enactments;
@@ -101,7 +103,8 @@ export class Leader {
       context.turns.ask();
     });
     this.#upgrade = new Upgrade(context, divergence, pipeline);
-    this.#keyTimers = new KeyTimers(context, parts.reads);
+    this.#keyTimers = new TtlTimers(context, parts.reads, expiringKeys);
+    this.#ticketTimers = new TtlTimers(context, parts.reads, expiringTickets);
     this.#enactments = new Enactments(context, divergence, pipeline);
     this.#membership = new Membership(context, divergence, pipeline);
     this.#roles = new RoleKeeper(context, pipeline, this.#membership);
@@ -109,7 +112,7 @@ export class Leader {
   }
 
   get sizes(): Sizes {
-    return { ...this.#dispatch.sizes, ...this.#keyTimers.sizes, earlyQuestions: this.#early.length };
+    return { ...this.#dispatch.sizes, ...this.#keyTimers.sizes, ...this.#ticketTimers.sizes, earlyQuestions: this.#early.length };
   }
 
   /** Each is 0 on a follower, which the simulator checks. */
@@ -133,6 +136,7 @@ export class Leader {
       this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
     this.#dispatch.begin(applier.state, nowMs);
     this.#keyTimers.begin();
+    this.#ticketTimers.begin();
     this.#membership.begin(nowMs);
     this.#commitTimes.note(raft.commitIndex, nowMs);
     this.#answerEarly(nowMs);
@@ -144,6 +148,7 @@ export class Leader {
     this.#dispatch = new Dispatch(this.#dispatchParts);
     this.memory.forget();
     this.#keyTimers.end();
+    this.#ticketTimers.end();
     this.#timetable.end();
     this.#commitTimes.clear();
     this.#membership.end();
@@ -230,7 +235,9 @@ export class Leader {
       this.#membership.answer(from, question, nowMs, (reply) => (reply.kind === 'transfer' ? confirm(reply) : respond(reply)));
     else if (question.kind === 'upgrade')
       this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
-    else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
+    else if (question.kind === 'ttl' && !question.renews) respond(this.#keyTimers.replyAbout(question.key, nowMs));
+    else if (question.kind === 'ttl') this.#keyTimers.renew(question, nowMs, respond);
+    else if (question.kind === 'ticket') this.#ticketTimers.renew(question, nowMs, respond);
     else if (question.kind === 'autopilot') this.autopilot.answer(from, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind === 'taskBeat') this.#dispatch.answer(question, from, id, applier.state, nowMs, this.#confirming(respond));
@@ -326,6 +333,7 @@ export class Leader {
     const ts = pipeline.now();
     this.#dispatch.patrol(state, ts, nowMs, this.#propose);
     this.#keyTimers.patrol(nowMs, this.#propose);
+    this.#ticketTimers.patrol(nowMs, this.#propose);
     // Like a client's tasks, those of schedules have to wait while there is no room.
     if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), ts, this.#propose);
     this.#membership.patrol(state.members, nowMs);
@@ -387,6 +395,7 @@ export class Leader {
     if (!this.#context.leader.isServing) return;
     this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
     this.#keyTimers.onApplied(events, nowMs);
+    this.#ticketTimers.onApplied(events, nowMs);
     this.#dispatch.onApplied(events, this.#context.applier.state, nowMs);
     this.#answerEarly(nowMs);
   }

@@ -55,7 +55,7 @@ export const isChanging = (question: Question): boolean =>
  * Signs of life. The time of an agent or a key passes while they wait for an election, so the client asks another node,
  * which may still have a leader.
  */
-const urgent: ReadonlySet<Question['kind']> = new Set(['beat', 'taskBeat', 'ttl']);
+const urgent: ReadonlySet<Question['kind']> = new Set(['beat', 'taskBeat', 'ttl', 'ticket']);
 
 /**
  * Questions to the leader that wait for a reply. Any of them may be repeated, so a lost frame or a new leader costs
@@ -260,6 +260,7 @@ function registrationIn(question: Question, { registry, tasks }: ClusterState): 
     case 'autopilot':
     case 'state':
     case 'ttl':
+    case 'ticket':
       return undefined;
     default:
       return unreachable(question);

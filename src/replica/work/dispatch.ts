@@ -141,7 +141,7 @@ export class Dispatch {
 
   onApplied(events: readonly StateEvent[], state: ClusterState, nowMs: number): void {
     for (const event of events) {
-      if (event.kind !== 'key') this.#matcher.wake();
+      if (event.kind !== 'key' && event.kind !== 'lock') this.#matcher.wake();
       if (event.kind === 'task') {
         if (event.state === 'assigned') this.#matcher.onAssigned(event.task);
         else if (event.agent !== undefined) this.#matcher.onSettled(event.agent);

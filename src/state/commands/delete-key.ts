@@ -2,21 +2,25 @@ import { done, refused } from '../machine.ts';
 import { maxKeyLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, text, whole } from '../field.ts';
+import { ifHeld, lackOfLock, withLock } from '../locking.ts';
 import { byKey, versionMismatch } from './put-key.ts';
 
 export const deleteKey = command({
   op: 'DeleteKey',
   number: 3,
-  fields: { key: text(1, maxKeyLength), ifVersion: optional(whole(0)) },
+  fields: { key: text(1, maxKeyLength), ifVersion: optional(whole(0)), ifHeld },
   growth: 'little',
   subject: ({ key }) => ({ keys: [key], isWrite: true }),
-  cell: ({ key }) => ({ keys: [key] }),
+  cell: (deletion) => withLock([deletion.key], deletion.ifHeld),
   sender: 'member',
   streamScope: 'keys',
   steps: 'usual',
   check: 'none',
   batch: byKey,
-  apply({ keys, index, ts, events }, { key, ifVersion }) {
+  apply(machine, { key, ifVersion, ifHeld: grant }) {
+    const lost = lackOfLock(machine, grant);
+    if (lost !== undefined) return lost;
+    const { keys, index, ts, events } = machine;
     const before = keys.get(key);
     if (ifVersion !== undefined && ifVersion !== (before?.version ?? 0)) return versionMismatch(before?.version ?? 0);
     if (before === undefined) return refused('not_found', 'there is no such key');

@@ -4,6 +4,7 @@ import { accepted, type CommandOutcome, lackOfKeyRoom, refused } from '../machin
 import { keyTtlMs, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, since, text, whole } from '../field.ts';
+import { ifHeld, lackOfLock, withLock } from '../locking.ts';
 
 /** The keys of an upgrade are written singly, because only voters may pass them on. */
 export const byKey = { target: ({ key }: { readonly key: string }) => (key.startsWith(upgradeKeys) ? undefined : key) };
@@ -17,16 +18,19 @@ export const putKey = command({
     value: text(0, maxValueLength),
     ifVersion: optional(whole(0)),
     ttlMs: since(5, whole(keyTtlMs.min, keyTtlMs.max)),
+    ifHeld,
   },
   growth: 'data',
   subject: ({ key }) => ({ keys: [key], isWrite: true }),
-  cell: ({ key }) => ({ keys: [key] }),
+  cell: (put) => withLock([put.key], put.ifHeld),
   sender: 'member',
   streamScope: 'keys',
   steps: 'quick',
   check: 'none',
   batch: byKey,
-  apply(machine, { key, value, ifVersion, ttlMs }) {
+  apply(machine, { key, value, ifVersion, ttlMs, ifHeld: grant }) {
+    const lost = lackOfLock(machine, grant);
+    if (lost !== undefined) return lost;
     const { keys, index, ts, events } = machine;
     const before = keys.get(key);
     const version = before?.version ?? 0;

@@ -1,6 +1,7 @@
 import { isReachableKey, maxKeyChanges, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, list, optional, text, where, whole } from '../field.ts';
+import { ifHeld, lackOfLock, withLock } from '../locking.ts';
 import { accepted, lackOfKeyRoom, refused } from '../machine.ts';
 
 const keysOf = (changes: readonly { readonly key: string }[]): readonly string[] => changes.map(({ key }) => key);
@@ -37,10 +38,11 @@ export const transactKeys = command({
       areOfDifferentKeys,
       'each key may be named once',
     ),
+    ifHeld,
   },
   growth: ({ changes }) => (changes.every(({ value }) => value === undefined) ? 'little' : 'data'),
   subject: ({ changes }) => ({ keys: keysOf(changes), isWrite: true }),
-  cell: ({ changes }) => ({ keys: keysOf(changes) }),
+  cell: (transaction) => withLock(keysOf(transaction.changes), transaction.ifHeld),
   sender: 'member',
   streamScope: 'keys',
   steps: 'usual',
@@ -51,7 +53,9 @@ export const transactKeys = command({
     return badChange && `the change of ${badChange.key} ${changeRule}`;
   },
   audited: ({ changes }) => ({ keys: keysOf(changes.filter((change) => change.value !== undefined || change.delete)) }),
-  apply(machine, { changes }) {
+  apply(machine, { changes, ifHeld: grant }) {
+    const lost = lackOfLock(machine, grant);
+    if (lost !== undefined) return lost;
     const { keys, index, ts, events } = machine;
     let [added, growth] = [0, 0];
     for (const { key, value, delete: isDeleted, ifVersion } of changes) {

@@ -153,6 +153,8 @@ function writeValue(value: ResultValue): readonly SnapshotValue[] {
       return [value.kind, value.version];
     case 'agent':
       return [value.kind, value.generation];
+    case 'ticket':
+      return [value.kind, value.number, value.fence ?? null];
     case 'saved':
       return [value.kind, value.next];
     case 'task':
@@ -173,7 +175,7 @@ export function readStoredResult(fields: RecordFields): CommandResult {
 }
 
 function readValue(fields: RecordFields): ResultValue {
-  const kind = fields.word(['session', 'key', 'agent', 'saved', 'task', 'decision', 'batch', 'none']);
+  const kind = fields.word(['session', 'key', 'agent', 'ticket', 'saved', 'task', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: fields.number() };
@@ -181,6 +183,8 @@ function readValue(fields: RecordFields): ResultValue {
       return { kind, version: fields.number() };
     case 'agent':
       return { kind, generation: fields.number() };
+    case 'ticket':
+      return { kind, number: fields.number(), fence: fields.maybe(asNumber) };
     case 'saved':
       return { kind, next: fields.word(movesAfterSave) };
     case 'task':

@@ -8,6 +8,7 @@ import type { Copies } from '../copies.ts';
 import type { Decision, Decisions } from '../decisions.ts';
 import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
+import type { Lock, Locks } from '../locks.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
 import type { EpochRecord, EpochTable, JoinRight, MemberRecord, MemberTable } from '../members.ts';
 import type { NotifierSetup, NotifierTable } from '../notifier.ts';
@@ -16,6 +17,7 @@ import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
 import { readBatch, writeBatch } from './batch-record.ts';
+import { readLock, writeLock } from './lock-record.ts';
 import { readLogbook } from './logbook-records.ts';
 import { readNotifier, writeNotifier } from './notifier-record.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
@@ -41,6 +43,7 @@ const format = 2;
 export const recordKinds = [
   'state',
   'key',
+  'lock',
   'member',
   'token',
   'epoch',
@@ -75,7 +78,7 @@ export const recordKinds = [
 ] as const;
 type PartKind = Exclude<
   (typeof recordKinds)[number],
-  'state' | 'logbook' | 'task' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
+  'state' | 'lock' | 'logbook' | 'task' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
 >;
 
 const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kind is Kind => kinds.some((one) => one === kind);
@@ -83,6 +86,7 @@ const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kin
 interface Parts extends WorkTables, TeamworkTables {
   readonly limits: StateLimits;
   readonly keys: KeyValue;
+  readonly locks: Locks;
   readonly registry: Registry;
   readonly tasks: TaskTable;
   readonly batches: Batches;
@@ -105,6 +109,7 @@ export const lineOf = (record: SnapshotRecord): string => `${JSON.stringify(reco
 /** Source of a snapshot: the tables themselves, or frozen views of them. */
 interface View {
   readonly keys: Iterable<KeyEntry>;
+  readonly locks: Iterable<Lock>;
   readonly members: Iterable<MemberRecord>;
   readonly tokens: Iterable<readonly [hash: string, right: JoinRight]>;
   readonly epochs: Iterable<EpochRecord>;
@@ -155,6 +160,7 @@ export function writeRecords(parts: Parts, at: Moment): Iterable<SnapshotRecord>
 
 /** Tables that are small enough to be copied. */
 const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: Parts) => ({
+  locks: tables.locks.all(),
   teamwork: teamworkRecords(tables),
   work: workRecords(tables),
   placement: placementRecords(placement),
@@ -222,6 +228,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   if (at.version >= versionWith.snapshotHead) yield* epochsIn(view);
   for (const { key, value, version, ttlMs } of view.keys)
     yield ttlMs === undefined ? ['key', key, value, version] : ['key', key, value, version, ttlMs];
+  for (const lock of view.locks) yield writeLock(lock);
   for (const member of view.members) yield writeMember(member);
   for (const [hash, right] of view.tokens) yield writeJoinRight(hash, right);
   if (at.version < versionWith.snapshotHead) yield* epochsIn(view);
@@ -348,6 +355,7 @@ export class RecordReader {
     if (kind === 'state') readHeader(fields, this.#begin);
     else if (kind === 'task') restoreRun(this.#parts, [this.#withLogbook(readTask(fields))]);
     else if (kind === 'end') this.#hasEnded = fields.number() === this.#count;
+    else if (kind === 'lock') this.#parts.locks.put(readLock(fields));
     else if (isAmong(workKinds, kind)) readWork(this.#parts, kind, fields);
     else if (isAmong(teamworkKinds, kind)) readTeamwork(this.#parts, kind, fields);
     else if (isAmong(historyKinds, kind)) readHistoryTable(this.#parts.history, kind, fields);

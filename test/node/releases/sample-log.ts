@@ -305,6 +305,18 @@ function addTeamwork(log: Writer): void {
   );
 }
 
+function addLocks(log: Writer): void {
+  const ticket = (letter: string) => ({ lock: 'gpu', ticket: letter.repeat(16) });
+  const take = { op: 'TakeTicket', slots: 1, ttlMs: 86_400_000, queues: true, owner: 'desk:7', value: 'http://desk' } as const;
+  const first = log.add({ ...take, ...ticket('a') });
+  log.add(
+    { op: 'PutKey', key: 'fenced', value: 'v', ifVersion: undefined, ifHeld: { name: 'gpu', fence: fenceOf(first, 0) } },
+    ...['b', 'c', 'd'].map((letter) => ({ ...take, ...ticket(letter) })),
+    { op: 'ExpireTickets', expired: [{ number: first }] },
+    { op: 'ReturnTicket', ...ticket('b') },
+  );
+}
+
 const member = (name: string) => ({ nodeId: nodeId(name), name, http: `http://${name}:7401`, peer: `${name}:7501`, promote: true });
 
 function addMembers(log: Writer): void {
@@ -401,6 +413,7 @@ export function sampleLog(): readonly Entry[] {
     addRest,
     addQueues,
     addTeamwork,
+    addLocks,
     addMembers,
     addEpoch,
     addPlainSecrets,

@@ -91,6 +91,7 @@ export const readFileSync = (path: URL): string =>
 // node:http, node:os and node:util. No run depends on their answers.
 export const STATUS_CODES = {};
 export const uptime = (): number => 0;
+export const hostname = (): string => 'browser';
 export const inspect = String;
 
 // Sockets, files and true randomness, and what only they lead to.

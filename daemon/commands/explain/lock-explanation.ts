@@ -1,0 +1,27 @@
+import type { LockAnswer } from '../../cli/answers/locks.ts';
+import { visible } from '../../cli/output.ts';
+import { count, type Explanation, ms } from './explanations.ts';
+
+type Client = LockAnswer['waiters'][number];
+
+/** Explains who holds a lock, who waits for it, and when it passes on. */
+export function explainLock({ name, slots = 1, holders, waiters }: LockAnswer, nowMs: number): Explanation {
+  if (holders.length === 0) return { verdict: `lock ${name} is free`, reasons: [] };
+  const ageOf = ({ since }: Client): string => ms(Math.max(0, nowMs - Date.parse(since)));
+  const use = slots === 1 ? 'is held' : `has ${holders.length} of its ${slots} slots held`;
+  return {
+    verdict: `lock ${name} ${use}, with ${count(waiters.length, 'waiter')}`,
+    reasons: [
+      ...holders.flatMap((holder) => [
+        `${nameOf(holder)} has held it for ${ageOf(holder)}, under fence ${holder.fence}${valueOf(holder)}`,
+        `  its slot passes on when it releases the lock, or ${ms(holder.ttlMs)} after its last renewal`,
+      ]),
+      ...waiters.map((waiter, at) => `${nameOf(waiter)} has waited for ${ageOf(waiter)}, at place ${at + 1}${valueOf(waiter)}`),
+    ],
+  };
+}
+
+const nameOf = ({ owner = 'a client without a name', token }: Client): string =>
+  `${visible(owner)}${token === undefined ? '' : ` (token ${token})`}`;
+
+const valueOf = ({ value }: Client): string => (value === undefined ? '' : `, with the value ${visible(value)}`);

@@ -1,0 +1,127 @@
+import { indexAnswer } from '../../contract/answers/general.ts';
+import { lockAnswer, ticketAnswer } from '../../contract/answers/locks.ts';
+import { answerParts } from '../../contract/answers/parts.ts';
+import { noQuery } from '../../contract/requests/general.ts';
+import { keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
+import { lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { versionWith } from '../../core/state-rules.ts';
+import type { Interruption, NodeService } from '../../node/service.ts';
+import type { Lock, Ticket } from '../../state/locks.ts';
+import { upgradeNeeded } from '../../state/versions.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
+import { dateOf, fitting } from '../views.ts';
+
+/** Locks, for clients that renew their tickets themselves (docs/guide/locks.md). */
+export const lockRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/locks',
+    needs: 'read',
+    summary: 'Locks that are held and begin with a prefix, in order, with their holders and waiters',
+    query: keyListQuery,
+    answers: { 200: answerParts.pageOf(lockAnswer) },
+    handle: async ({ query: { consistency, prefix, limit, cursor = '' }, read, check }) => {
+      check({ keys: [prefix] });
+      await read(consistency);
+      const found = node
+        .state()
+        .locks.all()
+        .filter(({ name }) => name.startsWith(prefix) && name > cursor)
+        .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+      const items = fitting(found.slice(0, limit), lengthOf).map(lockView);
+      return { body: { items, cursor: items.length < found.length ? items.at(-1)?.name : undefined } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/locks/:name',
+    needs: 'read',
+    summary: "A lock's holders and waiters; with index, blocks until its version has changed, or for the time of wait (default 30s)",
+    params: lockParams,
+    query: keyQuery,
+    answers: { 200: lockAnswer },
+    handle: async ({ params: { name }, query: { consistency, index, wait }, read, check, signal }) => {
+      check({ keys: [name] });
+      await read(consistency);
+      const { version } = node.state();
+      if (version < versionWith.locks) throw new QuorateError(upgradeNeeded('a lock', versionWith.locks, version));
+      if (index !== undefined) {
+        await node.locks.waitForChange(name, index, wait, signal, consistency);
+        await read(consistency);
+      }
+      const lock = node.state().locks.get(name);
+      return { body: lock === undefined ? { name, version: 0, holders: [], waiters: [] } : lockView(lock) };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/locks/:name/tickets/:ticket',
+    needs: 'work',
+    summary: 'Take a lock or join its line, under a new random ticket; a repeat with the same ticket renews it',
+    isWait: true,
+    params: ticketParams,
+    query: turnQuery,
+    body: ticketBody.prefault({}),
+    answers: { 200: ticketAnswer },
+    handle: async ({ params: { name, ticket }, query, body: { slots, ttlMs, queue, owner, value }, submit, signal, by }) => {
+      const { index } = resultOf(await submit({ op: 'TakeTicket', lock: name, ticket, slots, ttlMs, queues: queue, owner, value }));
+      const taken = node.state().locks.tickets.get(index) ?? (await node.locks.renew(name, ticket, signal, by));
+      return await answerAtTurn(node, taken, query.wait, signal);
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/locks/:name/tickets/:ticket/renew',
+    needs: 'work',
+    summary: 'Give a ticket its full time again, and wait for its turn; 404 if it has ended',
+    isWait: true,
+    params: ticketParams,
+    query: turnQuery,
+    answers: { 200: ticketAnswer },
+    handle: async ({ params: { name, ticket }, query, check, signal, by }) => {
+      check({ keys: [name] });
+      return await answerAtTurn(node, await node.locks.renew(name, ticket, signal, by), query.wait, signal);
+    },
+  }),
+  route({
+    method: 'DELETE',
+    path: '/v1/locks/:name/tickets/:ticket',
+    needs: 'work',
+    summary: 'Release a lock, or leave its line',
+    params: ticketParams,
+    query: noQuery,
+    answers: { 200: indexAnswer },
+    handle: async ({ params: { name, ticket }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'ReturnTicket', lock: name, ticket }, idempotencyKey));
+      return { headers: indexHeader(index), body: { index } };
+    },
+  }),
+];
+
+/** The wait doesn't renew the ticket, because its client may be gone. So it leaves most of the ticket's time. */
+async function answerAtTurn(node: NodeService, renewed: Ticket, waitMs: number, signal: Interruption): Promise<RouteAnswer> {
+  const { lock: name, id, ttlMs } = renewed;
+  const { fence } = renewed.fence === undefined ? await node.locks.waitForTurn(name, id, Math.min(waitMs, ttlMs / 4), signal) : renewed;
+  return { body: { name, state: fence === undefined ? 'waiting' : 'holding', fence, expiresInMs: ttlMs } };
+}
+
+const lengthOf = ({ tickets }: Lock): number =>
+  tickets.reduce((sum, { owner = '', value = '' }) => sum + 100 + owner.length + value.length, 0);
+
+const ticketView = ({ owner, value, by, ttlMs, sinceTs, fence }: Ticket): object => ({
+  fence,
+  owner,
+  value,
+  token: by,
+  ttlMs,
+  since: dateOf(sinceTs),
+});
+
+const lockView = ({ name, version, slots, tickets }: Lock) => ({
+  name,
+  version,
+  slots,
+  holders: tickets.slice(0, slots).map(ticketView),
+  waiters: tickets.slice(slots).map(ticketView),
+});

@@ -1,0 +1,79 @@
+import type { LogIndex } from '../core/ids.ts';
+import type { LockChange } from '../tasks/events.ts';
+import { fenceOf } from '../tasks/task.ts';
+import { lockBounds } from './bounds.ts';
+import type { CellNames } from './facts.ts';
+import { type Field, Flaw, since, text, where, whole } from './field.ts';
+import { isLockName, type Lock, lockNameRule, type Ticket } from './locks.ts';
+import { type CommandOutcome, type Machine, refused } from './machine.ts';
+import { isOfOldCluster } from './successor.ts';
+
+// The rules that the commands of locks and the fenced writes of keys share (docs/decisions/0100-locks.md).
+
+/** A grant of a lock, as a write names it. */
+export interface LockGrant {
+  readonly name: string;
+  readonly fence: number;
+}
+
+export const lockName = where(text(1, lockBounds.nameLength), isLockName, lockNameRule);
+
+const grant: Field<LockGrant> = {
+  size: 1,
+  read(values, at) {
+    const pair = values[at];
+    if (!Array.isArray(pair) || pair.length !== 2) return new Flaw('expected the name of a lock and a fence');
+    const name = lockName.read(pair, 0);
+    if (name instanceof Flaw) return name.in('name');
+    const fence = whole(0).read(pair, 1);
+    return fence instanceof Flaw ? fence.in('fence') : { name, fence };
+  },
+  write: ({ name, fence }, to) => void to.push([name, fence]),
+};
+
+/** The condition of a write that only a present holder may make. */
+export const ifHeld = since(8, grant);
+
+/** The names that choose the cell of a write. Only the lock's own cell knows its holders. */
+export const withLock = (keys: readonly string[], held: LockGrant | undefined): CellNames => ({
+  keys: held === undefined ? keys : [...keys, held.name],
+});
+
+/** The old cluster may have given the lock to others since its backup. The ticket still waits out its time. */
+export const isFromBeforeRestore = ({ fence }: Ticket, index: LogIndex): boolean => fence !== undefined && isOfOldCluster(fence, index);
+
+/** Rejects the write of a former holder. */
+export function lackOfLock({ locks, index }: Machine, wanted: LockGrant | undefined): CommandOutcome | undefined {
+  if (wanted === undefined) return undefined;
+  const holder = locks.get(wanted.name)?.tickets.find(({ fence }) => fence === wanted.fence);
+  if (holder !== undefined && !isFromBeforeRestore(holder, index)) return undefined;
+  return refused('lock_lost', `the lock ${wanted.name} is not held under fence ${wanted.fence}`);
+}
+
+export function emitTicket({ events, index, ts }: Machine, { lock, number, owner, fence }: Ticket, change: LockChange): void {
+  events.push({ kind: 'lock', index, ts, lock, number, change, owner, fence });
+}
+
+/** Stores a lock with these tickets, and gives each free slot to the next of them. */
+export function lineUp(machine: Machine, { name, slots }: Pick<Lock, 'name' | 'slots'>, line: readonly Ticket[]): void {
+  const { locks, index, ts } = machine;
+  let grants = 0;
+  const tickets = line.map((ticket, place) => {
+    if (place >= slots || ticket.fence !== undefined) return ticket;
+    const holder = { ...ticket, fence: fenceOf(index, grants++), sinceTs: ts };
+    emitTicket(machine, holder, 'granted');
+    return holder;
+  });
+  locks.put({ name, slots, version: index, tickets });
+}
+
+/** Ends tickets. All of a lock go before its slots pass on, so that no ticket that ends here is granted. */
+export function endTickets(machine: Machine, ended: ReadonlySet<Ticket>, change: 'released' | 'expired'): void {
+  for (const ticket of ended) emitTicket(machine, ticket, change);
+  for (const lock of new Set(Array.from(ended, (ticket) => machine.locks.lockOf(ticket))))
+    lineUp(
+      machine,
+      lock,
+      lock.tickets.filter((ticket) => !ended.has(ticket)),
+    );
+}

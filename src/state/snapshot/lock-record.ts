@@ -1,0 +1,40 @@
+import type { Lock } from '../locks.ts';
+import { asNumber, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+
+/** The bounds of a lock keep its record below 3 MiB. */
+export const writeLock = ({ name, slots, version, tickets }: Lock): SnapshotRecord => [
+  'lock',
+  name,
+  slots,
+  version,
+  tickets.map(({ id, number, ttlMs, owner, value, by, fence, sinceTs }) => [
+    id,
+    number,
+    ttlMs,
+    owner ?? null,
+    value ?? null,
+    by ?? null,
+    fence ?? null,
+    sinceTs,
+  ]),
+];
+
+export function readLock(fields: RecordFields): Lock {
+  const name = fields.text();
+  return {
+    name,
+    slots: fields.number(),
+    version: fields.number(),
+    tickets: fields.each((ticket) => ({
+      lock: name,
+      id: ticket.text(),
+      number: ticket.number(),
+      ttlMs: ticket.number(),
+      owner: ticket.maybe(asText),
+      value: ticket.maybe(asText),
+      by: ticket.maybe(asText),
+      fence: ticket.maybe(asNumber),
+      sinceTs: ticket.number(),
+    })),
+  };
+}

@@ -1,0 +1,178 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { createClient, type QuorateClient } from '../../src/client/index.ts';
+import { factsOf } from '../../src/executor/process/process-list.ts';
+import { Cable } from './cable.ts';
+import { DevCluster, executable, servedCall, steady, until } from './dev-cluster.ts';
+
+// The faults that users of the locks of etcd and Consul have reported.
+describe('end to end: `quorate lock`', () => {
+  let cluster: DevCluster;
+  let client: QuorateClient;
+  const children: ChildProcess[] = [];
+
+  before(async () => {
+    cluster = await DevCluster.up(3, ...steady);
+    client = createClient({ endpoints: cluster.endpoints });
+  });
+
+  afterEach(() => {
+    for (const child of children.splice(0)) child.kill('SIGKILL');
+  });
+
+  after(async () => {
+    client.close();
+    await cluster.down();
+  });
+
+  function lock(name: string, flags: readonly string[], script: string, endpoints = cluster.endpoints) {
+    const args = [executable, 'lock', name, '--endpoints', endpoints.join(), '--no-learn-voters', ...flags, '--', 'sh', '-c', script];
+    const child = spawn(process.execPath, args, { cwd: cluster.directory });
+    children.push(child);
+    const ended = Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)]);
+    return { child, ended: ended.then(([[code], out, err]) => ({ code: code as number | null, out, err })) };
+  }
+
+  const pathOf = (file: string): string => join(cluster.directory, file);
+  const pidsIn = (file: string): number[] => readFileSync(pathOf(file), 'utf8').trim().split(' ').map(Number);
+  const waitersOf = (name: string, count: number) =>
+    until(`${count} waiters`, async () => (await servedCall(() => client.locks.get(name))).waiters.length === count || undefined);
+
+  /** Holds the lock with a shell that ignores SIGTERM, and a grandchild that has left its session. */
+  async function stubborn(name: string, flags: readonly string[], endpoints = cluster.endpoints, last = 'sleep 600') {
+    const script = `trap '' TERM; (setsid sleep 600 >/dev/null 2>&1 & echo $$ $! > ${name}.new); mv ${name}.new ${name}; ${last}`;
+    const holder = lock(name, flags, script, endpoints);
+    await until('the command to begin', () => existsSync(pathOf(name)) || undefined);
+    return holder;
+  }
+
+  /** The processes of the former holder that are left when the next one begins. */
+  const leftAtNextGrant = (name: string): Promise<number[]> =>
+    client.lock(name, { waitMs: 20_000 }, () => pidsIn(name).filter((pid) => factsOf(pid) !== undefined));
+
+  it('gives its command stdin, stdout and the fence, and exits as the command does', async () => {
+    const piped = lock('plain', [], 'read -r word; echo "$word $QUORATE_LOCK_FENCE"; exit 42');
+    piped.child.stdin.end('hello\n');
+
+    const [first, killed] = [await piped.ended, await lock('plain', [], 'kill -USR1 $$').ended];
+
+    expect(first.out).to.match(/^hello \d+\n$/);
+    expect([first.code, first.err, killed.code]).to.deep.equal([42, '', 138]);
+  });
+
+  it('exits with 5 when its wait ends, and with 2 for other slots', async () => {
+    await client.lock('busy', {}, async () => {
+      const flags = [
+        ['--wait', '0s'],
+        ['--wait', '300ms'],
+        ['--slots', '2'],
+      ];
+      const outcomes = await Promise.all(flags.map((each) => lock('busy', each, 'touch ran').ended));
+
+      expect(outcomes.map(({ code }) => code)).to.deep.equal([5, 5, 2]);
+      expect(outcomes[2]?.err).to.contain('slots set to 1, not 2');
+      expect([existsSync(pathOf('ran')), (await client.locks.get('busy')).waiters]).to.deep.equal([false, []]);
+    });
+  });
+
+  it('ends what a command has left behind before the next holder begins', async () => {
+    const { ended } = await stubborn('success', [], undefined, 'true');
+
+    expect(await leftAtNextGrant('success')).to.deep.equal([]);
+    expect((await ended).code).to.equal(0);
+  });
+
+  for (const signal of ['SIGKILL', 'SIGHUP'] as const)
+    it(`ends the command at ${signal}, and passes the lock on long before its time to live is over`, async () => {
+      const { child } = await stubborn(signal, ['--ttl', '1h']);
+
+      child.kill(signal);
+
+      expect(await leftAtNextGrant(signal)).to.deep.equal([]);
+    });
+
+  it('ends the command while it is frozen, and says so when it wakes', async () => {
+    const { child, ended } = await stubborn('frozen', ['--ttl', '4s']);
+
+    child.kill('SIGSTOP');
+
+    expect(await leftAtNextGrant('frozen')).to.deep.equal([]);
+    child.kill('SIGCONT');
+    expect(await ended)
+      .to.include({ code: 5 })
+      .and.have.property('err')
+      .that.contains('was lost');
+  });
+
+  it('ends the command when it is cut off', async () => {
+    const cable = new Cable(cluster.endpoints[0] ?? '');
+    const { ended } = await stubborn('cut', ['--ttl', '4s'], [await cable.open()]);
+
+    cable.cut();
+
+    expect(await leftAtNextGrant('cut')).to.deep.equal([]);
+    expect((await ended).code).to.equal(5);
+    cable.close();
+  });
+
+  it('passes SIGTERM on, and holds the lock while the command cleans up', async () => {
+    const { child, ended } = lock('term', [], `trap 'sleep 0.3; touch clean; exit 7' TERM; touch term; sleep 600 & wait`);
+    await until('the command to begin', () => existsSync(pathOf('term')) || undefined);
+
+    child.kill('SIGTERM');
+
+    expect(await client.lock('term', {}, () => existsSync(pathOf('clean')))).to.equal(true);
+    expect((await ended).code).to.equal(7);
+  });
+
+  it('leaves the line at SIGTERM or SIGKILL, and never starts its command', async () => {
+    await client.lock('line', {}, async () => {
+      const [stopped, killed] = [lock('line', ['--ttl', '1h'], 'touch began'), lock('line', ['--ttl', '1h'], 'touch began')];
+      await waitersOf('line', 2);
+
+      stopped.child.kill('SIGTERM');
+      killed.child.kill('SIGKILL');
+
+      await waitersOf('line', 0);
+      expect((await stopped.ended).code).to.equal(130);
+    });
+
+    expect(existsSync(pathOf('began'))).to.equal(false);
+  });
+
+  it('starts no command on a grant that has expired while it was frozen, but waits again', async () => {
+    const waiter = await client.lock('late', {}, async () => {
+      const started = lock('late', ['--ttl', '2s'], 'touch late');
+      await waitersOf('late', 1);
+      started.child.kill('SIGSTOP');
+      return started;
+    });
+
+    await client.lock('late', {}, async () => {
+      waiter.child.kill('SIGCONT');
+      await waitersOf('late', 1);
+      expect(existsSync(pathOf('late'))).to.equal(false);
+    });
+
+    expect([(await waiter.ended).code, existsSync(pathOf('late'))]).to.deep.equal([0, true]);
+  });
+
+  it('keeps its lock and its place through the death of the leader', async () => {
+    const holder = lock('lasting', [], 'touch lasting; read -r word');
+    await until('the command to begin', () => existsSync(pathOf('lasting')) || undefined);
+    const waiter = lock('lasting', [], 'true');
+    await waitersOf('lasting', 1);
+    const before = await client.locks.get('lasting');
+
+    process.kill(cluster.pid(await cluster.leader()), 'SIGKILL');
+    await cluster.leader();
+
+    expect(await servedCall(() => client.locks.get('lasting'))).to.deep.equal(before);
+    holder.child.stdin.end('go\n');
+    expect([(await holder.ended).code, (await waiter.ended).code]).to.deep.equal([0, 0]);
+  });
+});
