@@ -13,6 +13,7 @@ import type { Machine } from './world/machine.ts';
 import { expectAll, type Held, onSkipped, Unmet } from './world/expectations.ts';
 import { worldOf } from './world/gated-world.ts';
 import { leaderOf } from './world/leader-of.ts';
+import { Publishers } from './world/publishers.ts';
 import { becomeQuiet } from './world/quiet-again.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
@@ -162,6 +163,7 @@ export function run(options: RunOptions): RunResult {
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
+    const publishers = plan.clients.publishers ? new Publishers(world, plan.clients.publishers) : undefined;
     const archivist = hireAdministrator(world, plan);
     schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
     held = expectAll(world, plan);
@@ -169,10 +171,12 @@ export function run(options: RunOptions): RunResult {
     world.workload.drain();
     world.people?.drain();
     cells?.drain();
+    publishers?.drain();
     if (!isBetrayed(plan)) {
       ({ verdict, violation, times } = heal(world));
       if (verdict === 'ok') court?.voteAgain();
       if (verdict === 'ok') cells?.end();
+      if (verdict === 'ok') publishers?.end();
       if (verdict === 'ok') archivist?.end();
       world.endAttacks();
       world.pilot?.share();

@@ -72,6 +72,7 @@ export function drawTask(bench: Bench, id: TaskId, rarity: number): CommandOf<'S
     queue: bench.maybe(rarity, bench.pick(queues)) ?? queues[0],
     requires: skills.filter(() => bench.oneIn(2 * rarity)),
     swarm: bench.maybe(2 * rarity, night),
+    to: bench.maybe(2 * rarity, `hand-${bench.below(3)}`),
     priority: bench.maybe(2, bench.below(10)),
     maxAttempts: bench.maybe(2, 1 + bench.below(9)),
     delayMs: bench.maybe(rarity, bench.below(1000)),

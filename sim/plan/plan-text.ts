@@ -160,7 +160,7 @@ function formatClients({
     areStepping ? ' stepping' : '',
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
-    ...(['tenants', 'sessions', 'claimers', 'models', 'keys'] as const).map((name) => count(name, more[name])),
+    ...(['tenants', 'sessions', 'publishers', 'claimers', 'models', 'keys'] as const).map((name) => count(name, more[name])),
     more.areJoined === true ? ' joined' : '',
   ].join('');
 }
@@ -258,6 +258,7 @@ function readClients(r: LineReader): Plan['clients'] {
     ...(r.maybe('impatient') ? { areImpatient: true } : {}),
     ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
     ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
+    ...(r.maybe('publishers') ? { publishers: r.whole(0, 100) } : {}),
     ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
     ...(r.maybe('models') ? { models: r.whole(0, 100) } : {}),
     ...(r.maybe('keys') ? { keys: r.whole(1, 10_000) } : {}),

@@ -283,6 +283,8 @@ export interface Clients {
   readonly tenants?: number;
   /** Clients that each keep a key with a time to live. With any, others read with `maxAge`. */
   readonly sessions?: number;
+  /** Agents that publish values by gossip. The clocks of their world must agree. */
+  readonly publishers?: number;
   /** Agents that have several claims at once, withdraw them and lose answers. */
   readonly claimers?: number;
   /** Agents that answer races with `agree`. A person picks where they don't agree. */

@@ -17,6 +17,7 @@ export const streams = {
   drill: 3129,
   cells: 3044,
   sessions: 3000,
+  publishers: 3100,
   restored: 3310,
   joins: 3311,
   archivist: 3312,

@@ -32,7 +32,6 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
   const { id, type, state, attempt, fence, agent, error, requires, swarm } = task;
   const { priority, maxAttempts, leaseMs, backoff, createdIndex, checkpoint, history } = task;
   const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, usage, asked } = task.extras ?? {};
-  const waits = isWaiting(state);
   const spent = spentBy(task);
   return {
     id,
@@ -47,6 +46,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     attemptTimeoutMs: task.extras?.attemptTimeoutMs,
     requires,
     swarm,
+    to: task.extras?.to,
     queue: task.queue,
     batch: task.extras?.batch,
     row: rowOf(task),
@@ -55,7 +55,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     after,
     afterFailure,
     approval,
-    approvalPayload: approval === 'vote' && asked !== undefined && waits ? approvalPayload(task) : undefined,
+    approvalPayload: approval === 'vote' && asked !== undefined && isWaiting(state) ? approvalPayload(task) : undefined,
     key,
     inOrder,
     parent: task.extras?.parent?.id,
@@ -77,7 +77,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     baggage,
     usage: usage && amountsView(usage.amounts),
     spent: spent && amountsView(spent),
-    waitsFor: waits ? reasonsOf(node.state(), task, node.logTs()) : undefined,
+    waitsFor: isWaiting(state) ? reasonsOf(node.state(), task, node.logTs()) : undefined,
     priority,
     maxAttempts,
     leaseMs,
@@ -92,7 +92,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     durationMs: durationMsOf(task),
     endedAt: dateOf(task.endedTs),
     deadlineAt: dateOf(task.deadlineTs),
-    notBeforeAt: waits && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
+    notBeforeAt: isWaiting(state) && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
     checkpoint,
     history,
     ...instructionsView(task.extras),
@@ -131,7 +131,7 @@ function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number)
 
 export function agentView(
   node: Viewer,
-  { agent, status, lastSeenMs, heardBy, report, reportedMs, evidence }: AgentView,
+  { agent, status, lastSeenMs, heardBy, values, report, reportedMs, evidence }: AgentView,
 ): Record<string, unknown> {
   const { id, generation, capabilities, swarms, load, role, group, concurrency, weight, labels, ttlMs } = agent;
   const rest = restAt(node.state(), agent, node.logTs());
@@ -153,6 +153,7 @@ export function agentView(
     concurrency,
     weight,
     labels,
+    values,
     ttlMs,
     reported: report,
     reportedMs: reportedMs ?? null,

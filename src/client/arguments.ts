@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
+import { flawOfValues, type ValueChanges } from '../core/agent-values.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { watchedJsonOf } from '../core/exact-json.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
@@ -77,6 +78,12 @@ export function checkUsage(usage: Usage): void {
 
 /** @throws QuorateError for a misspelled field. */
 export const checkAgent = (agent: AgentRegistration): void => checkSpelling('agent', agent, agentFields);
+
+/** @throws QuorateError for a name or a value that an agent can't publish. */
+export function checkValues(values: ValueChanges): void {
+  const flaw = flawOfValues(values);
+  if (flaw !== undefined) throw new QuorateError(failure('invalid_argument', flaw));
+}
 
 /** @throws QuorateError if it is no function: the worker would claim tasks, and use up their attempts. */
 export function checkHandler(handler: unknown): void {

@@ -22,6 +22,7 @@ export type { ScheduleRecord, ScheduleSettings } from './calls/schedules.ts';
 export type { StateChange } from './worker/worker-seat.ts';
 export { createWorker, Worker } from './worker/worker.ts';
 export type { WorkerOptions } from './worker/worker-options.ts';
+export type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 export { type Failure, type FailureCode, isDefinite, QuorateError } from '../core/errors.ts';
 export type { TaskState } from '../tasks/task.ts';
 export type { DecideOptions, VoteDecision, VoteSubmission } from './calls/vote-types.ts';

@@ -1,3 +1,4 @@
+import type { AgentValues } from '../core/agent-values.ts';
 import type { optionNames } from '../state/submission.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { TaskState } from '../tasks/task.ts';
@@ -97,6 +98,8 @@ export interface TaskSubmission {
   readonly requires?: readonly string[] | undefined;
   /** Only agents of this swarm may get the task. */
   readonly swarm?: string | undefined;
+  /** The id of the only agent that may run the task. The task waits while that agent is away. */
+  readonly to?: string | undefined;
   /** When absent, that of the first rule that fits, or `default`. It may have other defaults than those named here. */
   readonly queue?: string | undefined;
   readonly title?: string | undefined;
@@ -362,6 +365,8 @@ export interface AgentRecord {
   readonly concurrency: number;
   readonly weight: number;
   readonly labels: Readonly<Record<string, string>>;
+  /** Its published values, as the node that answers knows them. Absent if there are none. */
+  readonly values?: AgentValues;
   readonly ttlMs: number;
   /** Set for a patient agent: the least time for which it keeps its running tasks during an outage. */
   readonly holdMs?: number;
@@ -378,6 +383,8 @@ export interface AgentQuery {
   readonly none?: readonly string[] | undefined;
   readonly swarm?: string | undefined;
   readonly status?: AgentStatus | undefined;
+  /** The agent has each of these as a label or as a published value. Such a query needs no leader. */
+  readonly where?: AgentValues | undefined;
 }
 
 export interface AgentReport {
@@ -411,6 +418,8 @@ export interface HeartbeatAnswer {
   readonly seat?: SeatState;
   /** Set while the agent is drained. After `withinMs` it must return what it still holds. */
   readonly drain?: { readonly withinMs?: number | undefined };
+  /** The agent's published values, as its node knows them. Absent if there are none. */
+  readonly values?: AgentValues;
 }
 
 /** Where the holder of a seat has saved the state of its group. */

@@ -6,6 +6,7 @@ const sameFields = [
   'answerSchema',
   'requires',
   'swarm',
+  'to',
   'queue',
   'priority',
   'maxAttempts',

@@ -195,6 +195,10 @@ export const versionWith = {
   rightsEndWithMachine: 8,
   /** The leader checks the version that a renewal of a key names. */
   conditionalRenewals: 8,
+  /** A task may be for one agent alone. */
+  addressedTasks: 8,
+  /** Nodes gossip the values of agents. A node of an earlier release would take their keys for a lie. */
+  agentValues: 8,
   /** A task keeps the model that has answered it, and a batch the models of its rows. */
   answeringModels: 8,
   /** A row keeps the exact values of its workbook's cells, and a trial the number of rows of its whole list. */

@@ -412,6 +412,7 @@ export class Assembly {
       metrics,
       traced,
       broadcasts: this.#broadcasts,
+      values: this.gossip.values,
       history: new HistoryService({ history: this.history, replica, clusterId: genesis.clusterId, nameOf: (node) => peers.nameOf(node) }),
       send: (to, frame) => this.#transmit(to, frame),
       clock,

@@ -81,6 +81,9 @@ import { Deletions, settle, Waits } from './waits.ts';
 import { LockDesk } from './work/lock-desk.ts';
 import { workMetrics } from './telemetry/work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
+import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
+import { refusalOfAgent } from '../replica/work/orders.ts';
+import type { PublishedValues } from './gossip/published-values.ts';
 import { doorRefusal } from './door-refusal.ts';
 import { bookOf, type CellBook } from './members/cell-book.ts';
 import { earlierMaxProgress, shortOutputBytes } from '../state/bounds.ts';
@@ -95,6 +98,7 @@ interface ServiceParts extends StatusParts {
   readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
   readonly traced: NodeService['traced'];
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
+  readonly values: Pick<PublishedValues, 'of' | 'publish'>;
   readonly history: HistoryService;
   /** Sends a frame to a peer. */
   readonly send: (to: NodeId, frame: Uint8Array) => void;
@@ -330,6 +334,13 @@ export class LocalService implements NodeService {
     return settle((done) => this.#replica.requests.renewIf(key, ifVersion, options.timeoutMs, done, options.by), options.signal, false);
   }
 
+  publish(id: AgentId, generation: number, changes: ValueChanges): AgentValues {
+    const { values } = this.#parts;
+    const refused = refusalOfAgent({ agent: id, generation }, this.state())?.failure ?? values.publish({ id, generation }, changes);
+    if (refused !== undefined) throw new QuorateError(refused);
+    return values.of({ id, generation }) ?? {};
+  }
+
   onConnectionLost(agent: AgentId, generation: number): void {
     // A node that drains ends connections itself, which says nothing about their agents.
     if (!this.#replica.requests.isDraining) this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());
@@ -353,10 +364,12 @@ export class LocalService implements NodeService {
     });
     const { checkpoint } = this.state().seats.get(known?.group ?? '') ?? {};
     const isDraining = reply.drainMs !== undefined || (known?.generation === generation && known.state === 'draining');
+    const values = this.#parts.values.of({ id: agent, generation });
     return {
       ttlMs: reply.ttlMs,
       commands: [...cancelled, ...this.#questionsFor(agent), ...messages],
       ...(reply.seat && { seat: seatView(agent, { ...reply.seat, checkpoint }) }),
+      ...(values && { values }),
       ...(isDraining ? { drain: { withinMs: reply.drainMs } } : {}),
     };
   }

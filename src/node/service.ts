@@ -1,3 +1,4 @@
+import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import type { Cell } from '../core/cell.ts';
 import type { Answer } from '../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
@@ -125,6 +126,7 @@ export interface AgentView {
   readonly lastSeenMs: number | undefined;
   /** Name of the node that heard it; undefined if only the log knows the agent. */
   readonly heardBy: string | undefined;
+  readonly values: AgentValues | undefined;
   readonly report: HeardReport;
   /** Age of the report; undefined if there is none. */
   readonly reportedMs: number | undefined;
@@ -147,6 +149,8 @@ export interface AgentFilter {
   readonly none: readonly string[];
   readonly swarm: string | undefined;
   readonly status: EffectiveStatus | undefined;
+  /** The agent has each of these as a label or as a published value. */
+  readonly where?: readonly (readonly [name: string, text: string])[] | undefined;
 }
 
 /** A page of a listing; `cursor` asks for the next one. */
@@ -166,6 +170,7 @@ export interface BeatAnswer {
   readonly seat?: SeatView;
   /** Set while the agent is drained. After `withinMs` it must return what it still holds. */
   readonly drain?: { readonly withinMs: number | undefined };
+  readonly values?: AgentValues;
 }
 
 export interface StateDelta {
@@ -369,6 +374,8 @@ export interface NodeService {
   /** Renews a key, like `timeToLive`. If it has another version than `ifVersion`, rejects with `version_mismatch`. */
   touch(key: string, ifVersion: LogIndex | undefined, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
   readonly locks: LockService;
+  /** Changes values of an agent in this node's gossip, and returns all. Needs no leader. @throws QuorateError */
+  publish(agent: AgentId, generation: number, changes: ValueChanges): AgentValues;
   agent(id: AgentId): AgentView | undefined;
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView>;
 

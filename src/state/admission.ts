@@ -165,6 +165,8 @@ export function raceConflict({ task, requires, options }: Submission): CommandOu
   const flaw = options && flawOfAgreement(options);
   if (flaw !== undefined) return refused('invalid_argument', flaw);
   if (options?.race === undefined) return undefined;
+  if (options.to !== undefined)
+    return refused('invalid_argument', "a race needs several agents, so it can't be for one alone; leave out to (--to) or race (--race)");
   if (options.key !== undefined)
     return refused('invalid_argument', "a race can't have a key, because its runners work at the same time; order races with after");
   if (task.length > raceBounds.idLength)

@@ -34,6 +34,7 @@ export const optionNames = [
   'baggage',
   'attemptTimeoutMs',
   'budget',
+  'to',
   'race',
   'agree',
   'agreeOn',
@@ -95,7 +96,7 @@ const hasNoSchemaObject = (body: TaskBody): body is TaskBody & TaskOptions =>
 /** Undefined if the task has none. */
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
   const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race } = body;
-  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? race ?? body.agree ?? body.agreeOn;
+  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? body.to ?? race ?? body.agree ?? body.agreeOn;
   if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined && !hasInstructions(body))
     return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
@@ -113,6 +114,7 @@ export function optionsOf(body: TaskOptions): TaskOptions | undefined {
     attemptTimeoutMs,
     budget,
     race,
+    ...(body.to !== undefined && { to: body.to }),
     ...agreementIn(body),
     ...instructionsIn(body),
   };

@@ -45,6 +45,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `PutNotifier`, `DeleteNotifier` and `NoteNotification`.
  *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
  * - 8: `RevokeMachine`.
+ *   `to` of tasks.
  *   `model` of `CompleteTask`, `reusedModels`, `cells` and `trialOf` of `SubmitRows`, and `cells` of `ReviveRows`.
  *   `TakeTicket`, `ReturnTicket` and `ExpireTickets`, and `ifHeld` of the writes of keys.
  */

@@ -78,6 +78,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
   attemptTimeoutMs: attemptTimeout,
   budget: optional(mapOf(maxUnits, unit, amount)),
+  to: optional(name()),
   race: optional(where(arrayOf(raceBounds.minRunners, raceBounds.maxRunners, tag), areDistinct, 'names a capability twice')),
   agree: optional(whole(raceBounds.minRunners, raceBounds.maxRunners)),
   agreeOn: optional(arrayOf(0, raceBounds.comparedFields, text(1, raceBounds.fieldLength))),
@@ -130,6 +131,7 @@ export const taskFields = {
     ...since(3, optionsField),
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
+      if (options.to !== undefined) return versionWith.addressedTasks;
       if ((options.agree ?? options.agreeOn) !== undefined) return versionWith.agreement;
       if (options.source !== undefined || hasInstructions(options)) return 7;
       if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;

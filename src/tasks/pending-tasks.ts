@@ -6,7 +6,7 @@ import { KeyLines } from './key-lines.ts';
 import type { Run } from './runs.ts';
 import { signatureOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
-import { owningBatchOf, byTurn, namedAgentOf, type Task } from './task.ts';
+import { owningBatchOf, byTurn, heirOf, type Task } from './task.ts';
 
 /**
  * Limit of delayed tasks that one entry makes ready, so that many tasks due at once don't hold up the log. The next
@@ -80,7 +80,7 @@ export class PendingTasks {
   }
 
   #countPassed(task: StoredTask, change: 1 | -1): void {
-    const agent = namedAgentOf(task);
+    const agent = heirOf(task);
     if (agent !== undefined) addToCount(this.#passed, agent, change);
   }
 

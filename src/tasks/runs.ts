@@ -21,6 +21,7 @@ export const areSiblings = (before: StoredTask, task: StoredTask): boolean => be
 export const mayShare = (a: TaskExtras | undefined, b: TaskExtras | undefined): boolean =>
   a?.attemptTimeoutMs === b?.attemptTimeoutMs &&
   a?.batch === b?.batch &&
+  a?.to === b?.to &&
   a?.rowOffset === b?.rowOffset &&
   !standsAlone(a) &&
   (a === b || !standsAlone(b));

@@ -22,7 +22,9 @@ export const signatureWith = (task: StoredTask, extras: Task['extras']): string 
 
 function prefixOf(task: Pick<Task, 'queue' | 'extras'>): string {
   const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task) && namedAgentOf(task) === undefined;
-  const prefix = isPlain ? '' : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]);
+  // Others may take a task that was only passed to an agent, so it shares no group with that agent's own tasks.
+  const agent = task.extras?.to === undefined ? namedAgentOf(task) : [task.extras.to];
+  const prefix = isPlain ? '' : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), agent]);
   // A batch has lanes of its own, so that its pause holds up no other task.
   return (owningBatchOf(task) ?? '') + prefix;
 }

@@ -67,6 +67,8 @@ export interface TaskOptions extends Instructions {
   readonly baggage?: string | undefined;
   readonly attemptTimeoutMs?: number | undefined;
   readonly budget?: Readonly<Record<string, number>> | undefined;
+  /** The only agent that may ever run it. */
+  readonly to?: string | undefined;
   /** The capabilities that race for it. No agent gets such a task itself (`races.ts`). */
   readonly race?: readonly string[] | undefined;
   /** The number of different agents whose answers must be equal for the race to succeed (`agreement.ts`). */
@@ -292,9 +294,12 @@ export const wasLost = ({ releases, history }: Pick<Task, 'releases' | 'history'
 /** True for a task that may be one that crashes its agents. */
 export const isSuspect = ({ extras }: Pick<Task, 'extras'>): boolean => (extras?.losses ?? 0) >= 2;
 
-/** The only agent that may take the task, if a release has named one. */
-export const namedAgentOf = ({ extras }: Pick<Task, 'extras'>): string | undefined =>
-  extras?.passedTo !== undefined && 'agent' in extras.passedTo ? extras.passedTo.agent : undefined;
+/** The agent to which a release has passed the task. If that agent can't take it, others may. */
+export const heirOf = ({ extras }: Pick<Task, 'extras'>): string | undefined =>
+  extras?.to === undefined && extras?.passedTo !== undefined && 'agent' in extras.passedTo ? extras.passedTo.agent : undefined;
+
+/** The agent for which the task waits, if its submission or a release has named one. */
+export const namedAgentOf = (task: Pick<Task, 'extras'>): string | undefined => task.extras?.to ?? heirOf(task);
 
 function lengthOf(texts: readonly (string | undefined)[]): number {
   let length = 0;
@@ -308,7 +313,7 @@ export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extra
   const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [], agreeOn = [] } = extras;
   const own =
     instructionsLength(extras) +
-    lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, extras.cells, ...race, ...agreeOn]);
+    lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, extras.cells, extras.to, ...race, ...agreeOn]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

@@ -97,9 +97,8 @@ export function AgentPage({ id }: { readonly id: string }) {
                   'Last heard': heardOf(agent),
                   'Down after': `${duration(agent.ttlMs)} of silence`,
                   Generation: agent.generation,
-                  Labels: Object.entries(agent.labels)
-                    .map(([name, value]) => `${name}=${value}`)
-                    .join(', '),
+                  Labels: pairsText(agent.labels),
+                  Values: pairsText(agent.values),
                 }}
               />
             )}
@@ -182,3 +181,8 @@ function Lanes({ names }: { readonly names: readonly string[] }) {
     </Card>
   );
 }
+
+const pairsText = (pairs: Readonly<Record<string, string>> = {}): string =>
+  Object.entries(pairs)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(', ');

@@ -174,6 +174,7 @@ const Details = ({ task }: { readonly task: Task }) => (
         Race: task.race?.join(', '),
         Agreement: task.agree && `${task.agree} agents, on ${task.agreeOn?.join(', ') ?? 'the whole answer'}`,
         Swarm: task.swarm,
+        'Only for': task.to,
         Key: task.key,
         Labels:
           task.labels &&

@@ -17,6 +17,8 @@ export const agentSchema = pickFields(
   'lastSeenMs',
   'heardBy',
   'ttlMs',
+  'labels',
+  'values',
   'soft',
   'holdMs',
   'role',
@@ -29,7 +31,7 @@ export const agentSchema = pickFields(
   'learned',
   'evidence',
 )
-  .partial({ concurrency: true, lastSeenMs: true, heardBy: true, ttlMs: true })
+  .partial({ labels: true, concurrency: true, lastSeenMs: true, heardBy: true, ttlMs: true })
   .extend({ node: z.string().nullish() })
   .loose();
 export type AgentAnswer = z.infer<typeof agentSchema>;

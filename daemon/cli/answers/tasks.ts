@@ -26,6 +26,7 @@ export const taskSchema = pickFields(
   'error',
   'requires',
   'swarm',
+  'to',
   'priority',
   'stack',
   'attemptTimeoutMs',

@@ -1,7 +1,7 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { agentSchema, registeredSchema } from '../../cli/answers/agents.ts';
-import { keyword, type PageFlags, pairs, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { keyword, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -9,15 +9,12 @@ import { addWatch } from '../events.ts';
 import { restText, statusOf } from '../explain/explanations.ts';
 import { addDetachedCommands } from './detached.ts';
 import { drain, withinFlag } from './drain.ts';
+import { addHeartbeat } from './heartbeat.ts';
 import { addMailboxCommand, addMessageCommand } from './messages.ts';
 import { type RegisterFlags, withRegistration } from './registration-flags.ts';
 import { addRun } from './run.ts';
 
 const pathOf = (id: string): string => `/v1/agents/${encodeURIComponent(id)}`;
-
-interface AllRegisterFlags extends RegisterFlags {
-  readonly labels?: Readonly<Record<string, string>>;
-}
 
 interface RegistrationFlags {
   readonly generation?: number;
@@ -29,6 +26,7 @@ export interface AgentFilter extends PageFlags {
   readonly none?: string;
   readonly swarm?: string;
   readonly status?: string;
+  readonly where?: readonly string[];
 }
 
 /** `agent register`, `list`, `get`, `query`, `heartbeat`, `drain`, `deregister`, `wake`, `watch`, `run`, messages. */
@@ -53,26 +51,14 @@ function addRegistration(agent: Command, context: Context): void {
     .argument('<id>');
   withRegistration(register)
     .option('--concurrency <n>', 'tasks at once (default 1)', wholeNumber(1, 10_000))
-    .option('--labels <pairs>', 'comma-separated name=value pairs', pairs)
-    .action(async (id: string, { ttl: ttlMs, ...registration }: AllRegisterFlags, command: Command) => {
+    .action(async (id: string, { ttl: ttlMs, ...registration }: RegisterFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('PUT', pathOf(id), { body: { capabilities: [], ...registration, ttlMs } });
       const { generation, heartbeatMs } = registeredSchema.parse(answer);
       printer.value(answer, () => `agent ${id} registered, generation ${generation}; send a heartbeat every ${heartbeatMs} ms`);
     });
 
-  agent
-    .command('heartbeat')
-    .description('send a heartbeat for an agent')
-    .argument('<id>')
-    .option('--generation <n>', 'generation of its registration (default: the latest)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
-    .addHelpText('after', example('quorate agent heartbeat worker-1'))
-    .action(async (id: string, flags: RegistrationFlags, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const generation = flags.generation ?? agentSchema.parse(await http.request('GET', pathOf(id))).generation;
-      const answer = await http.request('POST', `${pathOf(id)}/heartbeat`, { body: { generation }, isRepeatable: true });
-      printer.value(answer, () => `heartbeat of agent ${id} sent`);
-    });
+  addHeartbeat(agent, context);
 
   agent
     .command('drain')
@@ -125,7 +111,7 @@ function addQueries(agent: Command, context: Context): void {
     });
   for (const [name, description, commandLine] of [
     ['list', 'list agents', 'quorate agent list --status down'],
-    ['query', 'find agents by capability', 'quorate agent query --all gpu --none slow'],
+    ['query', 'find agents by capability, label or value', 'quorate agent query --all gpu --none slow --where zone=eu'],
   ] as const) {
     withAgentFilter(agent.command(name).description(description))
       .option('--swarm <swarm>', 'only agents of this swarm')
@@ -135,23 +121,45 @@ function addQueries(agent: Command, context: Context): void {
   addWatch(agent, context, 'agent', 'quorate agent watch worker-1');
 }
 
+/** For commander: one condition, and those of the same flag before it. */
+function condition(text: string, earlier: readonly string[] = []): readonly string[] {
+  if (text.indexOf('=') < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return [...earlier, text];
+}
+
 export const withAgentFilter = (command: Command): Command =>
   withPages(command)
     .option('--all <names>', 'comma-separated capabilities that agents must all have')
     .option('--any <names>', 'comma-separated capabilities of which agents must have one')
     .option('--none <names>', 'comma-separated capabilities that agents must not have')
+    .option('--where <name=value>', 'a label or a published value that agents must have (repeatable)', condition)
     .option('--status <status>', 'only agents that are available, busy, draining, suspect or down', keyword);
 
 export async function listAgents(session: Session, filter: AgentFilter): Promise<void> {
-  const answer = await session.http.request('GET', '/v1/agents', { query: { ...filter, consistency: session.settings.consistency } });
+  const { consistency } = session.settings;
+  const answer = await session.http.request('GET', '/v1/agents', {
+    query: { ...filter, consistency },
+    onAnswer: ({ rawHeaders }) => {
+      if (consistency === undefined && rawHeaders?.['quorate-consistency'] === 'local')
+        session.printer.note('No leader answers, so these are the agents as this node knows them.');
+    },
+  });
   const page = pageWith(agentSchema).parse(answer);
   showAgents(session, answer, page.items);
   session.printer.more(page.cursor);
 }
 
+/** Without the labels that Quorate sets itself. */
+const pairsText = (pairs: Readonly<Record<string, string>> = {}): string =>
+  Object.entries(pairs)
+    .filter(([name]) => !name.startsWith('quorate.'))
+    .map((pair) => pair.join('='))
+    .join(',');
+
 function showAgents({ printer }: Session, whole: unknown, items: readonly unknown[]): void {
   const hasAccounts = items.some((item) => agentSchema.parse(item).account !== undefined);
   const hasRests = items.some((item) => agentSchema.parse(item).rest !== undefined);
+  const pairs = (['labels', 'values'] as const).filter((field) => items.some((item) => pairsText(agentSchema.parse(item)[field]) !== ''));
   printer.rows(
     whole,
     items,
@@ -165,6 +173,7 @@ function showAgents({ printer }: Session, whole: unknown, items: readonly unknow
       'SEEN',
       ...(hasAccounts ? ['ACCOUNT'] : []),
       ...(hasRests ? ['RESTS'] : []),
+      ...pairs.map((field) => field.toUpperCase()),
     ],
     (item) => {
       const one = agentSchema.parse(item);
@@ -181,6 +190,7 @@ function showAgents({ printer }: Session, whole: unknown, items: readonly unknow
         seen,
         ...(hasAccounts ? [one.account ?? '-'] : []),
         ...rest,
+        ...pairs.map((field) => pairsText(one[field]) || '-'),
       ];
     },
   );

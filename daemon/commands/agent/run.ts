@@ -265,7 +265,9 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   // `--race` names tools as capabilities.
   const implied = worktree === undefined || preset === undefined ? modelCapabilitiesOf(flags) : [preset];
   const all = [...new Set([...capabilities, ...implied])];
-  const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account, ...modelSlotsOf(flags) };
+  const slots = modelSlotsOf(flags);
+  const labels = { ...flags.labels, ...slots.labels };
+  const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account, ...slots, labels };
   // The backup of a group has to take over at once.
   const { patience: patienceMs = group === undefined && driver !== undefined ? defaultPatienceMs : 0 } = flags;
   const rules = { format: flags.stdout, kind: flags.result };

@@ -127,7 +127,8 @@ async function onceRemoteAnswers(
 function registrationOf({ agent, worktree, types }: CommandWorkerOptions, executor: Executor | undefined): AgentRegistration {
   const capabilities = [...agent.capabilities, ...(executor?.capabilities ?? [])];
   const listed = worktree && types?.join(',');
-  return { ...agent, capabilities, labels: listed === undefined || listed.length > maxLabelLength ? undefined : { [typesLabel]: listed } };
+  const own = listed === undefined || listed.length > maxLabelLength ? undefined : { [typesLabel]: listed };
+  return { ...agent, capabilities, labels: { ...agent.labels, ...own } };
 }
 
 async function serve(

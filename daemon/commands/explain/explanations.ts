@@ -270,11 +270,12 @@ const lastError = (error: unknown): string[] => (typeof error === 'string' ? [`t
 
 /** Explains why no agent has a pending task yet, with the agents that could take it. */
 function waiting(
-  { type, requires, swarm, queue = 'default', waitsFor = [] }: TaskAnswer,
+  { type, requires, swarm, to, queue = 'default', waitsFor = [] }: TaskAnswer,
   { able, others }: Agents,
   waitMs: number,
 ): string[] {
   // The closed gate has said all that there is to say.
+  if (to !== undefined) return [];
   if (waitsFor.length > 0 && able.length === 0 && (others.length === 0 || requires.includes('person'))) return [];
   const wanted = `an agent${requires.length === 0 ? '' : ` with ${requires.join(', ')}`}${typeof swarm === 'string' ? ` of the swarm ${swarm}` : ''}`;
   if (able.length === 0) return [`it needs ${wanted}, and none is registered`, ...offers(others, swarm)];

@@ -35,7 +35,7 @@ const durations = ['lease', 'deadline', 'delay', 'attemptTimeout'];
 const readings: ReadonlyMap<string, Reading> = new Map([
   ...['title', 'key', 'correlation'].map((field) => [field, text] as const),
   // No such name can have white space at its ends.
-  ...['id', 'type', 'queue', 'swarm'].map((field) => [field, like((name) => name.trim())] as const),
+  ...['id', 'type', 'queue', 'swarm', 'to'].map((field) => [field, like((name) => name.trim())] as const),
   ...durations.map((name) => [`${name}Ms`, like(duration)] as const),
   ['requires', names],
   ['race', names],

@@ -39,6 +39,7 @@ export const withTaskFlags = (command: Command): Command =>
     .optionsGroup('Who runs it:')
     .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
     .option('--swarm <swarm>', 'swarm whose agents may take it')
+    .option('--to <agent>', 'id of the only agent that may run it; the task waits while that agent is away')
     .option('--race <capabilities>', 'give it to one agent of each, such as claude,codex; the first success wins', list)
     .option(
       '--agree <n>',

@@ -287,6 +287,7 @@ function placeOf(task: TaskAnswer): string[] {
     ['after', after && `${few(after)}; after a failure: ${afterFailure}`],
     ['blocks', blocks && few(blocks)],
     ['parent', task.parent],
+    ['to', task.to],
     ['race', task.race?.join(', ')],
     ['agree', task.agree === undefined ? undefined : `${task.agree} agents, on ${task.agreeOn?.join(', ') ?? 'the whole answer'}`],
     ['runners', task.runners?.join(', ')],

@@ -2,7 +2,7 @@ import { type Random, sample } from '../../../src/core/random.ts';
 import { type Agent, registrationLength } from '../../../src/registry/agent.ts';
 import type { Registry } from '../../../src/registry/registry.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
-import { namedAgentOf } from '../../../src/tasks/task.ts';
+import { heirOf } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
 import { differenceOf } from '../difference.ts';
 import { idsOf } from './contents.ts';
@@ -69,7 +69,7 @@ function checkPending({ tasks, ts }: ClusterState, agents: readonly Agent[]): vo
   const times = pending.map(({ notBeforeTs }) => notBeforeTs).filter((dueTs) => dueTs > ts);
   same('nextDueTs', tasks.pending.nextDueTs() ?? Infinity, Math.min(...times));
   same('questions', idsOf(tasks.pending.questions()), idsOf(pending.filter(({ requires }) => requires.includes('person'))));
-  const named = new Set(pending.map(namedAgentOf));
+  const named = new Set(pending.map(heirOf));
   for (const { id } of agents) same(`waitsFor(${id})`, tasks.pending.waitsFor(id), named.has(id));
   const ready = pending
     .filter(({ notBeforeTs, extras }) => notBeforeTs <= ts && extras?.key === undefined)

@@ -27,6 +27,7 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   gates.breakersHold,
   gates.backupsRest,
   gates.onlyPlainWorkAhead,
+  handover.onlyTheAddressee,
   handover.onlyAbleAgents(),
   handover.checkpointsStay(),
   handover.thinkersAreLeftAlone(),

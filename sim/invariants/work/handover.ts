@@ -70,6 +70,13 @@ export function onlyAbleAgents(): WorkInvariant {
   };
 }
 
+/** A task with `to` starts only at that agent, whatever became of its earlier attempts (docs/guide/agents.md). */
+export const onlyTheAddressee: WorkInvariant = {
+  name: 'only-the-addressee',
+  onStart: (_book, { task: { options } }, { registration: { agent } }) =>
+    unless((options.to ?? agent) === agent, () => `it is for ${options.to} alone`),
+};
+
 type Checkpoint = Pick<CommandOf<'CheckpointTask'>, 'seq' | 'ref'>;
 
 /** Only the holder of a task or seat records a checkpoint. The newest one stays for the next holder ("Groups"). */

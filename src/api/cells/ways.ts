@@ -81,7 +81,7 @@ const ofMailbox = seeking(['unknown_agent'], ({ name, own }) => cellOf(name, own
 const withGeneration = z.object({ generation: z.number() });
 
 /** A generation names one registration. Without one, the request is for all. */
-const leaving: Way = (call) =>
+const ofRegistrations: Way = (call) =>
   call.query['generation'] === undefined && !withGeneration.safeParse(call.body).success ? toAllCells()(call) : ofAgent(call);
 
 const openingVotes: Way = (call) => {
@@ -118,8 +118,9 @@ const ways = new Map<string, Way>([
   ['DELETE /v1/notifier', toAllCells()],
   ['GET /v1/agents', mergedBy('id', joinAgents)],
   ['GET /v1/agents/:id', joinedBy(joinAgents)],
-  ['DELETE /v1/agents/:id', leaving],
-  ['POST /v1/agents/:id/drain', leaving],
+  ['DELETE /v1/agents/:id', ofRegistrations],
+  ['POST /v1/agents/:id/drain', ofRegistrations],
+  ['POST /v1/agents/:id/values', ofRegistrations],
   ['POST /v1/agents/:id/wake', toAllCells()],
   ['POST /v1/agents/:id/heartbeat', ofAgent],
   ['POST /v1/agents/:id/claims', ofAgent],

@@ -5,6 +5,7 @@ import {
   drainedAnswer,
   heartbeatAnswer,
   registeredAnswer,
+  valuesAnswer,
 } from '../../contract/answers/agents.ts';
 import { claimAnswer } from '../../contract/answers/claims.ts';
 import { broadcastAnswer, swarmsAnswer } from '../../contract/answers/swarms.ts';
@@ -17,13 +18,14 @@ import {
   heartbeatBody,
   idParams,
   swarmDrainBody,
+  valuesBody,
 } from '../../contract/requests/agents.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { broadcastBody, swarmParams, swarmsQuery } from '../../contract/requests/swarms.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId as taskIdOf } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import type { NodeService } from '../../node/service.ts';
+import type { Interruption, NodeService } from '../../node/service.ts';
 import { seatView } from '../../node/work/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { claimed as handedOf, type HandedTask } from '../../replica/work/claims.ts';
@@ -43,6 +45,8 @@ const maxCounted = 100_000;
 
 /** After so long, a confirmation that tasks are the agent's may no longer hold: half of the shortest time to live. */
 const lateMs = 500;
+/** How long a request that can do without a leader waits for one. */
+const catchUpMs = 1000;
 /** Limit of the types of which an answer says what was learned. */
 const maxLearned = 100;
 /** Agents of a swarm that are drained in one batch. */
@@ -62,9 +66,10 @@ export const agentRoutes = (node: NodeService): Route[] => [
     summary: 'Agents with all capabilities of `all`, at least one of `any` and none of `none`, ordered by id',
     query: agentsQuery,
     answers: { 200: agentsAnswer },
-    handle: async ({ query: { consistency, all, any, none, swarm, status, limit, cursor }, read }) => {
-      await read(consistency);
-      const page = node.agents({ all, any, none, swarm, status }, limit, cursor);
+    handle: async ({ query: { consistency, all, any, none, swarm, status, where, limit, cursor }, read, signal }) => {
+      // Values need no leader, so neither does a query for them.
+      await read(consistency ?? (where === undefined || (await catchesUp(node, signal)) ? 'linearizable' : 'local'));
+      const page = node.agents({ all, any, none, swarm, status, where }, limit, cursor);
       const items = fitting(page.items, ({ agent }) => registrationLength(agent));
       const next = items.length < page.items.length ? items.at(-1)?.agent.id : page.cursor;
       return { body: { items: items.map((view) => agentView(node, view)), cursor: next } };
@@ -169,6 +174,22 @@ export const agentRoutes = (node: NodeService): Route[] => [
       await knowRegistration(node, generation);
       check({ agent: id, generation });
       return { body: await node.heartbeat(agentId(id), generation, report, { signal }) };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/agents/:id/values',
+    needs: 'work',
+    summary: 'Publish small values of the agent by gossip; needs no leader',
+    params: idParams,
+    query: noQuery,
+    body: valuesBody,
+    answers: { 200: valuesAnswer },
+    handle: async ({ params: { id }, body: { generation: given, values }, check, signal }) => {
+      await (given === undefined ? catchesUp(node, signal) : knowRegistration(node, given));
+      const generation = given ?? node.state().registry.get(agentId(id))?.generation ?? 0;
+      check({ agent: id, generation });
+      return { body: { id, generation, values: node.publish(agentId(id), generation, values) } };
     },
   }),
   route({
@@ -322,6 +343,13 @@ export const agentRoutes = (node: NodeService): Route[] => [
     },
   }),
 ];
+
+/** Waits until this node has all that the cluster has committed. False if no leader confirms that soon. */
+const catchesUp = (node: NodeService, signal: Interruption): Promise<boolean> =>
+  node.readPoint('linearizable', { signal, timeoutMs: catchUpMs }).then(
+    () => true,
+    () => false,
+  );
 
 /** Assigns one task to the agent, out of turn. Waits for the log also if the client has gone, to return the task. */
 async function take(node: NodeService, by: string | undefined, wanted: Omit<CommandOf<'TakeTask'>, 'op'>): Promise<readonly HandedTask[]> {

@@ -1,6 +1,7 @@
+import type { AgentValues, ValueChanges } from '../../core/agent-values.ts';
 import { defaultTtlMs } from '../../state/bounds.ts';
-import { ofKind } from '../answers.ts';
-import { agentNamed, checkAgent, checkGeneration, inPath, isJudge } from '../arguments.ts';
+import { failedWith, nodeTooOld, ofKind } from '../answers.ts';
+import { agentNamed, checkAgent, checkGeneration, checkValues, inPath, isJudge } from '../arguments.ts';
 import { type LegacyAnswer, withPositionalClaim } from '../legacy.ts';
 import type {
   AgentQuery,
@@ -16,6 +17,7 @@ import type {
   WriteOptions,
 } from '../types.ts';
 import { claimCall } from './claim.ts';
+import { labelQuery } from './history.ts';
 import type { Requester } from './requester.ts';
 
 type Registered = { generation: number; heartbeatMs: number };
@@ -32,6 +34,22 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
     register: (agent: AgentRegistration, options: WriteOptions = {}): Promise<Registered> => register(via, agent, options),
     heartbeat: (id: string, generation: number, report: AgentReport = {}, options: CallOptions = {}): Promise<HeartbeatAnswer> =>
       sendBeat([id, generation, report], { ...options, cell: options.cell ?? via.cells.cellOfAgent(id) }),
+    /**
+     * Publishes small values of the agent by gossip, without a leader, and returns all that it has. Null removes a
+     * value. Without `generation`, the values are for the latest registration.
+     */
+    publish: async (id: string, values: ValueChanges, { generation, ...options }: RegisteredOptions = {}): Promise<AgentValues> => {
+      checkGeneration(generation);
+      checkValues(values);
+      const path = `/v1/agents/${inPath(id)}/values`;
+      const answer = await via
+        .send<{ values: AgentValues }>('POST', path, { generation, values }, options, { cell: options.cell })
+        .catch((error: unknown) => {
+          // An agent that the node doesn't know is `unknown_agent`, so the route is missing.
+          throw failedWith(error, 'not_found') ? nodeTooOld('publish', error) : error;
+        });
+      return answer.values;
+    },
     /**
      * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
      * withdraws the claim at the node; tasks assigned just before are still returned.
@@ -68,7 +86,7 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
     /** All agents that match, fetched page by page. */
     list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
       const [all, any, none] = [query.all, query.any, query.none].map((names) => names?.join(','));
-      return via.list('/v1/agents', options, { ...query, all, any, none });
+      return via.list('/v1/agents', options, { ...query, all, any, none, where: labelQuery(query.where) });
     },
   });
 

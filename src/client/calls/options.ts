@@ -67,6 +67,7 @@ export const knownOptions = {
       [3, call],
       [2, { max: true, waitMs: true, types: true, maxText: true }],
     ],
+    publish: [2, { ...write, generation: true }],
     onCalled: 'unchecked',
     drain: [1, { ...write, generation: true, withinMs: true }],
     deregister: [1, { ...write, generation: true }],

@@ -16,6 +16,7 @@ import { Heartbeats } from './heartbeats.ts';
 import type { TaskRunner } from './task-runner.ts';
 import type { WorkerOptions } from './worker-options.ts';
 import type { WorkerSeat } from './worker-seat.ts';
+import { WorkerValues } from './worker-values.ts';
 
 export interface RegistrationParts {
   readonly client: QuorateClient;
@@ -61,6 +62,7 @@ const noPatience = failure(
  * cell has forgotten it, and leaves.
  */
 export class Registration {
+  readonly values: WorkerValues;
   readonly #parts: RegistrationParts;
   readonly #heartbeats: Heartbeats;
   readonly #whenAnswered: Condition;
@@ -76,6 +78,9 @@ export class Registration {
     const { client, agent, runner, isClaiming, onError, onHeard } = parts;
     this.#parts = parts;
     this.#cell = cell;
+    this.values = new WorkerValues((changes) =>
+      client.agents.publish(agent.id, changes, { generation: this.#generation, cell: this.#cell }),
+    );
     this.#whenAnswered = new Condition(client.surroundings);
     this.#heartbeats = new Heartbeats({
       client,
@@ -257,8 +262,9 @@ export class Registration {
     }
   }
 
-  #obey({ commands, seat: told, drain, ttlMs }: HeartbeatAnswer, generation: number, sentMs: number): void {
-    const { runner, seat, onCommands } = this.#parts;
+  #obey({ commands, seat: told, drain, ttlMs, values }: HeartbeatAnswer, generation: number, sentMs: number): void {
+    const { runner, seat, onCommands, onError } = this.#parts;
+    if (this.#duty.is !== 'ended') this.values.repair(values).catch(onError);
     const cancelled = commands.flatMap((command) => (command.type === 'cancel' ? [command.taskId] : []));
     if (cancelled.length > 0) runner.onCancelled(new Set(cancelled));
     for (const command of commands) if (command.type === 'state') seat.take(command);

@@ -1,10 +1,11 @@
+import type { ValueChanges } from '../../core/agent-values.ts';
 import { afterAwake } from '../../core/awake-timer.ts';
 import { anySignal } from '../../core/any-signal.ts';
 import { cellsFrom } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { defaultTtlMs, maxTags } from '../../state/bounds.ts';
-import { checkHandler } from '../arguments.ts';
+import { checkHandler, checkValues } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
 import { warnOfUnknown } from '../known-options.ts';
 import type { TaskDefinition } from '../task-definition.ts';
@@ -155,6 +156,20 @@ export class Worker {
     const change = this.#seat.nextChange();
     if (group === undefined || change === undefined) throw new QuorateError(failure('stale_fence', `agent ${id} holds no seat`));
     await this.#seat.sendPaced(() => this.#client.groups.sendState(group, change.fence, change.seq, data));
+  }
+
+  /**
+   * Publishes small values of the agent by gossip, such as `{ gpu: 'free' }`; null removes one. The worker publishes
+   * them again whenever the cluster lacks them, also after a call that an outage has rejected.
+   *
+   * @throws QuorateError before `start`, beyond a limit, or if no node answers.
+   */
+  async publish(values: ValueChanges): Promise<void> {
+    checkValues(values);
+    if (this.generation === 0 || this.#state === 'ended')
+      throw new QuorateError(failure('wrong_state', 'a worker publishes values only while it runs; await its start first'));
+    // A copy, because the caller may change its object while the request waits.
+    await Promise.all(this.#registrations.map((each) => each.values.publish({ ...values })));
   }
 
   get generation(): number {

@@ -9,6 +9,9 @@ const seat = named(
   z.object({ holder: text.nullable(), fence: z.int(), isHolder: z.boolean(), checkpoint: seatCheckpoint.optional() }),
 );
 
+const publishedValues = z.record(text, text).optional().describe('its published values, as this node knows them; absent if there are none');
+
+export const valuesAnswer = z.object({ id: text, generation: z.int(), values: z.record(text, text) });
 export const registeredAnswer = z.object({ id: text, generation: z.int(), index, heartbeatMs: ms, seat: seat.optional() });
 export const drainedAnswer = z.object({ agents: z.array(text), index });
 export const agentChangeAnswer = z.object({ id: text, index });
@@ -34,6 +37,7 @@ export const agentAnswer = named(
     concurrency: z.int(),
     weight: z.int(),
     labels: z.record(text, text),
+    values: publishedValues,
     ttlMs: ms,
     reported: z.object({
       status: text.optional(),
@@ -97,4 +101,5 @@ export const heartbeatAnswer = z.object({
   commands: z.array(agentCommand),
   seat: seat.optional(),
   drain: z.object({ withinMs: ms.optional() }).optional(),
+  values: publishedValues,
 });

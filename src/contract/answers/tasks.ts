@@ -41,6 +41,7 @@ export const taskAnswerFields = {
   attemptTimeoutMs: ms.optional(),
   requires: z.array(text),
   swarm: text.optional(),
+  to: text.optional().describe('the only agent that may run it'),
   queue: text,
   batch: text.optional(),
   row: z.int().optional().describe('its number in its batch, from 1'),

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { flawOfValues } from '../../core/agent-values.ts';
 import {
   dayMs,
   defaultTtlMs,
@@ -57,8 +58,31 @@ export const heartbeatBody = z.strictObject({
   seq: index.optional().describe('number of the newest state of its group that the agent has'),
 });
 
+export const valuesBody = z.strictObject({
+  generation: index.optional().describe('by default the latest that this node knows'),
+  values: z
+    .preprocess(
+      (given, context) => {
+        const flaw = flawOfValues(given);
+        if (flaw !== undefined) context.addIssue(flaw);
+        return given;
+      },
+      z.record(z.string(), z.string().nullable()),
+    )
+    .describe('null or an empty text removes a value; the values that are not named stay'),
+});
+
+const pair = z
+  .string()
+  .regex(/^[^=]+=/, 'must be NAME=VALUE')
+  .transform((text) => [text.slice(0, text.indexOf('=')), text.slice(text.indexOf('=') + 1)] as const);
+
 export const agentsQuery = z.strictObject({
-  consistency,
+  consistency: consistency.unwrap().optional().describe('by default linearizable; with `where`, local if that fails'),
+  where: z
+    .preprocess((given) => [given].flat(), z.array(pair).max(maxTags))
+    .optional()
+    .describe('NAME=VALUE: a label or a published value that the agent must have; may be repeated'),
   all: list.default([]),
   any: list.default([]),
   none: list.default([]),

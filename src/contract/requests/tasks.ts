@@ -57,6 +57,7 @@ export const taskBody = z.strictObject({
     .describe('JSON Schema, which the worker checks the result against'),
   requires: tags.default([]),
   swarm: tag.optional(),
+  to: name.optional().describe('the only agent that may run it; the task waits while that agent is away'),
   priority: z.number().int().min(0).max(9).optional().describe("highest first; by default the queue's, which is 0"),
   maxAttempts: z.number().int().min(1).max(maxAttempts).optional().describe("by default the queue's, which is 3"),
   leaseMs: z.number().int().min(leaseMs.min).max(leaseMs.max).optional().describe("by default the queue's, which is 10000"),

@@ -14,7 +14,7 @@ const { id, ids, limit, part } = toolFields;
 /** A model needn't know the capability for steps, because `join` adds it. */
 export const needsField = z.array(z.string()).transform(withoutBuiltIn);
 
-const summarySchema = pickFields(taskAnswer, 'id', 'type', 'title', 'state', 'agent', 'requires', 'swarm', 'waitsFor').extend({
+const summarySchema = pickFields(taskAnswer, 'id', 'type', 'title', 'state', 'agent', 'requires', 'swarm', 'to', 'waitsFor').extend({
   requires: needsField,
   waitsFor: z.array(pickFields(closedGateAnswer, 'gate', 'detail', 'next')).optional(),
 });
@@ -33,6 +33,7 @@ const waitingIn = async (ask: Asker, state: string) => (await ask.get(listSchema
 
 /** The reason why the agent can't take a waiting task; undefined if none is known. */
 function hindranceOf(task: z.infer<typeof summarySchema>, agent: AgentStanding, types?: readonly string[]): string | undefined {
+  if ((task.to ?? agent.name) !== agent.name) return `is for ${task.to} alone`;
   const lacks = task.requires.filter((name) => !agent.capabilities.includes(name));
   if (lacks.length > 0) return `needs ${lacks.join(' and ')}`;
   if (task.swarm !== undefined && !agent.swarms.includes(task.swarm)) return `is for the swarm ${task.swarm}`;
@@ -79,6 +80,7 @@ export const workItem = z.strictObject({
   payload: z.unknown().optional(),
   requires: ids.optional().describe('capabilities'),
   swarm: id.optional(),
+  to: id.optional(),
   after: z.array(id).max(256).optional().describe('work that must succeed first: existing, or earlier items'),
   key: id.optional().describe('of the work with one key, one piece runs at a time'),
   priority: z.int().min(0).max(9).optional(),
@@ -98,7 +100,7 @@ async function copyOf(ask: Asker, work: string): Promise<object> {
 
 export const submitWorkTool = mcpTool({
   name: 'submit_work',
-  description: 'Add work for any agent of the swarm. Give ids, so that a repeat adds nothing.',
+  description: 'Add work for any agent, or `to` one. Ids make repeats safe.',
   effect: 'idempotent',
   input: z.strictObject({ items: z.array(newOrCopiedItem).min(1).max(100) }),
   async run({ items: given }, call) {

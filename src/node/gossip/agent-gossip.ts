@@ -116,7 +116,7 @@ export class AgentGossip {
     let left = maxSwept;
     for (const [key, { siblings }] of gossip.entries()) {
       const isOfAgent = key.startsWith(agentPrefix);
-      if (isOfAgent && this.#isRegistered(key)) continue;
+      if (isOfAgent ? this.#isRegistered(key) : !key.startsWith(nodePrefix)) continue;
       // Not the winner, which may be a tombstone that was written while another node still heard the agent.
       const own = siblings.find(({ value }) => value !== undefined);
       if (siblings.every(({ dot }) => !isMember(dot.node))) gossip.drop(key);

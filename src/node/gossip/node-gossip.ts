@@ -12,6 +12,7 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { AgentGossip } from './agent-gossip.ts';
 import { framedWire, GossipDriver, type GossipSettings } from './driver.ts';
+import { isValueKey, PublishedValues } from './published-values.ts';
 
 interface NodeGossipParts {
   readonly boot: number;
@@ -39,11 +40,12 @@ interface NodeGossipParts {
 const sweepMs = 10_000;
 
 /**
- * The gossip of a running node. It sends heartbeats and rows, and passes other nodes' news about agents to the
- * replica's liveness.
+ * The gossip of a running node. It sends heartbeats, rows and the values of agents, and passes other nodes' news about
+ * agents to the replica's liveness.
  */
 export class NodeGossip {
   readonly driver: GossipDriver;
+  readonly values: PublishedValues;
   readonly #parts: NodeGossipParts;
   readonly #replica: Replica;
   readonly #agents: AgentGossip;
@@ -57,12 +59,14 @@ export class NodeGossip {
     this.#parts = parts;
     this.#replica = replica;
     this.#inbox = new Inbox(budgets, replica.counters);
+    const isMember = (node: NodeId): boolean => members(replica.raft.configuration).includes(node);
+    this.values = new PublishedValues({ self: replica.id, gossip: () => this.driver, state: () => replica.state, isMember, clock });
     this.#agents = new AgentGossip({
       self: replica.id,
       agentOf: (agent) => replica.state.registry.get(agent),
       agents: () => replica.state.registry.size,
       nameOf,
-      isMember: (node) => members(replica.raft.configuration).includes(node),
+      isMember,
       onBeat: (agent, generation, sign) => replica.liveness.beat(agent, generation, sign),
       onRow,
       clock,
@@ -79,13 +83,16 @@ export class NodeGossip {
         if (started === undefined) throw new Error('the transport has not started');
         return started.pubsub(options);
       },
-      mayWrite: this.#agents.mayWrite,
-      hasRoom: this.#agents.hasRoom,
+      mayWrite: (node, key, generation, role) => (isValueKey(key) ? this.values : this.#agents).mayWrite(node, key, generation, role),
+      hasRoom: (key, size) => (isValueKey(key) ? this.values.hasRoom : this.#agents.hasRoom(key, size - this.values.keys)),
       clock,
       random,
       logger,
       defer,
-      onChanged: (changed) => this.#agents.onChanged(this.driver, changed),
+      onChanged: (changed) => {
+        this.#agents.onChanged(this.driver, changed);
+        for (const key of changed) if (isValueKey(key)) this.values.onChanged(key);
+      },
     });
   }
 
@@ -125,6 +132,7 @@ export class NodeGossip {
   #sweepLater(): void {
     this.#cancelSweep = this.#parts.timers.after(sweepMs, () => {
       this.#agents.sweep(this.driver);
+      this.values.sweep();
       this.#sweepLater();
     });
   }

@@ -1,5 +1,6 @@
 import type { AgentId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
+import type { PublishedValues } from '../gossip/published-values.ts';
 import type { Peers } from '../members/peers.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AgentFilter, AgentView, Page } from '../service.ts';
@@ -7,10 +8,11 @@ import type { AgentFilter, AgentView, Page } from '../service.ts';
 interface Parts {
   readonly replica: Pick<Replica, 'state' | 'liveness'>;
   readonly peers: Pick<Peers, 'nameOf'>;
+  readonly values: Pick<PublishedValues, 'of'>;
 }
 
-/** Combines an agent's registration from the log with its latest heartbeat. */
-export function viewOfAgent({ replica: { liveness }, peers }: Parts, agent: Agent, nowMs: number): AgentView {
+/** Combines an agent's registration from the log with its latest heartbeat and its values. */
+export function viewOfAgent({ replica: { liveness }, peers, values }: Parts, agent: Agent, nowMs: number): AgentView {
   const sign = liveness.sign(agent);
   const age = (atMs: number): number => Math.max(0, Math.round(nowMs - atMs));
   const evidence = liveness.evidence(agent, nowMs);
@@ -19,6 +21,7 @@ export function viewOfAgent({ replica: { liveness }, peers }: Parts, agent: Agen
     status: liveness.status(agent, nowMs),
     lastSeenMs: sign && age(sign.atMs),
     heardBy: sign?.by && peers.nameOf(sign.by),
+    values: values.of(agent),
     report: sign?.said?.report ?? {},
     reportedMs: sign?.said && age(sign.said.atMs),
     evidence: evidence && { ...evidence, noticedBy: evidence.noticedBy && peers.nameOf(evidence.noticedBy), ageMs: age(evidence.atMs) },
@@ -30,6 +33,9 @@ export function viewOfAgent({ replica: { liveness }, peers }: Parts, agent: Agen
  * there.
  */
 const maxScanned = 10_000;
+
+const fits = ({ agent: { labels }, status, values }: AgentView, { status: wanted = status, where = [] }: AgentFilter): boolean =>
+  status === wanted && where.every(([name, text]) => labels[name] === text || values?.[name] === text);
 
 /** At most `limit` agents after the `cursor`. */
 export function agentPage(
@@ -44,7 +50,7 @@ export function agentPage(
   for (const id of registry.candidates(query, cursor)) {
     const agent = registry.matches(id, query) ? registry.get(id) : undefined;
     const view = agent && viewOfAgent(parts, agent, nowMs);
-    const isWanted = view !== undefined && (query.status === undefined || view.status === query.status);
+    const isWanted = view !== undefined && fits(view, query);
     if (scanned++ === maxScanned || (isWanted && items.length === limit)) return { items, cursor: last };
     if (isWanted) items.push(view);
     last = id;

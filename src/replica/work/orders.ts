@@ -23,7 +23,7 @@ export function ordersFor(
 export function refusalOfAgent(
   { agent, generation }: { readonly agent: AgentId; readonly generation: number },
   state: ClusterState,
-): Reply | undefined {
+): Extract<Reply, { readonly kind: 'failure' }> | undefined {
   const known = state.registry.get(agent);
   if (known === undefined)
     return { kind: 'failure', failure: failure('unknown_agent', `agent ${agent} is not registered; register it first`) };

@@ -16,7 +16,7 @@ import { type Field, flag, oneOf, optional, since, text, where, whole } from '..
 import { heldTask, holding, isRefusal } from '../holding.ts';
 import { flawOfTags } from '../input-rules.ts';
 import { json, shape } from '../json-field.ts';
-import { type Machine, taskAccepted, wrongState } from '../machine.ts';
+import { type Machine, refused, taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
 
 const restField: Field<RestRequest> = json(
@@ -60,6 +60,9 @@ export const releaseTask = command({
     if (isRefusal(task)) return task;
     // The agent has learned of the task in another way, and relies on its lease.
     if (machine.version >= versionWith.begunTasksStay && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
+    const only = task.extras?.to;
+    if (only !== undefined && release.to !== undefined && agentNamedBy(release.to) !== only)
+      return refused('invalid_argument', `task ${task.id} is for agent ${only} alone, so it can't be passed on; release it without to`);
     const isUntouched = release.begun === false;
     if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched || release.rest !== undefined ? {} : undefined), true);
     const isCounted = machine.version >= versionWith.attemptsOnceBegun;

@@ -185,6 +185,7 @@ function optionsText(options: TaskOptions = {}): string {
     source: options.source && orderedSource(options.source),
     prompt: options.prompt,
     answerSchema: options.answerSchema,
+    to: options.to,
   });
 }
 

@@ -50,20 +50,24 @@ export const isMeantFor = ({ version }: Pick<Tables, 'version'>, requires: reado
   requires.some(isInstructionCapability) ||
   withoutBuiltIn(requires).length > 0;
 
-/** Whether the agent's capabilities, swarms, queues and token suit the task. */
-export const isAble = (tables: GateTables, { requires, swarm, queue }: Pick<Task, 'requires' | 'swarm' | 'queue'>, agent: Agent): boolean =>
+type Needs = Pick<Task, 'requires' | 'swarm' | 'queue'> & Partial<Pick<Task, 'extras'>>;
+
+/** Whether the agent's name, capabilities, swarms, queues and token suit the task. */
+export const isAble = (tables: GateTables, { requires, swarm, queue, extras }: Needs, agent: Agent): boolean =>
+  (extras?.to ?? agent.id) === agent.id &&
   servesQueue(agent, queue) &&
   isMeantFor(tables, requires, agent) &&
   mayWorkIn(tables, swarm, agent) &&
   tables.registry.satisfies(agent.id, requires, swarm);
 
 /**
- * The agent to which the task was passed. It waits only for one that can take it: others may never do so. After a
- * usage limit it waits from the reset on, so no agent of the same account takes it by waking a little earlier.
+ * The agent for which the task waits. A task that was passed on waits only for one that can take it: others may never
+ * do so. After a usage limit it waits from the reset on, so no agent of the same account takes it by waking earlier.
  */
 export function awaitedFor(tables: GateTables, task: Task, ts: number): AgentId | undefined {
   const named = namedAgentOf(task);
   if (named === undefined) return undefined;
+  if (task.extras?.to !== undefined) return agentId(named);
   const heir = tables.registry.get(agentId(named));
   if (heir !== undefined && isUnavailable(tables, heir, ts)) return undefined;
   if (tables.version >= versionWith.backupsNotAwaited && heir !== undefined && isBackup(tables, heir)) return undefined;

@@ -1,5 +1,5 @@
 import { dateAt } from '../../core/dates.ts';
-import { taskArgument } from '../../core/ids.ts';
+import { type AgentId, agentId, taskArgument } from '../../core/ids.ts';
 import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
 import type { Agent } from '../../registry/agent.ts';
@@ -53,6 +53,7 @@ export function queueReasonsOf({ tasks }: GateTables, queue: Queue, ts: number):
  */
 export function agentReasonOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
   if (!isWaiting(task.state) || task.extras?.race !== undefined) return [];
+  if (task.extras?.to !== undefined) return [{ gate: 'agent', ...addresseeReasonOf(tables, task, agentId(task.extras.to), ts) }];
   const counts = new Map<string, number>();
   let able = 0;
   for (const id of tables.registry.able(task.requires, task.swarm)) {
@@ -69,6 +70,24 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
   if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run --help' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
+}
+
+/** Why the one agent that may run the task has not taken it. */
+function addresseeReasonOf(tables: GateTables, task: Task, id: AgentId, ts: number): GateReason {
+  const agent = tables.registry.get(id);
+  const start = `is for agent ${id} alone`;
+  if (agent?.state !== 'up')
+    return {
+      detail: `${start}, and waits while that agent is away: it is ${agent?.state ?? 'not registered'}`,
+      next: `quorate agent run --id ${id}`,
+    };
+  const lacks = task.requires.filter((name) => !agent.capabilities.includes(name));
+  if (lacks.length > 0) return { detail: `${start}, which lacks ${lacks.join(' and ')}` };
+  if (task.swarm !== undefined && !agent.swarms.includes(task.swarm))
+    return { detail: `${start}, which is not in the swarm ${task.swarm}` };
+  if (isAgentClosed(tables, task, agent, ts, false))
+    return { detail: `${start}, which is up, but ${hindranceOf(tables, task, agent, ts)}` };
+  return { detail: `${start}, and waits until that agent claims such a task` };
 }
 
 function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): string {

@@ -144,6 +144,7 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   ],
   'backups-rest': [(s) => s.run(t1).submit(t2), (s) => start(s, a2)],
   'only-plain-work-ahead': [(s) => s.run(t1).run(taskId('second')).run(taskId('ahead')).submit(t2, { key: 'k' }), start],
+  'only-the-addressee': [(s) => s.run(t1, { to: a1 }).submit(t2, { to: 'other' }), start],
   'only-able-agents': [(s) => s.run(t2).do({ op: 'ReleaseTask', task: t2, fence: s.log.task(t2).fence, to: 'gpu' }), start],
   'checkpoints-stay': [(s) => s.run(t1).do(checkpoint(s, 1)).do(checkpoint(s, 2)), (s) => s.forge(checkpoint(s, 1))],
   'thinkers-are-left-alone': [

@@ -1,0 +1,77 @@
+import { QuorateError } from '../../src/core/errors.ts';
+import { type AgentId, agentId } from '../../src/core/ids.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import { registrationOf } from '../balance/bare-leader.ts';
+import { ValueChecks } from '../invariants/values.ts';
+import { streams } from './streams.ts';
+import type { World } from './world.ts';
+
+const names = ['gpu', 'disk', 'model'];
+/** The time for anti-entropy after the heal, and for a sweep. */
+const [mergeUs, sweepUs] = [3_000_000, 12_000_000];
+
+/** Agents that publish and remove values at any node, also on both sides of a split, and at times register again. */
+export class Publishers {
+  readonly #world: World;
+  readonly #random: ReturnType<World['stream']>;
+  readonly #agents: readonly AgentId[];
+  readonly #checks = new ValueChecks();
+  #written = 0;
+  #isDraining = false;
+
+  constructor(world: World, count: number) {
+    this.#world = world;
+    this.#random = world.stream(streams.publishers);
+    this.#agents = Array.from({ length: count }, (_, number) => agentId(`publisher-${number}`));
+    for (const agent of this.#agents) this.#actLater(agent);
+  }
+
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /** After the heal all nodes show the merged values. Once the agents have left, no node keeps any. */
+  end(): void {
+    const world = this.#world;
+    world.runUntil(world.queue.nowUs + mergeUs);
+    for (const agent of this.#agents) {
+      this.#checks.merged(agent, this.#services);
+      world.machines
+        .find(({ replica }) => replica?.raft.role === 'leader')
+        ?.replica?.requests.submit({ op: 'DeregisterAgent', agent }, undefined, undefined, () => {});
+    }
+    world.runUntil(world.queue.nowUs + sweepUs);
+    for (const { id, process } of world.machines) if (process !== undefined) this.#checks.swept(id, process.node.gossip.driver.entries());
+  }
+
+  get #services(): readonly NodeService[] {
+    return this.#world.machines.flatMap(({ door }) => door?.service ?? []);
+  }
+
+  #actLater(agent: AgentId): void {
+    this.#world.queue.after(1000 + this.#random.below(600_000), () => {
+      if (this.#isDraining) return;
+      const { door, replica, isPaused } = this.#world.machine(this.#random.below(this.#world.size));
+      if (door !== undefined && !isPaused) {
+        const generation = door.service.agent(agent)?.agent.generation;
+        if (generation !== undefined && this.#random.below(40) > 0) this.#publish(door.service, agent, generation);
+        else replica?.requests.submit({ ...registrationOf(agent), ttlMs: 300_000 }, undefined, undefined, () => {});
+      }
+      for (const service of this.#services) this.#checks.shown(service.agent(agent));
+      this.#actLater(agent);
+    });
+  }
+
+  #publish(service: NodeService, agent: AgentId, generation: number): void {
+    const name = names[this.#random.below(names.length)] ?? '';
+    const isRemoval = service.agent(agent)?.values?.[name] !== undefined && this.#random.below(4) === 0;
+    const text = isRemoval ? undefined : `value ${++this.#written}`;
+    try {
+      const values = service.publish(agent, generation, { [name]: text ?? null });
+      this.#checks.published(service, { agent, generation, name, text }, values);
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      this.#checks.refused(error.failure);
+    }
+  }
+}
