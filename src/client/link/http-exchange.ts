@@ -4,7 +4,7 @@ import { codeOf, type Failure, failure, type FailureCode } from '../../core/erro
 import { isOperatorToken } from '../../state/tokens.ts';
 import { limit } from '../timers.ts';
 import { fileIn, jsonOrNone, piecesOf } from './http-body.ts';
-import { HttpError, httpErrorOf } from './http-error.ts';
+import { HttpError, httpErrorOf, type NodeLoss } from './http-error.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import type { NodeWatch } from './node-watch.ts';
 import { localNetworkHint } from './local-network.ts';
@@ -128,7 +128,8 @@ export class HttpExchange {
 
   /** Why there was no response. `ended`: why this client ended the request, if it did. */
   #failureOf(error: unknown, endpoint: string, isRead: boolean, ended: Failure | undefined): HttpError {
-    const made = (code: FailureCode, detail: string): HttpError => new HttpError(failure(code, detail), 0, { cause: error });
+    const made = (code: FailureCode, detail: string, loss?: NodeLoss): HttpError =>
+      new HttpError(failure(code, detail), 0, { cause: error, loss });
     if (this.#options.signal?.aborted === true || ended?.code === 'aborted') return made('aborted', 'the caller aborted the request');
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     const code = codeOf(cause);
@@ -138,9 +139,10 @@ export class HttpExchange {
       return made('unavailable', `the certificate of ${endpoint} is refused: ${messageOf(cause)}`);
     const isClosed = code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code.startsWith('ERR_SSL');
     const hint = isClosed && !this.#answered.has(endpoint) ? handshakeHint(endpoint) : '';
-    if (!isRead) return made('outcome_unknown', `${endpoint} did not answer; the request may have been executed${hint}`);
+    const loss = ended === undefined ? 'connection' : undefined;
+    if (!isRead) return made('outcome_unknown', `${endpoint} did not answer; the request may have been executed${hint}`, loss);
     if (ended !== undefined) return made('timeout', `${endpoint} did not answer in time`);
-    return made('unavailable', `the connection to ${endpoint} broke: ${code.startsWith('ERR_SSL') ? code : messageOf(cause)}${hint}`);
+    return made('unavailable', `the connection to ${endpoint} broke: ${code.startsWith('ERR_SSL') ? code : messageOf(cause)}${hint}`, loss);
   }
 }
 

@@ -7,7 +7,7 @@ import { Lane } from '../lane.ts';
 import { pause } from '../timers.ts';
 import { nextStep } from './failover.ts';
 import { parseEvents, type ServerEvent } from './http-body.ts';
-import { HttpError, worseOf } from './http-error.ts';
+import { HttpError, type NodeLoss, worseOf } from './http-error.ts';
 import { HttpExchange, type LongRead } from './http-exchange.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import { merged } from './merge.ts';
@@ -51,6 +51,8 @@ interface Call {
   readonly waitEndsMs: number;
   /** The failure to report if no node serves. */
   worst: HttpError | undefined;
+  /** Set if it has lost its node behind an endpoint that the user has named. */
+  loss: NodeLoss | undefined;
 }
 
 /**
@@ -91,7 +93,7 @@ export class Http {
     if (!(await lane.enter(init.signal))) throw new HttpError(failure('aborted', 'the caller aborted the request'), 0);
     try {
       if (this.#options.voters !== undefined) await this.#learnVoters(init);
-      return await this.#tryNodes({
+      return await this.#tryAgainBehindProxy({
         method,
         path,
         init,
@@ -99,6 +101,7 @@ export class Http {
         isRepeatable: method === 'GET' || init.isRepeatable === true,
         waitEndsMs: this.#options.surroundings.now() + (init.waitMs ?? 0),
         worst: undefined,
+        loss: undefined,
       });
     } finally {
       lane.leave();
@@ -215,6 +218,30 @@ export class Http {
     over.abort();
   }
 
+  /**
+   * A sole endpoint may be a load balancer, which has other nodes for a repeat. A request goes on while the balancer
+   * says that it has no node. After a broken connection it goes on only once, because a wrong address may break all.
+   */
+  async #tryAgainBehindProxy(first: Call): Promise<unknown> {
+    const { surroundings, endpoints, timeoutMs, signal } = this.#options;
+    const { init } = first;
+    const endMs = first.waitEndsMs + (init.patienceMs ?? 0) + (init.timeoutMs ?? timeoutMs);
+    let hasBroken = false;
+    for (let call = first; ; ) {
+      try {
+        return await this.#tryNodes(call);
+      } catch (error) {
+        const { loss, worst } = call;
+        const mayGoOn = loss === 'gateway' || (loss === 'connection' && !hasBroken);
+        if (error !== worst || !mayGoOn || endpoints.length > 1 || surroundings.now() + 2 * resumeMs > endMs) throw error;
+        hasBroken ||= loss === 'connection';
+      }
+      await pause(surroundings, resumeMs, init.signal, signal);
+      const leftMs = Math.max(1, endMs - surroundings.now());
+      call = { ...call, loss: undefined, init: { ...init, timeoutMs: Math.min(leftMs, init.timeoutMs ?? timeoutMs) } };
+    }
+  }
+
   async #tryNodes(call: Call): Promise<unknown> {
     const { surroundings, timeoutMs, signal, voters } = this.#options;
     const { init, waitEndsMs } = call;
@@ -270,6 +297,7 @@ export class Http {
       throw new HttpError(afterLostAnswer(error.failure), worst?.status ?? 0, { cause: error });
     if (step !== 'try another node') throw error;
     call.worst = worseOf(worst, error);
+    if (this.#options.endpoints.includes(endpoint)) call.loss = error.loss;
     this.#report(endpoint, error);
   }
 

@@ -286,6 +286,36 @@ describe('client: HTTP', () => {
     expect(await codeOf(http().request('POST', '/v1/upgrade'))).to.equal('outcome_unknown');
   });
 
+  describe('with a sole endpoint, which may be a load balancer', () => {
+    const gateway: Handler = () => problem(503);
+    const well: Handler = () => answer('well');
+    function codeAfter(answers: readonly Handler[], method: 'GET' | 'POST', isRepeatable = false): Promise<unknown> {
+      asked = [];
+      serve((url, init) => (answers[Math.min(asked.length, answers.length) - 1] ?? hang)(url, init));
+      const sole = new Http({ endpoints: cluster.nodes.slice(0, 1).map(({ url }) => url), timeoutMs: 9000, surroundings: cluster });
+      return codeOf(sole.request(method, '/v1/tasks', { isRepeatable }));
+    }
+
+    it('repeats a request that has lost its node, if that is harmless', async () => {
+      expect(await codeAfter([broken, gateway, gateway, well], 'GET')).to.equal('ok');
+      expect(await codeAfter([gateway, broken, well], 'POST', true)).to.equal('ok');
+      expect(await codeAfter([gateway, well], 'POST')).to.equal('outcome_unknown');
+    });
+
+    it('gives up at its timeout, at a second broken connection, and at once if nothing listens', async () => {
+      const beganMs = cluster.now();
+
+      expect(await codeAfter([gateway], 'GET')).to.equal('unavailable');
+      expect(cluster.now() - beganMs).to.be.within(8000, 9000);
+      expect([await codeAfter([broken], 'GET'), asked.length]).to.deep.equal(['unavailable', 2]);
+      expect([await codeAfter([absent], 'GET'), asked.length]).to.deep.equal(['unavailable', 1]);
+    });
+
+    it('does not take the refusal of a repeat for proof that the write had no effect', async () => {
+      expect(await codeAfter([broken, () => problem(401, 'unauthorized')], 'POST', true)).to.equal('outcome_unknown');
+    });
+  });
+
   it('sends no write to a node that does not answer', async () => {
     serve(hang, () => answer('done'));
     expect(await codeOf(http().request('POST', '/v1/upgrade'))).to.equal('ok');
