@@ -422,3 +422,101 @@ tests:
             exp_annotations:
               summary: 'b is more than 10 s behind the leader.'
               runbook: docs/operations.md#replicationlags
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_write_duration_seconds_bucket{cluster="sick", instance="a", le="0.25"}'
+        values: 0+980x16
+      - series: 'quorate_write_duration_seconds_bucket{cluster="sick", instance="a", le="0.5"}'
+        values: 0+1000x16
+      - series: 'quorate_write_duration_seconds_bucket{cluster="sick", instance="a", le="+Inf"}'
+        values: 0+1000x16
+      - series: 'quorate_write_duration_seconds_bucket{cluster="well", instance="a", le="0.25"}'
+        values: 0+995x16
+      - series: 'quorate_write_duration_seconds_bucket{cluster="well", instance="a", le="0.5"}'
+        values: 0+1000x16
+      - series: 'quorate_write_duration_seconds_bucket{cluster="well", instance="a", le="+Inf"}'
+        values: 0+1000x16
+      - series: 'quorate_probe_duration_seconds_bucket{cluster="sick", instance="probe", operation="read", le="0.25"}'
+        values: 0+980x16
+      - series: 'quorate_probe_duration_seconds_bucket{cluster="sick", instance="probe", operation="read", le="0.5"}'
+        values: 0+1000x16
+      - series: 'quorate_probe_duration_seconds_bucket{cluster="sick", instance="probe", operation="read", le="+Inf"}'
+        values: 0+1000x16
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: SlowAnswers
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: SlowAnswers
+        exp_alerts:
+          - exp_labels: { cluster: sick, instance: a, severity: warning }
+            exp_annotations:
+              summary: 'More than 1 in 100 answers at a take longer than 250 ms.'
+              runbook: docs/operations.md#slowanswers
+          - exp_labels: { cluster: sick, instance: probe, severity: warning }
+            exp_annotations:
+              summary: 'More than 1 in 100 answers at probe take longer than 250 ms.'
+              runbook: docs/operations.md#slowanswers
+
+  - interval: 1m
+    input_series:
+      - series: 'process_cpu_seconds_total{cluster="sick", instance="a", job="quorate"}'
+        values: 0+54x16
+      - series: 'process_cpu_seconds_total{cluster="well", instance="a", job="quorate"}'
+        values: 0+42x16
+      - series: 'process_cpu_seconds_total{cluster="other", instance="a", job="prometheus"}'
+        values: 0+60x16
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: ProcessorBusy
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: ProcessorBusy
+        exp_alerts:
+          - exp_labels: { cluster: sick, instance: a, job: quorate, severity: warning }
+            exp_annotations:
+              summary: 'a uses more than 80 % of a core.'
+              runbook: docs/operations.md#processorbusy
+
+  - interval: 1m
+    input_series:
+      - series: 'process_resident_memory_bytes{cluster="sick", instance="a", job="quorate"}'
+        values: 90x16
+      - series: 'quorate_memory_limit_bytes{cluster="sick", instance="a", job="quorate"}'
+        values: 100x16
+      - series: 'quorate_state_bytes{cluster="sick", instance="a", job="quorate"}'
+        values: 10x16
+      - series: 'quorate_state_limit_bytes{cluster="sick", instance="a", job="quorate"}'
+        values: 100x16
+      - series: 'process_resident_memory_bytes{cluster="sick", instance="b", job="quorate"}'
+        values: 30x16
+      - series: 'quorate_memory_limit_bytes{cluster="sick", instance="b", job="quorate"}'
+        values: 100x16
+      - series: 'quorate_state_bytes{cluster="sick", instance="b", job="quorate"}'
+        values: 90x16
+      - series: 'quorate_state_limit_bytes{cluster="sick", instance="b", job="quorate"}'
+        values: 100x16
+      - series: 'process_resident_memory_bytes{cluster="well", instance="a", job="quorate"}'
+        values: 70x16
+      - series: 'quorate_memory_limit_bytes{cluster="well", instance="a", job="quorate"}'
+        values: 100x16
+      - series: 'quorate_state_bytes{cluster="well", instance="a", job="quorate"}'
+        values: 70x16
+      - series: 'quorate_state_limit_bytes{cluster="well", instance="a", job="quorate"}'
+        values: 100x16
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: MemoryFills
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: MemoryFills
+        exp_alerts:
+          - exp_labels: { cluster: sick, instance: a, job: quorate, severity: warning }
+            exp_annotations:
+              summary: 'a has used more than 80 % of its memory, or of the room for its state.'
+              runbook: docs/operations.md#memoryfills
+          - exp_labels: { cluster: sick, instance: b, job: quorate, severity: warning }
+            exp_annotations:
+              summary: 'b has used more than 80 % of its memory, or of the room for its state.'
+              runbook: docs/operations.md#memoryfills

@@ -49,6 +49,38 @@ groups:
           summary: 'More than 1 in 100 writes of {{ $labels.instance }} take longer than 100 ms.'
           runbook: docs/operations.md#slowdisk
 
+      # Many requests wait on purpose, so the durations of HTTP requests say nothing. The probe also measures reads.
+      - alert: SlowAnswers
+        expr: |
+          max by (cluster, instance) (
+            histogram_quantile(0.99, rate(quorate_write_duration_seconds_bucket[5m]))
+            or histogram_quantile(0.99, rate(quorate_probe_duration_seconds_bucket[5m]))
+          ) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'More than 1 in 100 answers at {{ $labels.instance }} take longer than 250 ms.'
+          runbook: docs/operations.md#slowanswers
+
+      # One thread does nearly all of a node's work, so further cores don't raise this limit.
+      - alert: ProcessorBusy
+        expr: rate(process_cpu_seconds_total{job="quorate"}[5m]) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses more than 80 % of a core.'
+          runbook: docs/operations.md#processorbusy
+
+      - alert: MemoryFills
+        expr: |
+          process_resident_memory_bytes{job="quorate"} / quorate_memory_limit_bytes > 0.8
+          or quorate_state_bytes / quorate_state_limit_bytes > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has used more than 80 % of its memory, or of the room for its state.'
+          runbook: docs/operations.md#memoryfills
+
       - alert: DiskFills
         expr: |
           quorate_storage_free_bytes < 2 * quorate_storage_needed_bytes

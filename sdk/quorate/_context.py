@@ -32,7 +32,7 @@ class Context:
     """One attempt of a task.
 
     `fence` rises with every assignment. Pass it to the systems that the task writes to, so that they can refuse an
-    earlier holder. `traceparent`, `baggage` and `correlation` may be None.
+    earlier holder. `traceparent`, `tracestate`, `baggage` and `correlation` may be None.
 
     A handler always starts at its top, and a step or wait whose name is saved returns its value at once. A wait without
     an outcome raises `Paused`. An `async def` handler awaits these calls, or its task is dead. `saved` is the
@@ -45,6 +45,7 @@ class Context:
         self.fence: int = claimed["fence"]
         self.attempt: int = claimed["attempt"]
         self.traceparent: str | None = claimed.get("traceparent")
+        self.tracestate: str | None = claimed.get("tracestate")
         self.baggage: str | None = claimed.get("baggage")
         self.correlation: str | None = claimed.get("correlation")
         self.saved: Any = None

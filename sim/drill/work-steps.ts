@@ -81,7 +81,14 @@ export function drawTask(bench: Bench, id: TaskId, rarity: number): CommandOf<'S
     approval: bench.maybe(4 * rarity, 'person'),
     ...(key !== undefined && { key, inOrder: bench.maybe(3, true) }),
     ...(before && { after, afterFailure: bench.pick(['wait', 'cancel', 'run']) }),
-    ...bench.maybe(2 * rarity, { title: 'a job', labels: { tenant: 't1' }, correlation: 'c1', baggage: 'a=b', traceparent }),
+    ...bench.maybe(2 * rarity, {
+      title: 'a job',
+      labels: { tenant: 't1' },
+      correlation: 'c1',
+      baggage: 'a=b',
+      traceparent,
+      tracestate: 'v=1',
+    }),
   });
 }
 

@@ -2,21 +2,22 @@ import { hash, randomUUID } from 'node:crypto';
 import { requestParts } from '../contract/requests/parts.ts';
 import type { TaskRequest } from '../contract/requests/tasks.ts';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
-import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { drawnId, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
-import { dayMs, maxDelayMs, maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
+import { dayMs, maxDelayMs, maxPayloadLength } from '../state/bounds.ts';
 import type { CommandOf, SingleCommand } from '../state/commands.ts';
 import type { Joinable } from '../state/joining.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
+import { encodeSessionCommand, refusalOfEncoded } from '../wire/commands.ts';
 import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
 import { indexHeader, parsePart, resultOf, type RouteAnswer, type Submit } from './route.ts';
 import { needsIn, sourceOfRequest } from './sources.ts';
+import { traceOptionsOf, withoutSpareHeaders } from './trace-headers.ts';
 import { taskView } from './views.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;
@@ -57,11 +58,18 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
   const { node, key } = submitter;
   const keyOf = (i: number): string | undefined => (key === undefined ? undefined : `${key}/${i}`);
   const inBatch = batchNamer(submitter);
-  const commands = bodies.map((body, i) => inBatch(withContext(submitter, submissionFor(node, body, keyOf(i), `${i}.payload`))));
+  const commands = bodies.map((body, i) => submissionFor(node, body, keyOf(i), `${i}.payload`));
   const ties = tiesOf(commands);
   const groups = new Map<number, SubmitTask[]>(ties.map((first) => [first, []]));
   for (const [i, command] of commands.entries()) groups.get(ties[i] ?? i)?.push(command);
-  const calls = [...groups].map(([first, tasks]) => ({ first, command: commandFor(tasks), idempotencyKey: keyOf(first) }));
+  const calls = [...groups].map(([first, tasks]) => {
+    const commandWith = (header: Submitter['header']) => commandFor(tasks.map((task) => inBatch(withContext({ node, header }, task))));
+    const call = { first, command: commandWith(submitter.header), idempotencyKey: keyOf(first) };
+    // Tied tasks can't be split, and each of them has its own copy of the headers.
+    return tasks.length === 1 || fitsLog(call, submitter.by)
+      ? call
+      : { ...call, command: commandWith(withoutSpareHeaders(submitter.header)) };
+  });
   const firstTries = submitJoined(submitter.submit, calls, node.state().version);
   const sent = new Map(
     calls.map((call, at) => [call.first, submitCall(submitter, bodies[call.first]?.id, call, firstTries[at]).catch(withoutIndex)]),
@@ -99,25 +107,12 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
 
 /** Adds the facts in a request's headers. They are no part of the digest, so a repeat at a later commit is the same. */
 export function withContext(submitter: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
-  const [traced, source] = [withTrace(submitter, command), sourceOfRequest(submitter.header)];
+  const trace = traceOptionsOf(submitter.header, submitter.node.state().version, command.options);
+  const traced = trace === undefined ? command : { ...command, options: { ...command.options, ...trace } };
+  const source = sourceOfRequest(submitter.header);
   return source === undefined || submitter.node.state().version < versionWith.sources
     ? traced
     : { ...traced, requires: needsIn(submitter.node, traced, source), options: { ...traced.options, source } };
-}
-
-/**
- * Adds the request's trace context to a task that names none. It is no part of the digest, because the repeat of a
- * request is another span. W3C Trace Context has invalid headers ignored, and lets baggage lose its last members.
- */
-function withTrace({ node, header }: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
-  const [parent, members] = [header('traceparent'), header('baggage')];
-  if (parent === undefined && members === undefined) return command;
-  const [{ version }, { options }] = [node.state(), command];
-  const fitting = fittingBaggage(members ?? '');
-  const traceparent =
-    options?.traceparent ?? (version >= versionWith.traceparent && traceparentPattern.test(parent ?? '') ? parent : undefined);
-  const baggage = options?.baggage ?? (version >= versionWith.baggage && baggagePattern.test(fitting) ? fitting : undefined);
-  return traceparent === undefined && baggage === undefined ? command : { ...command, options: { ...options, traceparent, baggage } };
 }
 
 /**
@@ -134,9 +129,6 @@ function batchNamer({ node, header }: Submitter): (command: SubmitTask) => Submi
       : { ...command, options: command.options === undefined ? named : { ...command.options, ...named } };
 }
 
-const fittingBaggage = (members: string): string =>
-  members.length <= maxBaggageLength ? members : members.slice(0, Math.max(0, members.lastIndexOf(',', maxBaggageLength)));
-
 /** For each task, the position of the first one with which it is tied by `after`, directly or through others. */
 function tiesOf(commands: readonly SubmitTask[]): readonly number[] {
   const positions = new Map(commands.map(({ task }, i) => [task, i]));
@@ -152,6 +144,11 @@ function tiesOf(commands: readonly SubmitTask[]): readonly number[] {
 
 const commandFor = (tied: readonly SubmitTask[]): SingleCommand =>
   (tied.length === 1 ? tied[0] : undefined) ?? { op: 'SubmitTasks', tasks: tied };
+
+function fitsLog({ command, idempotencyKey }: Joinable, by: string | undefined): boolean {
+  const most = Number.MAX_SAFE_INTEGER;
+  return refusalOfEncoded(encodeSessionCommand({ session: most, seq: most, acked: most, idempotencyKey, by, command })) === undefined;
+}
 
 /** `id`: the task's own, if its request has one. */
 async function submitCall(

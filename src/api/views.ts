@@ -31,7 +31,7 @@ export const instructionsView = (given: Instructions | undefined) =>
 export function taskView(node: Viewer, task: Task): Record<string, unknown> {
   const { id, type, state, attempt, fence, agent, error, requires, swarm } = task;
   const { priority, maxAttempts, leaseMs, backoff, createdIndex, checkpoint, history } = task;
-  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, usage, asked } = task.extras ?? {};
+  const { title, labels, after, afterFailure, approval, key, inOrder, usage, asked } = task.extras ?? {};
   const spent = spentBy(task);
   return {
     id,
@@ -72,9 +72,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     attemptsBefore: task.extras?.attemptsBefore,
     budget: task.extras?.budget,
     charged: task.extras?.charged && amountsView(task.extras.charged),
-    correlation,
-    traceparent,
-    baggage,
+    ...contextIn(task.extras),
     usage: usage && amountsView(usage.amounts),
     spent: spent && amountsView(spent),
     waitsFor: isWaiting(state) ? reasonsOf(node.state(), task, node.logTs()) : undefined,
@@ -206,3 +204,10 @@ export function fitting<T>(items: readonly T[], lengthOf: (item: T) => number): 
   });
   return end < 0 ? items : items.slice(0, end);
 }
+
+const contextIn = ({ correlation, traceparent, tracestate, baggage }: Task['extras'] = {}) => ({
+  correlation,
+  traceparent,
+  tracestate,
+  baggage,
+});

@@ -126,6 +126,8 @@ export interface TaskSubmission {
   /** Both stay with the task, and reach its events and its handler. */
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  /** The vendors' state of that trace, in up to 512 characters. It reaches the handler and the task's spans. */
+  readonly tracestate?: string | undefined;
   /** W3C Baggage of up to 1024 characters. It reaches the handler and the task's spans. */
   readonly baggage?: string | undefined;
   /** A template of up to 100,000 characters, in which `{{name}}` stands for that field of the payload. */
@@ -467,6 +469,7 @@ export interface ClaimedTask {
   readonly queue?: string;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  readonly tracestate?: string | undefined;
   readonly baggage?: string | undefined;
   /** The template, not yet filled with the payload. */
   readonly prompt?: string | undefined;

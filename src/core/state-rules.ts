@@ -47,7 +47,7 @@ export const versionWith = {
   measuredAttempts: 3,
   /** The heartbeat of a task may have usage, a note and output. */
   taskReports: 3,
-  /** A task may have a `traceparent`. */
+  /** A task may have a `traceparent` and a `correlation`. */
   traceparent: 3,
   /** A return costs a task nothing if it never reached its agent, or if that drains. */
   freeReturns: 3,
@@ -205,4 +205,6 @@ export const versionWith = {
   exactTables: 8,
   /** Clients hold locks, and a write of keys may need one. */
   locks: 8,
+  /** A task may have a `tracestate`. */
+  tracestate: 8,
 } as const;

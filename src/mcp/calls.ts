@@ -40,6 +40,7 @@ export interface McpCaller extends McpExchange {
   readonly hasTasks: boolean;
   readonly progressToken: string | number | undefined;
   readonly traceparent: string | undefined;
+  readonly tracestate: string | undefined;
   readonly baggage: string | undefined;
 }
 
@@ -72,6 +73,7 @@ class Call implements ToolCall {
   readonly identity: McpIdentity;
   readonly client: string;
   readonly traceparent: string | undefined;
+  readonly tracestate: string | undefined;
   readonly baggage: string | undefined;
   readonly #door: McpDoor;
   readonly #caller: McpCaller;
@@ -84,6 +86,7 @@ class Call implements ToolCall {
     this.identity = door.identity;
     this.client = caller.client;
     this.traceparent = caller.traceparent;
+    this.tracestate = caller.tracestate;
     this.baggage = caller.baggage;
   }
 
@@ -113,7 +116,7 @@ class Call implements ToolCall {
   async result(outcome: ToolOutcome, isError = false): Promise<McpResult> {
     const { agent } = this;
     const usual = agent === undefined ? 'join, to take work' : agent.held === undefined ? 'take_work' : `finish work ${agent.held.taskId}`;
-    const { text, data, next = usual, traceparent, baggage } = boundedOutcome(outcome);
+    const { text, data, next = usual, traceparent, tracestate, baggage } = boundedOutcome(outcome);
     const roomBytes = maxToolResultBytes - jsonBytesOf({ text, data, next });
     const {
       inbox = [],
@@ -130,7 +133,7 @@ class Call implements ToolCall {
       content,
       structuredContent,
       ...(isError ? { isError } : {}),
-      ...((traceparent ?? baggage) === undefined ? {} : { _meta: { traceparent, baggage } }),
+      ...((traceparent ?? tracestate ?? baggage) === undefined ? {} : { _meta: { traceparent, tracestate, baggage } }),
     };
   }
 

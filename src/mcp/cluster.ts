@@ -9,6 +9,7 @@ export type McpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 export interface McpRequest {
   readonly query?: Readonly<Record<string, string | number | undefined>>;
   readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly accept?: 'bytes';
   readonly idempotencyKey?: string | undefined;
   /** True if sending it twice has the same effect as sending it once. */
@@ -83,8 +84,15 @@ export class Asker {
   }
 
   /** Sends a write under an idempotency key. */
-  write<T>(answer: z.ZodType<T>, method: McpMethod, path: string, body: unknown, idempotencyKey: string = randomUUID()): Promise<T> {
-    return this.#ask(answer, method, path, { body, idempotencyKey });
+  write<T>(
+    answer: z.ZodType<T>,
+    method: McpMethod,
+    path: string,
+    body: unknown,
+    idempotencyKey: string = randomUUID(),
+    headers: McpRequest['headers'] = {},
+  ): Promise<T> {
+    return this.#ask(answer, method, path, { body, idempotencyKey, headers });
   }
 
   async #ask<T>(answer: z.ZodType<T>, method: McpMethod, path: string, request: Omit<McpRequest, 'signal'>): Promise<T> {

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
+import { fittingTracestate } from '../core/tracestate.ts';
 import { QuorateError } from '../core/errors.ts';
 import { compact } from '../core/object-of.ts';
 import { callTool, cancelWait, type McpCaller, type McpDoor, type McpExchange, type McpResult, pollWait, waitIn } from './calls.ts';
@@ -68,6 +69,7 @@ const metaSchema = z.object({
     .regex(/^00-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/)
     .optional()
     .catch(undefined),
+  tracestate: z.string().max(8192).transform(fittingTracestate).optional().catch(undefined),
   baggage: z.string().max(maxBaggageLength).regex(baggagePattern).optional().catch(undefined),
   'io.modelcontextprotocol/clientInfo': clientSchema.optional(),
 });
@@ -165,8 +167,14 @@ export async function answerRequest(
 }
 
 function callerOf({ params }: RpcMessage, exchange: McpExchange, hasTasks: boolean, session: LegacySession | undefined): McpCaller {
-  const { progressToken, traceparent, baggage, 'io.modelcontextprotocol/clientInfo': info } = parsed(metaSchema, params['_meta'] ?? {});
-  return { ...exchange, hasTasks, progressToken, traceparent, baggage, client: info?.name ?? session?.client ?? 'agent' };
+  const {
+    progressToken,
+    traceparent,
+    tracestate,
+    baggage,
+    'io.modelcontextprotocol/clientInfo': info,
+  } = parsed(metaSchema, params['_meta'] ?? {});
+  return { ...exchange, hasTasks, progressToken, traceparent, tracestate, baggage, client: info?.name ?? session?.client ?? 'agent' };
 }
 
 const uriSchema = z.object({ uri: z.string().max(16_384) });

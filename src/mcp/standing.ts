@@ -24,6 +24,7 @@ const heldSchema = pickFields(
   'fence',
   'queue',
   'traceparent',
+  'tracestate',
   'baggage',
   'after',
   'error',

@@ -32,6 +32,7 @@ export interface ToolCall {
   /** The name that the client program gives itself. */
   readonly client: string;
   readonly traceparent: string | undefined;
+  readonly tracestate: string | undefined;
   readonly baggage: string | undefined;
   /** The caller as of the last renewal; undefined if it has not joined. */
   readonly agent: AgentStanding | undefined;
@@ -50,6 +51,7 @@ export interface ToolOutcome {
   /** The way to data that is too long for one result: the same call with `part`, or another. Else all is sent. */
   readonly rest?: 'parts' | { readonly call: string } | undefined;
   readonly traceparent?: string | undefined;
+  readonly tracestate?: string | undefined;
   readonly baggage?: string | undefined;
 }
 

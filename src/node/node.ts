@@ -26,7 +26,7 @@ import { checkKey, clusterTag, foundingConfiguration, guardOf, hasNoOtherVoter }
 import type { LocalService } from './local-service.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import { Metrics } from './telemetry/metrics.ts';
-import { replicationMetrics } from './telemetry/replication-metrics.ts';
+import { regionMetric, replicationMetrics } from './telemetry/replication-metrics.ts';
 import { Notifier } from './notifier/notifier.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { Peers } from './members/peers.ts';
@@ -241,6 +241,7 @@ export class Node {
     );
     metrics.watchDisk(this.#disk);
     metrics.watchGossip(assembly.gossip);
+    metrics.include(() => regionMetric(assembly.peers.infoOf(assembly.replica.id)?.labels?.['region']));
     metrics.include(() => replicationMetrics(assembly.replica, (node) => assembly.peers.nameOf(node)));
     metrics.include(() => this.#telemetry.text() + autopilotMetrics(assembly.replica) + capacityMetrics(assembly.replica, transport.stats));
     await this.#disk.start();

@@ -1,6 +1,7 @@
 import { defined } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { sessionPrefix } from '../core/session-keys.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
@@ -32,9 +33,15 @@ export class KeyValue {
   readonly #expiring = new SteadyMap<string, true>();
   #text = 0;
   #keyText = 0;
+  #sessions = 0;
 
   get size(): number {
     return this.#entries.size;
+  }
+
+  /** The number of keys that are sessions of applications. */
+  get sessions(): number {
+    return this.#sessions;
   }
 
   /** Total length of keys and values in UTF-16 code units. */
@@ -91,6 +98,7 @@ export class KeyValue {
       this.#order.add(key);
       this.#text += key.length + value.length;
       this.#keyText += key.length;
+      if (key.startsWith(sessionPrefix)) this.#sessions++;
     } else {
       this.#text += value.length - before.value.length;
       this.#former.keep(key, () => before);
@@ -108,5 +116,6 @@ export class KeyValue {
     this.#expiring.delete(entry.key);
     this.#text -= entry.key.length + entry.value.length;
     this.#keyText -= entry.key.length;
+    if (entry.key.startsWith(sessionPrefix)) this.#sessions--;
   }
 }

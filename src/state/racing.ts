@@ -45,7 +45,7 @@ function addRunners(machine: Machine, race: StoredTask, capabilities: readonly s
 
 /** A copy of the race for one capability. Deadline, approval, budget and row stay with the race. */
 function runnerOf(machine: Machine, race: StoredTask, capability: string, number: number): Submission {
-  const { title, labels, correlation, traceparent, baggage, attemptTimeoutMs, after = [] } = race.extras ?? {};
+  const { title, labels, correlation, traceparent, tracestate, baggage, attemptTimeoutMs, after = [] } = race.extras ?? {};
   // It names predecessors only for their results, and so none that a person has passed over while they were unfinished.
   const ended = after.filter((id) => isTerminal(machine.tasks.get(id)?.state ?? 'pending'));
   const results = ended.length > 0 && ({ after: ended, afterFailure: 'run' } as const);
@@ -54,7 +54,7 @@ function runnerOf(machine: Machine, race: StoredTask, capability: string, number
     task: runnerId(machine, race, capability, number),
     requires: [...race.requires, capability],
     deadlineMs: undefined,
-    options: { title, labels, correlation, traceparent, baggage, attemptTimeoutMs, ...instructionsIn(race.extras), ...results },
+    options: { title, labels, correlation, traceparent, tracestate, baggage, attemptTimeoutMs, ...instructionsIn(race.extras), ...results },
   };
 }
 

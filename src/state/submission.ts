@@ -31,6 +31,7 @@ export const optionNames = [
   'inOrder',
   'correlation',
   'traceparent',
+  'tracestate',
   'baggage',
   'attemptTimeoutMs',
   'budget',
@@ -97,7 +98,10 @@ const hasNoSchemaObject = (body: TaskBody): body is TaskBody & TaskOptions =>
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
   const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race } = body;
   const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? body.to ?? race ?? body.agree ?? body.agreeOn;
-  if ((gate ?? title ?? labels ?? correlation ?? traceparent ?? baggage ?? attemptTimeoutMs) === undefined && !hasInstructions(body))
+  if (
+    (gate ?? title ?? labels ?? correlation ?? traceparent ?? body.tracestate ?? baggage ?? attemptTimeoutMs) === undefined &&
+    !hasInstructions(body)
+  )
     return undefined;
   const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
   return {
@@ -110,6 +114,7 @@ export function optionsOf(body: TaskOptions): TaskOptions | undefined {
     inOrder,
     correlation,
     traceparent,
+    tracestate: body.tracestate,
     baggage,
     attemptTimeoutMs,
     budget,

@@ -48,6 +48,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `to` of tasks.
  *   `model` of `CompleteTask`, `reusedModels`, `cells` and `trialOf` of `SubmitRows`, and `cells` of `ReviveRows`.
  *   `TakeTicket`, `ReturnTicket` and `ExpireTickets`, and `ifHeld` of the writes of keys.
+ *   `tracestate` of tasks.
  */
 export const newestVersion = 8;
 

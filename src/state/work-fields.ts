@@ -1,4 +1,5 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
+import { isTracestate, maxTracestateLength } from '../core/tracestate.ts';
 import { hasInstructions, maxPromptLength, maxSchemaLength } from '../core/instructions.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Rate } from '../tasks/bucket.ts';
@@ -75,6 +76,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   inOrder: optional(flag),
   correlation: optional(tag),
   traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
+  tracestate: optional(where(text(1, maxTracestateLength), isTracestate, 'is not in the form of W3C Trace Context')),
   baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
   attemptTimeoutMs: attemptTimeout,
   budget: optional(mapOf(maxUnits, unit, amount)),
@@ -132,6 +134,7 @@ export const taskFields = {
     versionOf: (options: TaskOptions | undefined) => {
       if (options === undefined) return 1;
       if (options.to !== undefined) return versionWith.addressedTasks;
+      if (options.tracestate !== undefined) return versionWith.tracestate;
       if ((options.agree ?? options.agreeOn) !== undefined) return versionWith.agreement;
       if (options.source !== undefined || hasInstructions(options)) return 7;
       if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;

@@ -8,6 +8,7 @@ import type { Task, TaskState } from './task.ts';
 export interface HandedTexts extends Instructions {
   /** JSON text. */
   readonly payload: string;
+  readonly tracestate?: string | undefined;
   readonly baggage?: string | undefined;
   /** Its predecessors. A result that would make all of them longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: TaskId; readonly state: TaskState; readonly result: string | undefined }[] | undefined;
@@ -33,6 +34,7 @@ export function textsOf(
   };
   return {
     payload,
+    ...(extras?.tracestate !== undefined && { tracestate: extras.tracestate }),
     baggage: extras?.baggage,
     after: extras?.after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf),
     ...instructionsOf(tables, task),
@@ -42,6 +44,7 @@ export function textsOf(
 /** The same at either end of a stream, where `undefined` arrives as `null`. */
 interface Texts {
   readonly payload: string;
+  readonly tracestate?: string | null | undefined;
   readonly baggage?: string | null | undefined;
   readonly prompt?: string | null | undefined;
   readonly answerSchema?: string | null | undefined;
@@ -52,7 +55,7 @@ interface Texts {
 export const handedLength = (texts: Texts): number =>
   (texts.after ?? []).reduce(
     (sum, { id, result }) => sum + id.length + (result?.length ?? 0) + 64,
-    texts.payload.length + (texts.baggage?.length ?? 0) + instructionsLength(texts),
+    texts.payload.length + (texts.tracestate?.length ?? 0) + (texts.baggage?.length ?? 0) + instructionsLength(texts),
   );
 
 /** The same for all tasks of an answer. */

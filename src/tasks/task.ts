@@ -64,6 +64,7 @@ export interface TaskOptions extends Instructions {
   readonly inOrder?: boolean | undefined;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  readonly tracestate?: string | undefined;
   readonly baggage?: string | undefined;
   readonly attemptTimeoutMs?: number | undefined;
   readonly budget?: Readonly<Record<string, number>> | undefined;
@@ -310,10 +311,22 @@ function lengthOf(texts: readonly (string | undefined)[]): number {
 /** Length of the capabilities that the task requires, and of its options. */
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
-  const { title, key, correlation, traceparent, baggage, after = [], labels = {}, race = [], agreeOn = [] } = extras;
+  const { title, key, correlation, traceparent, tracestate, baggage, after = [], labels = {}, race = [], agreeOn = [] } = extras;
   const own =
     instructionsLength(extras) +
-    lengthOf([title, key, correlation, traceparent, baggage, extras.source?.name, extras.cells, extras.to, ...race, ...agreeOn]);
+    lengthOf([
+      title,
+      key,
+      correlation,
+      traceparent,
+      tracestate,
+      baggage,
+      extras.source?.name,
+      extras.cells,
+      extras.to,
+      ...race,
+      ...agreeOn,
+    ]);
   return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 

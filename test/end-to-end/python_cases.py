@@ -446,7 +446,7 @@ def test_a_worker_reports_results_failures_progress_output_and_usage():
             "sum": sum(task.payload),
             "before": task.after[0]["result"],
             "trace": ctx.traceparent,
-            "baggage": ctx.baggage,
+            "context": [ctx.tracestate, ctx.baggage],
             "fence": ctx.fence,
         }
 
@@ -464,10 +464,11 @@ def test_a_worker_reports_results_failures_progress_output_and_usage():
 
     with running(worker):
         first = client.submit("flaky", backoff={"baseMs": 0, "factor": 1, "maxMs": 0})
-        second = client.submit("sum", [1, 2], requires=["python"], after=[first.id], traceparent=parent, baggage="k=v")
+        context = {"traceparent": parent, "tracestate": "v=1", "baggage": "k=v"}
+        second = client.submit("sum", [1, 2], requires=["python"], after=[first.id], **context)
         bad_ones = client.submit_all({"type": "bad", "payload": how} for how in ["fatal", "set", "nan", "long", "huge"])
         done, dead = client.wait(second.id), [client.wait(each.id) for each in bad_ones]
-    equal(done.result.pop("baggage"), "k=v")
+    equal(done.result.pop("context"), ["v=1", "k=v"])
     equal(done.result.pop("trace")[:35], parent[:35])
     equal((done.result, done.usage), ({"sum": 3, "before": "third", "fence": done.fence}, {"usd": 0.25}))
     output = client.request("GET", f"/v1/tasks/{second.id}/output")

@@ -158,20 +158,32 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
     const client = createClient({ endpoints: [base], token });
     const worker = createWorker({ client, agent: { id: 'library', capabilities: ['think'] } });
-    worker.onTask('think', ({ baggage }, { traceparent }) => {
-      const parent = new W3CTraceContextPropagator().extract(ROOT_CONTEXT, { traceparent }, defaultTextMapGetter);
+    worker.onTask('think', ({ baggage }, { traceparent, tracestate }) => {
+      const parent = new W3CTraceContextPropagator().extract(ROOT_CONTEXT, { traceparent, tracestate }, defaultTextMapGetter);
       provider.getTracer('agent').startSpan('chat', { attributes: { baggage } }, parent).end();
       return Promise.resolve(1);
     });
     await worker.start();
 
-    await client.tasks.submit({ id: 'think', type: 'think', requires: ['think'], traceparent: parentOf('d'), baggage: 'k=v' });
+    await client.tasks.submit({
+      id: 'think',
+      type: 'think',
+      requires: ['think'],
+      traceparent: parentOf('d'),
+      tracestate: 'v=1',
+      baggage: 'k=v',
+    });
     const attempt = (await traceOf('think')).at(-1);
     await Promise.all([worker.drain(), provider.shutdown()]);
     client.close();
 
     const chat = collector.spans.find(({ name }) => name === 'chat');
-    expect(chat).to.deep.include({ traceId: 'd'.repeat(32), parentSpanId: attempt?.spanId, attributes: { baggage: 'k=v' } });
+    expect(chat).to.deep.include({
+      traceId: 'd'.repeat(32),
+      traceState: 'v=1',
+      parentSpanId: attempt?.spanId,
+      attributes: { baggage: 'k=v' },
+    });
   });
 
   it('gives a command the context of its attempt, so that a task which it submits hangs there', async () => {
@@ -180,10 +192,16 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     const args = ['agent', 'run', '--id', 'shell', '--capabilities', 'shell', '--exec', command];
     const agent = spawn(process.execPath, [executable, ...args], { env, stdio: 'ignore' });
 
-    await submit('parent', { requires: ['shell'], traceparent: parentOf('e'), baggage: 'k=v' });
+    await submit(
+      'parent',
+      { requires: ['shell'], traceparent: parentOf('e'), tracestate: 'v="1"', baggage: 'k=v' },
+      { 'x-correlation-id': 'r-9' },
+    );
     const [parent, child] = await Promise.all([traceOf('parent'), traceOf('child')]).finally(() => agent.kill());
     await once(agent, 'exit');
 
+    for (const span of [...parent, ...child]) expect(span.traceState).to.equal('v="1"');
+    for (const span of parent) expect(span.attributes).to.include({ 'quorate.correlation': 'r-9' });
     expect(child[0]).to.include({ traceId: 'e'.repeat(32), parentSpanId: parent.at(-1)?.spanId });
     expect(child.at(-1)?.attributes).to.include({ 'baggage.k': 'v', 'error.type': 'expired', 'quorate.task.state': 'expired' });
   });
@@ -192,14 +210,18 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     const client = await modernAt(base, { token });
     const use = await joinAs(client, 'session', { capabilities: ['mcp'] });
     const items = [{ id: 'tool', type: 'tool', requires: ['mcp'] }];
-    await client.callTool({ name: 'submit_work', arguments: { items }, _meta: { traceparent: parentOf('1'), baggage: 'k=v' } });
+    await client.callTool({
+      name: 'submit_work',
+      arguments: { items },
+      _meta: { traceparent: parentOf('1'), tracestate: 'v=1', baggage: 'k=v' },
+    });
 
     const taken = await client.callTool({ name: 'take_work', arguments: { me: use.me } });
     await use('finish', { work: dataOf(taken).work?.id, outcome: 'done' });
     await Promise.all([client.close(), call('DELETE', '/v1/agents/session')]);
 
     const attempt = (await traceOf('tool')).at(-1);
-    expect(taken['_meta']).to.include({ traceparent: `00-${'1'.repeat(32)}-${attempt?.spanId}-01`, baggage: 'k=v' });
+    expect(taken['_meta']).to.include({ traceparent: `00-${'1'.repeat(32)}-${attempt?.spanId}-01`, tracestate: 'v=1', baggage: 'k=v' });
   });
 
   it('leaves out a plain task, and keeps one that dies and a vote', async () => {
@@ -255,6 +277,8 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
   });
 
   it('has metrics that promtool accepts, with every name and label of the rules and panels', async () => {
+    for (const id of ['kept', 'kept', 'ended']) await call('PUT', `/v1/sessions/${id}`, { data: 1, ttlMs: 60_000 });
+    await call('DELETE', '/v1/sessions/ended');
     await submit('odd', { type: 'a "b"\\' });
     const { fence } = await claim('a "b"\\');
     await ask(`${base}/v1/tasks/odd/complete`, { method: 'POST', body: JSON.stringify({ fence: fence - 1 }) });
@@ -292,6 +316,8 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
       task_stale_fence_total: 1,
       leases_expired_total: 1,
       approvals_open: 1,
+      sessions: 1,
+      'region_info{region="(none)"}': 1,
     };
     for (const [series, value] of Object.entries(expected)) expect(valueIn(metrics, `quorate_${series}`), series).to.equal(value);
   });

@@ -18,6 +18,7 @@ const attributes = z
 const span = z.object({
   traceId: hex(32),
   spanId: hex(16),
+  traceState: z.string().optional(),
   parentSpanId: hex(16).optional(),
   name: z.string(),
   kind: z.int(),

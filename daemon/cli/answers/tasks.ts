@@ -44,6 +44,7 @@ export const taskSchema = pickFields(
   'inOrder',
   'correlation',
   'traceparent',
+  'tracestate',
   'baggage',
   'prompt',
   'answerSchema',

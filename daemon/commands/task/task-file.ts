@@ -56,7 +56,9 @@ const folded = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, 
 
 /** The fields of HTTP by their names and those of their flags, in any spelling. */
 const fieldsByName: ReadonlyMap<string, string> = new Map([
-  ...[...readings.keys(), 'payload', 'prompt', 'answerSchema', 'traceparent', 'baggage'].map((field) => [folded(field), field] as const),
+  ...[...readings.keys(), 'payload', 'prompt', 'answerSchema', 'traceparent', 'tracestate', 'baggage'].map(
+    (field) => [folded(field), field] as const,
+  ),
   ...durations.map((name) => [folded(name), `${name}Ms`] as const),
   ['at', 'startAt'],
 ]);

@@ -83,12 +83,13 @@ export const withTaskFlags = (command: Command): Command =>
     .optionsGroup('Tracing:')
     .option('--correlation <id>', 'stays with the task and its events; `task list` finds it')
     .option('--traceparent <header>', 'W3C trace context: the span under which its trace hangs')
+    .option('--tracestate <header>', "W3C trace context: the vendors' state of that trace, which its agent and its spans get")
     .option('--baggage <header>', 'W3C baggage, as name=value,name=value, which its agent and its spans get');
 
 /** The trace context of this process as headers, so that the tasks which an agent submits hang under its attempt. */
 export const traceHeaders = ({ env }: Pick<Context, 'env'>): Record<string, string> =>
   Object.fromEntries(
-    ['traceparent', 'baggage'].flatMap((name) => {
+    ['traceparent', 'tracestate', 'baggage'].flatMap((name) => {
       const value = env[name.toUpperCase()] ?? '';
       return /^[ -~]{1,8192}$/.test(value) ? [[name, value]] : [];
     }),

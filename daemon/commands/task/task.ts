@@ -296,6 +296,7 @@ function placeOf(task: TaskAnswer): string[] {
     ['key', inOrder === true ? `${key}, in order` : key],
     ['correlation', task.correlation],
     ['traceparent', task.traceparent],
+    ['tracestate', task.tracestate],
     ['baggage', task.baggage],
     ['usage', pairsText(task.usage)],
     [

@@ -15,7 +15,7 @@ export function isTrueTo(task: Task, handed: HandedTask, { queues, ts }: Cluster
   const leftMs = Math.max(0, (task.deadlineTs ?? Infinity) - ts);
   return (
     (['type', 'payload', 'attempt', 'fence', 'leaseMs'] as const).every((field) => handed[field] === task[field]) &&
-    (['correlation', 'traceparent', 'baggage'] as const).every((field) => handed[field] === task.extras?.[field]) &&
+    (['correlation', 'traceparent', 'tracestate', 'baggage'] as const).every((field) => handed[field] === task.extras?.[field]) &&
     queue === task.queue &&
     (handed.steps ?? 0) === (task.extras?.logbook?.steps.length ?? 0) + (task.extras?.logbook?.retries.length ?? 0) &&
     handed.mustBegin === (task.extras?.attemptTimeoutMs !== undefined || hasBudget || isLast || wasLost(task)) &&

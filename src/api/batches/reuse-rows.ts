@@ -27,6 +27,7 @@ const incidental: ReadonlySet<string> = new Set([
   'inOrder',
   'correlation',
   'traceparent',
+  'tracestate',
   'baggage',
   'attemptTimeoutMs',
   'budget',

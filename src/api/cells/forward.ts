@@ -49,7 +49,9 @@ export class CellError extends QuorateError {
 const sentHeaders = [
   'idempotency-key',
   'traceparent',
+  'tracestate',
   'baggage',
+  'x-correlation-id',
   'quorate-batch',
   'quorate-source',
   'a2a-version',

@@ -91,7 +91,7 @@ export class OwnRoutes {
       { params, query, body },
       {
         ...outer,
-        header: (wanted) => (wanted === 'authorization' ? authorization : wanted === 'idempotency-key' ? key : undefined),
+        header: (wanted) => (wanted === 'authorization' ? authorization : wanted === 'idempotency-key' ? key : request.headers?.[wanted]),
         target: () => ({ method, url: `${path}?${new URLSearchParams(query).toString()}`, body }),
         read: async (consistency) => {
           await node.readPoint(consistency, { signal });

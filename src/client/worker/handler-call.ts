@@ -189,6 +189,7 @@ class HandlerContext implements TaskContext {
   readonly attempt: number;
   readonly fence: number;
   readonly traceparent: string | undefined;
+  readonly tracestate: string | undefined;
   readonly deadlineMs: number | undefined;
   readonly attemptTimeoutMs: number | undefined;
   readonly progress: TaskContext['progress'];
@@ -209,6 +210,7 @@ class HandlerContext implements TaskContext {
     this.attempt = task.attempt;
     this.fence = task.fence;
     this.traceparent = task.traceparent ?? undefined;
+    this.tracestate = task.tracestate ?? undefined;
     this.deadlineMs = task.deadlineMs ?? undefined;
     this.attemptTimeoutMs = task.attemptTimeoutMs ?? undefined;
     this.progress = (fraction, note) => news.setProgress(fraction, note);
@@ -247,6 +249,7 @@ function workerTask({ task, news }: Attempt): WorkerTask {
     queue,
     correlation: correlation ?? undefined,
     traceparent: traceparent ?? undefined,
+    tracestate: task.tracestate ?? undefined,
     baggage: baggage ?? undefined,
     after: (after ?? []).map(({ result, ...before }) => ({
       ...before,

@@ -17,6 +17,7 @@ export interface WorkerTask {
   readonly correlation: string | undefined;
   /** W3C Trace Context: the span of this attempt if the cluster sends traces, otherwise that of the submitter. */
   readonly traceparent: string | undefined;
+  readonly tracestate?: string | undefined;
   readonly baggage: string | undefined;
   /**
    * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. They are
@@ -44,6 +45,8 @@ export interface TaskContext extends StepContext {
   readonly fence: number;
   /** The same as the task's. */
   readonly traceparent: string | undefined;
+  /** The same as the task's. */
+  readonly tracestate?: string | undefined;
   /**
    * Milliseconds to the deadline, from when the node gave the task to this worker, up to 0.25 s before it began.
    * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.

@@ -24,6 +24,7 @@ export const claimedAnswer = named(
     queue: text.optional().describe('absent for the queue default'),
     correlation: text.optional(),
     traceparent: text.optional(),
+    tracestate: text.optional(),
     baggage: text.optional(),
     ...instructionFields,
     after: z

@@ -73,6 +73,7 @@ export const taskAnswerFields = {
     .describe('usage of all attempts of the task and its descendants, in the units of its budget'),
   correlation: text.optional(),
   traceparent: text.optional(),
+  tracestate: text.optional(),
   baggage: text.optional(),
   ...instructionFields,
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),

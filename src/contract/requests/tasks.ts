@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../../core/baggage.ts';
+import { isTracestate, maxTracestateLength } from '../../core/tracestate.ts';
 import { taskId } from '../../core/ids.ts';
 import { maxPromptLength, maxSchemaLength } from '../../core/instructions.ts';
 import {
@@ -112,6 +113,11 @@ export const taskBody = z.strictObject({
   inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
   traceparent: z.string().regex(traceparentPattern, 'must be in the form of W3C Trace Context').optional(),
+  tracestate: z
+    .string()
+    .max(maxTracestateLength)
+    .refine(isTracestate, 'must be in the form of W3C Trace Context: name=value,name=value')
+    .optional(),
   baggage: z.string().max(maxBaggageLength).regex(baggagePattern, 'must be in the form of W3C Baggage: name=value,name=value').optional(),
 });
 

@@ -44,6 +44,7 @@ export class TaskFiles {
       QUORATE_QUEUE: task.queue,
       QUORATE_CORRELATION: task.correlation,
       TRACEPARENT: task.traceparent,
+      TRACESTATE: task.tracestate,
       BAGGAGE: task.baggage,
       QUORATE_AFTER_FILE: this.#afterFile,
       QUORATE_PROMPT_FILE: this.#promptFile,

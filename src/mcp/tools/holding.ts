@@ -87,7 +87,7 @@ async function whereIs(work: string, ask: Asker): Promise<{ readonly why: string
 }
 
 async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Promise<ToolOutcome> {
-  const { taskId, type, title, error, traceparent, baggage } = held;
+  const { taskId, type, title, error, traceparent, tracestate, baggage } = held;
   const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
   const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
   const lack = held.after.some(({ omitted }) => omitted) ? ' Long results in `after` are omitted: see `read` there.' : '';
@@ -98,6 +98,7 @@ async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Prom
     next: 'do it, then finish',
     rest: 'parts',
     traceparent,
+    tracestate,
     baggage,
   };
 }

@@ -61,10 +61,12 @@ const submittedSchema = z.object({
 });
 
 /** Submits tasks for any agent, or for the caller's swarm if its token is only for that. */
-export async function submitAll(tasks: readonly object[], { ask, agent, traceparent, baggage }: ToolCall) {
+export async function submitAll(tasks: readonly object[], { ask, agent, traceparent, tracestate, baggage }: ToolCall) {
+  // As a field, the state would be refused while an upgrade is unfinished.
+  const headers = traceparent === undefined || tracestate === undefined ? {} : { traceparent, tracestate };
   const submit = async (swarm?: string) => {
     const body = tasks.map((task) => ({ swarm, traceparent, baggage, ...task }));
-    return (await ask.write(submittedSchema, 'POST', '/v1/tasks', body)).items;
+    return (await ask.write(submittedSchema, 'POST', '/v1/tasks', body, undefined, headers)).items;
   };
   const [own] = agent?.swarms ?? [];
   return submit().catch((error: unknown) => {

@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { refusals } from '../../gossip/ready.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -220,6 +221,7 @@ export class Metrics {
       return (user + system) / 1e6;
     });
     this.#gauge('process_resident_memory_bytes', 'Resident memory of this process', residentBytes);
+    this.#gauge('quorate_memory_limit_bytes', 'Memory of the machine, or the limit of the container if that is less', memoryLimitBytes);
     // After a long pause a leader is replaced, and any node may take others for dead.
     this.#gauge('quorate_longest_pause_seconds', 'Longest pause of the event loop since the last scrape', () => {
       const ms = this.#longestPauseMs;
@@ -246,6 +248,7 @@ export class Metrics {
       () => replica.counters.staleFences,
     );
     this.#gauge('quorate_keys', 'Stored keys', () => replica.state.keys.size);
+    this.#gauge('quorate_sessions', 'Live sessions of applications, as /v1/sessions lists them', () => replica.state.keys.sessions);
     new Gauge({
       name: 'quorate_tasks',
       help: 'Tasks by state',
@@ -318,6 +321,9 @@ function residentBytes(): number {
     return 1024 * process.resourceUsage().maxRSS;
   }
 }
+
+/** Without a limit, Node.js tells 0, undefined or a huge number, depending on its release. */
+const memoryLimitBytes = (): number => Math.min(totalmem(), process.constrainedMemory() || Infinity);
 
 const gaugeReader = (read: () => number) =>
   function collect(this: Gauge): void {

@@ -19,6 +19,7 @@ export type Attributes = string;
 export interface SpanName {
   readonly traceId: string;
   readonly spanId: string;
+  readonly traceState?: string | undefined;
 }
 
 export interface TraceSpan extends SpanName {
@@ -58,14 +59,18 @@ export const collectorOf = ({ url, headers, resource, timeoutMs }: OtlpSettings)
   rejectedIn,
 });
 
-function spanText({ traceId, spanId, parentSpanId, name, kind, startTs, endTs, attributes, error, link }: TraceSpan): string {
+function spanText(span: TraceSpan): string {
+  const { parentSpanId, name, kind, startTs, endTs, attributes, error, link } = span;
   const parent = parentSpanId === undefined ? '' : `,"parentSpanId":"${parentSpanId}"`;
   const times = `"startTimeUnixNano":"${Math.round(startTs)}000000","endTimeUnixNano":"${Math.round(Math.max(startTs, endTs))}000000"`;
   const status = error === undefined ? '' : `,"status":{"code":${errorStatus},"message":${quoted(error)}}`;
-  const links = link === undefined ? '' : `,"links":[{"traceId":"${link.traceId}","spanId":"${link.spanId}"}]`;
-  const head = `"traceId":"${traceId}","spanId":"${spanId}"${parent},"name":${quoted(name)},"kind":${kinds[kind]}`;
+  const links = link === undefined ? '' : `,"links":[{${nameText(link)}}]`;
+  const head = `${nameText(span)}${parent},"name":${quoted(name)},"kind":${kinds[kind]}`;
   return `{${head},${times},"attributes":[${attributes.filter(Boolean).join(',')}]${status}${links}}`;
 }
+
+const nameText = ({ traceId, spanId, traceState }: SpanName): string =>
+  `"traceId":"${traceId}","spanId":"${spanId}"${traceState === undefined ? '' : `,"traceState":${quoted(traceState)}`}`;
 
 /** Attributes as the items of a list in JSON. */
 export function attributesOf(values: Readonly<Record<string, string | number | undefined>>): Attributes {

@@ -6,6 +6,10 @@ import { family, type Sample } from './work-metrics.ts';
 /** Longer than a pause of a healthy node, and than a round trip. */
 const missingAfterMs = 3000;
 
+/** The node's region as a label, with which queries group its other metrics. */
+export const regionMetric = (region: string | undefined): string =>
+  family('region_info', 'gauge', 'Always 1, with the region of this node as a label', [[{ region: region ?? '(none)' }, 1]]);
+
 /** How the members keep up. Only the leader knows that, so the other nodes have no such series. */
 export function replicationMetrics({ leadership, raft }: Replica, nameOf: (node: NodeId) => string | undefined): string {
   if (raft.role !== 'leader') return '';

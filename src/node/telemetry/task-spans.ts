@@ -70,12 +70,13 @@ export function stretchesOf(createdTs: number, steps: readonly TraceStep[]): rea
 export function taskSpans(task: TracedTask & Pick<Task, 'type' | 'queue'>, stretches: readonly Stretch[], end: TaskChange): TraceSpan[] {
   const { type, createdTs } = task;
   const send = sendSpanOf(task);
-  const { traceId } = send;
+  const { traceId, traceState } = send;
   const common = commonAttributes(task);
   const spans: TraceSpan[] = [
     {
       traceId,
       spanId: send.spanId,
+      traceState,
       parentSpanId: submitterOf(task)?.spanId,
       name: `send ${type}`,
       kind: 'producer',
@@ -98,11 +99,12 @@ export function stepSpans(
   steps: readonly StepTime[],
 ): TraceSpan[] {
   if (steps.length === 0) return [];
-  const { traceId, spanId, seed } = sendSpanOf(task);
+  const { traceId, spanId, traceState, seed } = sendSpanOf(task);
   const common = commonAttributes(task);
   const fences = new Set(stretches.flatMap((stretch) => (stretch.kind === 'attempt' ? stretch.event.fence : [])));
   return steps.map(({ name, type, fence, startedTs, ts, failed }) => ({
     traceId,
+    traceState,
     spanId: spanIdOf(seed, textHash(`step ${name} ${fence}`)),
     parentSpanId: (type === 'run' || type === 'spawn') && fences.has(fence) ? spanIdOf(seed, fence) : spanId,
     name: `step ${name}`,
@@ -132,6 +134,7 @@ function stretchSpan(stretch: Stretch, { send, type, common, ending }: Surroundi
   const result = attributesOf({ 'quorate.outcome': outcome, 'quorate.task.state': ending?.state, 'error.type': errorType });
   return {
     traceId: send.traceId,
+    traceState: send.traceState,
     spanId: spanIdOf(send.seed, isWait ? textHash(stretch.name) : stretch.event.fence),
     parentSpanId: send.spanId,
     name: `${isWait ? 'wait' : 'process'} ${type}`,

@@ -32,7 +32,7 @@ export function soleSpanOf(subject: string): SpanName {
 /** The span `send` of a task. The id of an attempt's span is that of the same seed with its fence. */
 export function sendSpanOf(task: TracedTask): SpanName & { readonly seed: IdSeed } {
   const seed = idSeedOf(task.id, task.createdTs);
-  return { traceId: submitterOf(task)?.traceId ?? traceIdOf(seed), spanId: spanIdOf(seed, 0), seed };
+  return { traceId: submitterOf(task)?.traceId ?? traceIdOf(seed), spanId: spanIdOf(seed, 0), traceState: task.extras?.tracestate, seed };
 }
 
 /** Whether a subject is in this share. One that is in a share is also in every larger one. */

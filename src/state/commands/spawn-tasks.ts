@@ -95,8 +95,13 @@ export const spawnTasks = command({
 /** The child with the swarm, correlation and trace of its parent, unless it has its own. */
 export function inheriting({ swarm, extras = {} }: StoredTask, child: Submission): Submission {
   const { correlation = extras.correlation, traceparent = extras.traceparent, baggage = extras.baggage } = child.options ?? {};
-  return { ...child, swarm: child.swarm ?? swarm, options: { ...child.options, correlation, traceparent, baggage } };
+  // The vendors' state belongs to one trace.
+  const tracestate =
+    child.options?.tracestate ?? (traceIdIn(traceparent) === traceIdIn(extras.traceparent) ? extras.tracestate : undefined);
+  return { ...child, swarm: child.swarm ?? swarm, options: { ...child.options, correlation, traceparent, tracestate, baggage } };
 }
+
+const traceIdIn = (traceparent: string | undefined): string | undefined => traceparent?.split('-')[1];
 
 function excessOfFamily({ tasks }: Machine, parent: StoredTask, { level }: ParentLink, count: number): CommandOutcome | undefined {
   const { children, levels, family } = stepLimits;

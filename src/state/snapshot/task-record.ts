@@ -186,6 +186,7 @@ function optionsText(options: TaskOptions = {}): string {
     prompt: options.prompt,
     answerSchema: options.answerSchema,
     to: options.to,
+    tracestate: options.tracestate,
   });
 }
 

@@ -1,0 +1,43 @@
+import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
+import { versionWith } from '../core/state-rules.ts';
+import { fittingTracestate } from '../core/tracestate.ts';
+import { submitterOf } from '../node/telemetry/trace-context.ts';
+import { maxNameLength, traceparentPattern } from '../state/bounds.ts';
+import type { TaskOptions } from '../tasks/task.ts';
+
+// Proxies and tracing libraries add these headers without the caller's knowledge. So none of them may fail a request:
+// one that is invalid, or that the state version doesn't know, is ignored.
+
+type Header = (name: string) => string | undefined;
+type TraceOptions = Pick<TaskOptions, 'traceparent' | 'tracestate' | 'baggage' | 'correlation'>;
+
+/** A task's trace context and correlation: its own, or else the request's. Undefined if the headers offer nothing. */
+export function traceOptionsOf(header: Header, version: number, own: TraceOptions = {}): TraceOptions | undefined {
+  const [parent, members, id] = [header('traceparent'), header('baggage'), header('x-correlation-id')];
+  if ((parent ?? members ?? id) === undefined) return undefined;
+  const traceparent = own.traceparent ?? (version >= versionWith.traceparent && traceparentPattern.test(parent ?? '') ? parent : undefined);
+  // The vendors' state belongs to the header `traceparent`, and to no other trace.
+  const hasState = version >= versionWith.tracestate && traceparent === parent && submitterOf({ extras: { traceparent } }) !== undefined;
+  const options = {
+    traceparent,
+    tracestate: own.tracestate ?? (hasState ? fittingTracestate(header('tracestate') ?? '') : undefined),
+    baggage: own.baggage ?? (version >= versionWith.baggage ? fittingBaggage(members ?? '') : undefined),
+    correlation: own.correlation ?? (version >= versionWith.traceparent && isCorrelation(id ?? '') ? id : undefined),
+  };
+  return Object.values(options).every((value) => value === undefined) ? undefined : options;
+}
+
+/** The same headers without those that tasks can do without, if their command has no room for them. */
+export const withoutSpareHeaders =
+  (header: Header): Header =>
+  (name) =>
+    name === 'tracestate' || name === 'x-correlation-id' ? undefined : header(name);
+
+/** A header has no encoding, so only ASCII is sure to equal the same id in a query. */
+const isCorrelation = (id: string): boolean => id.length <= maxNameLength && /^[ -~]+$/.test(id);
+
+/** W3C Baggage may lose its last members. */
+function fittingBaggage(members: string): string | undefined {
+  const fitting = members.length <= maxBaggageLength ? members : members.slice(0, Math.max(0, members.lastIndexOf(',', maxBaggageLength)));
+  return baggagePattern.test(fitting) ? fitting : undefined;
+}
