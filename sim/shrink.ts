@@ -68,10 +68,10 @@ function oneFewer(
   clients: Clients,
   kind: Exclude<
     keyof Clients,
-    'areLagging' | 'areSleepy' | 'arePatient' | 'areQuick' | 'areChatty' | 'areStepping' | 'areImpatient' | 'areJoined'
+    'areLagging' | 'areSleepy' | 'arePatient' | 'areQuick' | 'areChatty' | 'areStepping' | 'areLocking' | 'areImpatient' | 'areJoined'
   >,
 ): Clients {
-  const { areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areImpatient, ...left } = {
+  const { areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areLocking, areImpatient, ...left } = {
     ...clients,
     [kind]: (clients[kind] ?? 0) - 1,
   };
@@ -83,6 +83,7 @@ function oneFewer(
     ...(areQuick && left.people > 0 && { areQuick }),
     ...(areChatty && left.people > 0 && { areChatty }),
     ...(areStepping && left.people > 0 && { areStepping }),
+    ...(areLocking && left.people > 0 && { areLocking }),
     ...(areImpatient && left.rivals !== 0 && { areImpatient }),
   };
 }

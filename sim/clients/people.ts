@@ -19,6 +19,7 @@ import { type CustomerPorts, Customers } from './customers.ts';
 import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
+import { Lockers } from './lockers.ts';
 import { Orders } from './orders.ts';
 import { PatientWorkers } from './patient-workers.ts';
 import { runPlainAgent } from './plain-agent.ts';
@@ -96,6 +97,7 @@ export class People {
   #awaiters: readonly QuorateClient[] = [];
   #scribes: Scribes | undefined;
   #orders: Orders | undefined;
+  #lockers: Lockers | undefined;
   #workers = 0;
   /** Of the workers' clocks. */
   #rate = 1;
@@ -155,6 +157,7 @@ export class People {
     this.#customers.start(this.#parts.isCalm);
     this.#deputies.start(this.#parts.isCalm);
     if (plan.clients.areStepping) (this.#orders = this.#makeOrders()).start(this.#client());
+    if (plan.clients.areLocking) (this.#lockers = this.#makeLockers(plan)).start();
     if (plan.clients.arePatient) this.#startPatientWorkers();
     if (this.#parts.isCalm) this.#look();
   }
@@ -177,6 +180,18 @@ export class People {
       onError: (what, error) => this.#onError(what, error),
       below: (bound) => this.#below(bound),
     }).start();
+  }
+
+  #makeLockers(plan: Plan): Lockers {
+    const ports = {
+      queue: this.#parts.queue,
+      clientOf: (computer: Computer) => this.#client(this.#allNodes(), computer),
+      pause: (ms: number) => this.#pause(ms),
+      fail: (violation: Violation) => this.#fail(violation),
+      below: (bound: number) => this.#below(bound),
+      isCalm: this.#parts.isCalm,
+    };
+    return new Lockers(ports, plan);
   }
 
   #makeOrders(): Orders {
@@ -203,6 +218,7 @@ export class People {
   /** Stops submitting tasks; the workers go on. */
   drain(): void {
     this.#isOpen = this.#hasOutages = false;
+    this.#lockers?.drain();
   }
 
   resume(): void {
@@ -226,9 +242,11 @@ export class People {
     return { errands: errands.filter(({ isAccepted }) => isAccepted).length, begun: errands.reduce((sum, { begun }) => sum + begun, 0) };
   }
 
-  /** Number of tasks that have not ended. */
+  /** Number of tasks and tickets that have not ended. */
   open({ state }: Replica): number {
-    return this.#openErrands(state).length + (this.#orders?.open.length ?? 0);
+    return (
+      this.#openErrands(state).length + (this.#orders?.open.length ?? 0) + (this.#lockers === undefined ? 0 : state.locks.tickets.size)
+    );
   }
 
   #openErrands(state: Replica['state']): readonly Errand[] {
@@ -534,7 +552,7 @@ export class People {
     // Some users write a trailing slash.
     const endpoints = nodes.map((node) => `${urlOf(node)}${node % 2 === 0 ? '/' : ''}`);
     const id = (): string => `id-${++this.#ids}`;
-    const isOff = (): boolean => this.#isStopped;
+    const isOff = (): boolean => this.#isStopped || computer.isOff?.() === true;
     return new QuorateClient({ endpoints, timeoutMs }, surroundingsOf(this.#parts, this.#lines, id, { ...computer, isOff }));
   }
 

@@ -45,7 +45,7 @@ export function checkPlan(plan: Plan): void {
 }
 
 function checkPeople({
-  clients: { people, areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping },
+  clients: { people, areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areLocking },
   limits = {},
 }: Plan): void {
   if (areLagging && people === 0) throw new ScenarioError('lagging needs people, as in: clients people 2 lagging');
@@ -53,6 +53,7 @@ function checkPeople({
   if (areSleepy && people === 0) throw new ScenarioError('sleepy needs people, as in: clients people 2 sleepy');
   if (areChatty && people === 0) throw new ScenarioError('chatty needs people, as in: clients people 2 chatty');
   if (areStepping && people === 0) throw new ScenarioError('stepping needs people, as in: clients people 2 stepping');
+  if (areLocking && people === 0) throw new ScenarioError('locking needs people, as in: clients people 1 locking');
   if (areQuick && people === 0) throw new ScenarioError('quick needs people, as in: clients people 2 quick');
   const tight = Object.keys(limits).find((name) => !limitsOfPeople.includes(name));
   if (people > 0 && tight !== undefined)

@@ -38,3 +38,9 @@ export const withBatches = (plan: Plan, below: Below): Plan =>
 /** One of three plans with people also has handlers with steps. */
 export const withSteps = (plan: Plan, below: Below): Plan =>
   plan.clients.people === 0 || below(3) > 0 ? plan : { ...plan, clients: { ...plan.clients, areStepping: true } };
+
+/** One of three plans with people also has programs that take locks, unless a node may lie about a grant. */
+export const withLocks = (plan: Plan, below: Below): Plan =>
+  plan.clients.people === 0 || plan.steps.some(({ action }) => action.kind === 'twist') || below(3) > 0
+    ? plan
+    : { ...plan, clients: { ...plan.clients, areLocking: true } };

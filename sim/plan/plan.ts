@@ -273,6 +273,8 @@ export interface Clients {
   readonly areChatty?: true;
   /** Further workers run handlers with steps, waits and children. */
   readonly areStepping?: true;
+  /** Further programs take locks. */
+  readonly areLocking?: true;
   /** Users of the client library that submit in bulk. With any, others compete for ids, and one reads slowly. */
   readonly rivals?: number;
   /** The rivals instead read at all nodes what they write, and give up on calls. */

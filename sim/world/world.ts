@@ -16,6 +16,7 @@ import { Canary } from '../invariants/all.ts';
 import { OneCopy } from '../invariants/copies.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import { leaseInvariants } from '../invariants/leases.ts';
+import { LocksGoInOrder } from '../invariants/locks.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
@@ -161,6 +162,7 @@ export class World implements MachineWorld {
     const reads = readInvariants(plan, ports.nowUs, (id) => this.observer.attackers.has(id));
     const more = [
       ...((plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
+      ...(plan.clients.areLocking === true ? [new LocksGoInOrder()] : []),
       ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,

@@ -1,0 +1,137 @@
+import type { HeldLock } from '../../src/client/calls/hold-lock.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { EventQueue } from '../event-queue.ts';
+import type { Plan } from '../plan/plan.ts';
+import { evaluated, refusalOf, Violation } from '../violation.ts';
+import type { CustomerPorts } from './customers.ts';
+import type { Computer } from './surroundings.ts';
+import { Uplink } from './uplink.ts';
+
+export interface LockerPorts extends Pick<CustomerPorts, 'pause' | 'fail'> {
+  readonly queue: EventQueue;
+  readonly clientOf: (computer: Computer) => QuorateClient;
+  readonly below: (bound: number) => number;
+  /** True in a world without faults. Then the lockers have none of their own, and must never lose a lock. */
+  readonly isCalm: boolean;
+}
+
+/** The machine of one program that takes locks. */
+interface Locker {
+  readonly name: string;
+  readonly client: QuorateClient;
+  readonly uplink: Uplink;
+  readonly ttlMs: number;
+  isOff: boolean;
+}
+
+/** One call of `client.lock`. It has `held` while its function runs. */
+interface Call {
+  readonly locker: Locker;
+  readonly lock: string;
+  readonly sinceMs: number;
+  held?: HeldLock | undefined;
+  hasBegun: boolean;
+}
+
+const slotsOf: Readonly<Record<string, number>> = { mutex: 1, pool: 2 };
+const lockers = 6;
+/** In a world without faults, the time from the end of one function to the beginning of the next. */
+const handOverMs = 150;
+
+/**
+ * Programs that take locks through the client library, and write under their fences. They are cut off while they hold
+ * or wait, vanish with their machines, and go on writing after their signals have aborted.
+ *
+ * - `locks-exclude`: a function begins only while fewer than `slots` others run whose signals have not aborted.
+ * - `locks-pass-on`: in a world without faults, a waiter begins soon after a release, and no holder loses its lock.
+ */
+export class Lockers {
+  readonly #ports: LockerPorts;
+  readonly #calls = new Set<Call>();
+  readonly #stop = new AbortController();
+  /** Their clocks are as fast as the fastest node's. A slower one would need a margin that grows with the drift. */
+  readonly #rate: number;
+  #made = 0;
+
+  constructor(ports: LockerPorts, { steps }: Plan) {
+    this.#ports = ports;
+    this.#rate = 1 + steps.reduce((most, { action }) => Math.max(most, action.kind === 'drift' ? action.percent : 0), 0) / 100;
+  }
+
+  start(): void {
+    for (let at = 0; at < lockers; at++) this.#boot(at < lockers / 2 ? 'mutex' : 'pool');
+  }
+
+  /** Ends all waits and holds. */
+  drain(): void {
+    this.#stop.abort();
+  }
+
+  #boot(lock: string): void {
+    const { queue, clientOf, below } = this.#ports;
+    const uplink = new Uplink(queue);
+    const client = clientOf({ rate: this.#rate, isOff: () => locker.isOff, onConnect: (socket) => uplink.add(socket) });
+    const locker: Locker = { name: `locker-${this.#made++}`, client, uplink, ttlMs: 1000 + below(3000), isOff: false };
+    void this.#live(locker, lock).catch((error: unknown) => queue.fail(error));
+  }
+
+  async #live(locker: Locker, lock: string): Promise<void> {
+    const { pause, below, isCalm } = this.#ports;
+    const { signal } = this.#stop;
+    for (await pause(below(500)); !signal.aborted && !locker.isOff; await pause(below(300))) {
+      const call: Call = { locker, lock, sinceMs: this.#nowMs, hasBegun: false };
+      const waitMs = [0, below(1000), Infinity, Infinity][below(4)];
+      this.#calls.add(call);
+      if (!isCalm && below(4) === 0) void pause(below(1000)).then(() => this.#disturb(locker, lock));
+      const why = await locker.client
+        .lock(lock, { slots: slotsOf[lock], ttlMs: locker.ttlMs, waitMs, owner: locker.name, signal }, (held) => this.#work(call, held))
+        .catch(refusalOf);
+      this.#calls.delete(call);
+      if (isCalm) this.#check(why === undefined || ['lock_busy', 'aborted'].includes(why.code), 'locks-pass-on', `${why?.message}`);
+    }
+  }
+
+  #disturb(locker: Locker, lock: string): void {
+    const { below } = this.#ports;
+    if (locker.isOff || this.#stop.signal.aborted) return;
+    locker.isOff = below(3) === 0;
+    locker.uplink.breakFor(locker.isOff ? Infinity : below(2 * locker.ttlMs));
+    if (locker.isOff) this.#boot(lock);
+  }
+
+  async #work(call: Call, held: HeldLock): Promise<undefined> {
+    const { pause, below } = this.#ports;
+    const { locker, lock } = call;
+    const others = this.#living(lock).filter((each) => each.held?.signal.aborted === false);
+    const names = others.map((each) => each.locker.name).join(', ');
+    this.#check(others.length < (slotsOf[lock] ?? 0), 'locks-exclude', `${locker.name} began under ${lock}, beside ${names}`);
+    call.held = held;
+    call.hasBegun = true;
+    // It ignores its signal, as a paused machine would.
+    await pause(below(5) === 0 ? below(2 * locker.ttlMs) : below(100));
+    await locker.client.kv.put(`fenced/${lock}`, `${held.fence}`, { ifHeld: held }).catch(refusalOf);
+    call.held = undefined;
+    if (this.#ports.isCalm) void this.#awaitNext(lock);
+    return undefined;
+  }
+
+  async #awaitNext(lock: string): Promise<void> {
+    const waiting = this.#living(lock).filter(({ hasBegun, sinceMs }) => !hasBegun && sinceMs < this.#nowMs - handOverMs);
+    await this.#ports.pause(handOverMs);
+    const hasMoved = waiting.length === 0 || waiting.some((call) => call.hasBegun || !this.#calls.has(call));
+    this.#check(hasMoved, 'locks-pass-on', `no waiter has begun ${handOverMs} ms after a release of ${lock}`);
+  }
+
+  #living(lock: string): readonly Call[] {
+    return [...this.#calls].filter((call) => call.lock === lock && !call.locker.isOff);
+  }
+
+  #check(holds: boolean, invariant: string, otherwise: string): void {
+    evaluated(invariant);
+    if (!holds) this.#ports.fail(new Violation(invariant, otherwise));
+  }
+
+  get #nowMs(): number {
+    return this.#ports.queue.nowUs / 1000;
+  }
+}
