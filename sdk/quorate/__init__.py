@@ -27,6 +27,7 @@ from ._context import Context
 from ._errors import Fatal, NoResultError, Paused, QuorateError, Retry, WorkerUnavailableError
 from ._handlers import Handler as Handler
 from ._keys import KeyChange
+from ._locks import HeldLock
 from ._records import Record
 from ._step_function import Step
 from ._worker import AsyncWorker, Worker
@@ -39,6 +40,7 @@ __all__ = [
     "Client",
     "Context",
     "Fatal",
+    "HeldLock",
     "KeyChange",
     "NoResultError",
     "Paused",

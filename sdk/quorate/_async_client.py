@@ -5,14 +5,18 @@ from __future__ import annotations
 import asyncio
 import math
 import ssl
-from collections.abc import AsyncIterator, Coroutine, Iterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractAsyncContextManager
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Protocol, TypeVar
 
 from ._client import _BATCH_LOOK, Client, _has_ended
+from ._locks import HeldLock, _AsyncLockBlock, _LockBlock
 from ._records import Record
 from ._timing import _POLL, _now
+from ._watches import _key_watch, _Listener, _lock_watch, _prefix_watch
 
 # Python 3.9 lacks these names. Type checkers bring their own `typing_extensions`.
 if TYPE_CHECKING:
@@ -87,11 +91,15 @@ class AsyncClient:
     history_stats = _twin(Client.history_stats)
     results = _iterating_twin(Client.results)
     history = _iterating_twin(Client.history)
+    agents = _iterating_twin(Client.agents)
+    publish = _twin(Client.publish)
     wake = _twin(Client.wake)
     get = _twin(Client.get)
     put = _twin(Client.put)
+    touch = _twin(Client.touch)
     delete = _twin(Client.delete)
     txn = _twin(Client.txn)
+    get_lock = _twin(Client.get_lock)
 
     async def wait(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
@@ -105,6 +113,36 @@ class AsyncClient:
         while not _has_ended(batch := await self.batch(id), end, "batch"):
             await asyncio.sleep(_BATCH_LOOK)
         return batch
+
+    def lock(
+        self,
+        name: str,
+        *,
+        slots: int = 1,
+        wait: float | str | timedelta = math.inf,
+        ttl: float | str | timedelta = 30,
+        value: str | None = None,
+        owner: str | None = None,
+    ) -> AbstractAsyncContextManager[HeldLock, None]:
+        """Like Client.lock, for `async with`. If the lock is lost, the block is cancelled, and raises `lock_lost`."""
+        nodes, timeout = self._client._nodes, self._client._timeout
+        return _AsyncLockBlock(_LockBlock(nodes, timeout, name, slots, wait, ttl, value, owner))
+
+    def watch(
+        self, key: str, *, on_stale: _Listener | None = None, on_current: _Listener | None = None
+    ) -> AsyncGenerator[Record | None, None]:
+        """Like Client.watch. The listeners run in the event loop, and may be async. A cancellation ends the watch."""
+        return _key_watch(self._client._nodes, key, on_stale, on_current).async_changes()
+
+    def watch_prefix(
+        self, prefix: str, *, on_stale: _Listener | None = None, on_current: _Listener | None = None
+    ) -> AsyncGenerator[Record, None]:
+        return _prefix_watch(self._client._nodes, prefix, on_stale, on_current).async_changes()
+
+    def watch_lock(
+        self, name: str, *, on_stale: _Listener | None = None, on_current: _Listener | None = None
+    ) -> AsyncGenerator[Record, None]:
+        return _lock_watch(self._client._nodes, name, on_stale, on_current).async_changes()
 
     async def close(self) -> None:
         self._threads.shutdown(wait=False)

@@ -5,21 +5,25 @@ from __future__ import annotations
 import json
 import math
 import ssl
+import threading
 import time
 import uuid
-from collections.abc import Iterable, Iterator, Sequence
-from datetime import datetime
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
+from datetime import datetime, timedelta
 from functools import partial
 from itertools import accumulate
 from typing import Any, Callable, TypeVar
-from urllib.parse import quote, urlencode
+from urllib.parse import quote
 
-from ._encoding import _MAX_BODY_BYTES, _json_text, _parameter, _path
-from ._errors import QuorateError
+from ._encoding import _MAX_BODY_BYTES, _json_text, _path, _target
+from ._errors import QuorateError, _explaining_old_node, _is_absence
 from ._keys import KeyChange, _body_of_change
+from ._locks import HeldLock, _condition_of, _lock_path, _LockBlock
 from ._nodes import _Nodes
 from ._records import Record, _fields
 from ._timing import _ANSWER, _POLL, _now, _pause
+from ._watches import _key_watch, _Listener, _lock_watch, _prefix_watch
 
 _FINAL = ("succeeded", "dead", "cancelled", "expired")
 # Codes of a task in a bulk submission that say nothing about the task itself, with their statuses.
@@ -31,7 +35,7 @@ _TEMPORARY = {
 _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
     *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
-    *("prompt", "answerSchema"),
+    *("prompt", "answerSchema", "to"),
     *("race", "agree", "agreeOn"),
 )
 _MAX_PAYLOAD_BYTES = 256 * 1024
@@ -43,7 +47,7 @@ _T = TypeVar("_T")
 
 
 class Client:
-    """Submits tasks, and reads and writes keys. Threads may share it.
+    """Submits tasks, reads and writes keys, and takes locks. Threads may share it.
 
     A request that fails for now is repeated, at the other nodes too, for `timeout` seconds. A write takes effect once.
     The defaults are those of the command line: the QUORATE_ variables, then the current context, or that of `context`.
@@ -65,9 +69,7 @@ class Client:
 
     def request(self, method: str, path: str, body: Any = None, *, wait: float = 0, **query: Any) -> Record:
         """Any request of /openapi.json that answers with JSON. `wait` is the parameter of that name."""
-        query = {name: _parameter(value) for name, value in query.items()}
-        query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
-        target = f"{path}?{urlencode(query, doseq=True, quote_via=quote)}" if query else path
+        target = _target(path, wait, **query)
         key = uuid.uuid4().hex if method in ("POST", "PUT") else None
         return self._repeat(partial(self._nodes.ask, method, target, body), key, method != "GET", wait)
 
@@ -91,7 +93,7 @@ class Client:
             time.sleep(pause)
 
     def submit(self, type: str, payload: Any = None, **fields: Any) -> Record:
-        """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, after and max_attempts."""
+        """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, to and max_attempts."""
         return self.request("POST", "/v1/tasks", _fields(type=type, payload=payload, **fields))
 
     def submit_all(
@@ -186,6 +188,29 @@ class Client:
             created, deadline = (datetime.fromisoformat(text[:-1]) for text in (task.created_at, task.deadline_at))
             copy["deadlineMs"] = round(1000 * (deadline - created).total_seconds())
         return self.request("POST", "/v1/tasks", {**copy, **_fields(**fields)})
+
+    def agents(
+        self,
+        *,
+        all: Sequence[str] | None = None,
+        any: Sequence[str] | None = None,
+        none: Sequence[str] | None = None,
+        where: Mapping[str, str] | None = None,
+        swarm: str | None = None,
+        status: str | None = None,
+    ) -> Iterator[Record]:
+        """Yields the agents that have all capabilities of `all`, at least one of `any`, and none of `none`.
+
+        Each item of `where` must match a label or a published value. Read an agent's values as `agent["values"]`.
+        """
+        pairs = dict(where) if where else None
+        return self._items("/v1/agents", all=all, any=any, none=none, where=pairs, swarm=swarm, status=status)
+
+    def publish(self, agent: str, values: Mapping[str, str | None], *, generation: int | None = None) -> dict[str, str]:
+        """Publishes small values of an agent by gossip, without a leader. None removes one. Returns all that it has."""
+        body = _fields(values=dict(values), generation=generation)
+        with _explaining_old_node("publish"):
+            return dict(self.request("POST", _path("agents", agent, "/values"), body)["values"])
 
     def wake(self, agent: str) -> Record:
         """Ends the rest of an agent, and that of its whole account."""
@@ -303,25 +328,104 @@ class Client:
         try:
             return self.request("GET", _path("kv", key))
         except QuorateError as error:
-            # An endpoint with a wrong path gets the same code.
-            if error.code == "not_found" and not error.detail.startswith("unknown path"):
+            if _is_absence(error):
                 return None
             raise
 
-    def put(self, key: str, value: str, *, if_version: int | None = None, ttl_ms: int | None = None) -> Record:
-        """Returns `version`. With `if_version=0`, writes only if there is no such key. With `ttl_ms`, it expires."""
-        return self.request("PUT", _path("kv", key), {"value": value, **_fields(if_version=if_version, ttl_ms=ttl_ms)})
+    def put(
+        self,
+        key: str,
+        value: str,
+        *,
+        if_version: int | None = None,
+        ttl_ms: int | None = None,
+        if_held: HeldLock | tuple[str, int] | None = None,
+    ) -> Record:
+        """Returns `version`. With `if_version=0`, writes only if there is no such key. With `ttl_ms`, it expires.
+
+        With `if_held`, a lock or its name and fence, it raises `lock_lost` for a former holder, and writes nothing.
+        """
+        options = _fields(if_version=if_version, ttl_ms=ttl_ms, if_held=_condition_of(if_held))
+        return self.request("PUT", _path("kv", key), {"value": value, **options})
+
+    def touch(self, key: str, *, if_version: int | None = None) -> Record:
+        """Gives a key its full time to live again. Raises `not_found` if it has expired, or `version_mismatch`."""
+        with _explaining_old_node("touch"):
+            return self.request("POST", "/v1/touch", _fields(key=key, if_version=if_version))
 
     def delete(self, key: str, *, if_version: int | None = None) -> Record:
+        """To delete a key under a lock's fence, use `txn`."""
         return self.request("DELETE", _path("kv", key), if_version=if_version)
 
-    def txn(self, changes: Iterable[KeyChange]) -> Record:
+    def txn(self, changes: Iterable[KeyChange], *, if_held: HeldLock | tuple[str, int] | None = None) -> Record:
         """Writes, deletes and checks up to 128 keys, all or none. Returns the `version` of all written keys.
 
         If a version differs, it raises `version_mismatch`, whose `data` has the `key` and its `version`.
+        `if_held` is that of `put`.
         """
-        answer = self.request("POST", "/v1/txn", {"changes": [_body_of_change(change) for change in changes]})
+        body = _fields(changes=[_body_of_change(change) for change in changes], if_held=_condition_of(if_held))
+        answer = self.request("POST", "/v1/txn", body)
         return Record(answer, version=answer["index"])
+
+    def watch(
+        self,
+        key: str,
+        *,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+        stop: threading.Event | None = None,
+    ) -> Generator[Record | None, None, None]:
+        """Yields a key now and after each change, or None while it doesn't exist. Quick changes may arrive as one.
+
+        After 10 s without a proof that it is current, a watch calls `on_stale`, or else logs a warning. It goes on,
+        and calls `on_current` once it has yielded what it had missed. To end it, leave the loop or set `stop`.
+        """
+        return _key_watch(self._nodes, key, on_stale, on_current).changes(stop)
+
+    def watch_prefix(
+        self,
+        prefix: str,
+        *,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+        stop: threading.Event | None = None,
+    ) -> Generator[Record, None, None]:
+        """Like `watch`, for all keys with a prefix. A change has `key` and `deleted`, or also `value` and `version`."""
+        return _prefix_watch(self._nodes, prefix, on_stale, on_current).changes(stop)
+
+    def lock(
+        self,
+        name: str,
+        *,
+        slots: int = 1,
+        wait: float | str | timedelta = math.inf,
+        ttl: float | str | timedelta = 30,
+        value: str | None = None,
+        owner: str | None = None,
+    ) -> AbstractContextManager[HeldLock, None]:
+        """Holds a lock for the time of a `with` block. Waiters get it in the order of their arrival.
+
+        Entering raises `lock_busy` after `wait` seconds; 0 only tries. A thread renews the lock, which passes on `ttl`
+        seconds after its last renewal. `lock.lost` becomes True before that, and leaving then raises `lock_lost`.
+        `slots` is the number of holders at a time. Readers of the lock see `value` and `owner`.
+        """
+        return _LockBlock(self._nodes, self._timeout, name, slots, wait, ttl, value, owner)
+
+    def get_lock(self, name: str) -> Record:
+        """Returns the `holders` and `waiters` of a lock. A free lock has none."""
+        with _explaining_old_node("a lock"):
+            return self.request("GET", _lock_path(name))
+
+    def watch_lock(
+        self,
+        name: str,
+        *,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+        stop: threading.Event | None = None,
+    ) -> Generator[Record, None, None]:
+        """Like `watch`, for the holders and waiters of a lock."""
+        return _lock_watch(self._nodes, name, on_stale, on_current).changes(stop)
 
     def close(self) -> None:
         self._nodes.close()

@@ -6,10 +6,13 @@ import asyncio
 import threading
 import time
 from collections.abc import Awaitable, Coroutine
+from concurrent.futures import Future
 from contextvars import copy_context
-from typing import Any, Callable
+from typing import Any, Callable, TypeVar
 
 from ._timing import _LOOK, _now
+
+_Result = TypeVar("_Result")
 
 
 def _is_in_loop() -> bool:
@@ -55,3 +58,18 @@ def _start(job: Callable[..., object], *args: Any) -> threading.Thread:
     thread = threading.Thread(target=copy_context().run, args=(job, *args), name="quorate", daemon=True)
     thread.start()
     return thread
+
+
+def _in_thread(job: Callable[..., _Result], *args: Any) -> Awaitable[_Result]:
+    """Runs a job in a new thread. The job goes on if its caller is cancelled."""
+    outcome: Future[_Result] = Future()
+    outcome.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            outcome.set_result(job(*args))
+        except Exception as error:
+            outcome.set_exception(error)
+
+    _start(run)
+    return asyncio.wrap_future(outcome)

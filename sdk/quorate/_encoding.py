@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import math
 import uuid
 from collections.abc import Awaitable
 from datetime import date, datetime
@@ -13,15 +14,23 @@ from enum import Enum
 from functools import partial
 from pathlib import PurePath
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from ._errors import QuorateError
+from ._records import _fields
 
 _MAX_BODY_BYTES = 1024 * 1024
 
 
 def _path(kind: str, name: str, rest: str = "") -> str:
     return f"/v1/{kind}/{quote(name, safe='')}{rest}"
+
+
+def _target(path: str, /, wait: float = 0, **query: Any) -> str:
+    """A path with its query. `wait` is in seconds."""
+    query = {name: _parameter(value) for name, value in query.items()}
+    query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
+    return f"{path}?{urlencode(query, doseq=True, quote_via=quote)}" if query else path
 
 
 def _text(value: object, most: int) -> str:

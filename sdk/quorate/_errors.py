@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator
 from typing import Any
 
 
@@ -65,3 +67,19 @@ class WorkerUnavailableError(Exception):
 
 class Paused(BaseException):
     """Ends a run of a handler at a wait, a failed step or a used-up budget. Catching it changes nothing."""
+
+
+def _is_absence(error: QuorateError) -> bool:
+    """True if the subject of a request doesn't exist. A route that the node doesn't know gets the same code."""
+    return error.code == "not_found" and not error.detail.startswith("unknown path")
+
+
+@contextlib.contextmanager
+def _explaining_old_node(feature: str) -> Iterator[None]:
+    try:
+        yield
+    except QuorateError as error:
+        if error.code != "not_found" or _is_absence(error):
+            raise
+        detail = f"{feature} needs a node of release 1.3.0 or later: upgrade every node"
+        raise QuorateError("upgrade_unfinished", detail, 409) from error

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import http.client
 import json
 import os
@@ -9,7 +10,7 @@ import re
 import ssl
 import sys
 import threading
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from errno import EHOSTUNREACH
 from functools import partial
 from typing import Any, Callable
@@ -70,14 +71,17 @@ class _Nodes:
         if self._pid != os.getpid():
             self._idle, self._lock, self._moving, self._pid = [], threading.Lock(), threading.Lock(), os.getpid()
 
-    def ask(self, method: str, path: str, body: Any = None, timeout: float = _ANSWER, key: str | None = None) -> Record:
-        """Asks one node. After a temporary error, the next request goes to another."""
-        data = body if body is None or isinstance(body, bytes) else _json_body(body)
+    def _node(self) -> SplitResult:
         self._notice_fork()
         if self._at is None:
             with self._moving:
                 self._at = self._at or (self._voters.first_node() if self._voters else None) or self._urls[0]
-        url, headers = self._at, {**self._headers, **({"Idempotency-Key": key} if key else {})}
+        return self._at
+
+    def ask(self, method: str, path: str, body: Any = None, timeout: float = _ANSWER, key: str | None = None) -> Record:
+        """Asks one node. After a temporary error, the next request goes to another."""
+        data = body if body is None or isinstance(body, bytes) else _json_body(body)
+        url, headers = self._node(), {**self._headers, **({"Idempotency-Key": key} if key else {})}
         answer = self._ask_at(url, method, partial(self._send, url, method, path, data, headers), timeout)
         self._failed = set() if url in self._given else set(self._given)
         if self._voters:
@@ -85,6 +89,28 @@ class _Nodes:
             if not self._voters.lists(url):
                 self._leave(url)
         return answer
+
+    def lines(self, path: str, silence: float, endpoint: str | None = None) -> Generator[bytes, None, None]:
+        """Yields the lines of a stream from one node, or from an `endpoint` that a node has named.
+
+        It raises a temporary error when the stream ends, or is silent for `silence` seconds.
+        """
+        url = self._node() if endpoint is None else _url_of(endpoint)
+        if url.scheme != "https" and endpoint is not None and any(each.scheme == "https" for each in self._urls):
+            raise QuorateError("unavailable", f"{endpoint} gets no token, because it lacks TLS", 503)
+        try:
+            with contextlib.closing(_connection_to(url, self._tls, _ANSWER)) as connection:
+                self._connect(url, connection, needs_proof=endpoint is None and url not in self._given)
+                connection.sock.settimeout(silence)
+                connection.request("GET", url.path.rstrip("/") + path, None, self._headers)
+                with connection.getresponse() as response:
+                    if response.status != 200:
+                        _answer_of(response, response.read(), "unavailable")
+                    yield from (line for line in response if line.endswith(b"\n"))
+            raise http.client.HTTPException("it has ended its stream")
+        except (OSError, http.client.HTTPException) as error:
+            self._leave(url)
+            raise QuorateError("unavailable", f"no answer from {url.geturl()}: {error}") from error
 
     def _ask_at(self, url: SplitResult, method: str, send: Callable[..., Record], timeout: float) -> Record:
         try:
@@ -129,6 +155,15 @@ class _Nodes:
         for connection in idle:
             connection.close()
 
+    def _connect(self, url: SplitResult, connection: http.client.HTTPConnection, needs_proof: bool) -> None:
+        connection.connect()
+        # A connection that `http.client` opened again by itself would have proved nothing.
+        connection.auto_open = 0
+        if self._voters and needs_proof and not self._voters.is_proved(url, connection):
+            raise http.client.HTTPException("it has not proved that it is a voter of the cluster")
+        if connection.sock is None:
+            raise http.client.HTTPException("it has closed the connection after its proof")
+
     def _send(
         self,
         url: SplitResult,
@@ -145,13 +180,7 @@ class _Nodes:
         try:
             if connection is None:
                 connection = _connection_to(url, self._tls, min(timeout, _ANSWER))
-                connection.connect()
-                # A connection that `http.client` opened again by itself would have proved nothing.
-                connection.auto_open = 0
-                if self._voters and url not in self._given and not self._voters.is_proved(url, connection):
-                    raise http.client.HTTPException("it has not proved that it is a voter of the cluster")
-                if connection.sock is None:
-                    raise http.client.HTTPException("it has closed the connection after its proof")
+                self._connect(url, connection, needs_proof=url not in self._given)
             code = "unavailable" if method == "GET" else "outcome_unknown"
             connection.sock.settimeout(timeout)
             connection.request(method, url.path.rstrip("/") + path, data, headers)

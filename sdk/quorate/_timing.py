@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import random
 import re
+import sys
 import time
 from datetime import timedelta
 from typing import Any
@@ -22,8 +23,19 @@ _REPORT = 60.0
 _PATIENCE = 10.0
 # Time between two looks at a flag that a signal handler or the clock changes.
 _LOOK = 0.05
+# The longest part of a wait for another thread. Between two parts, Ctrl-C arrives also on Windows.
+_SLICE = 0.25
 # A longer time between two looks shows that the process was frozen. No time limit counts that.
 _MIN_PAUSE = 3.0
+
+
+def _now_with_sleep() -> float:
+    """A monotonic clock that goes on while the machine sleeps, as the cluster's time does."""
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    if sys.platform == "darwin" and hasattr(time, "CLOCK_MONOTONIC"):
+        return time.clock_gettime(time.CLOCK_MONOTONIC)
+    return time.monotonic()
 
 
 def _pause(failures: int) -> float:

@@ -15,7 +15,7 @@ import threading
 import time
 import uuid
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextvars import copy_context
 from datetime import timedelta
@@ -23,10 +23,11 @@ from functools import partial
 from typing import Any, Callable, TypeVar
 from urllib.parse import urlencode
 
+from ._agent_values import _AgentValues
 from ._concurrency import _for_caller, _start
 from ._context import Context
 from ._encoding import _path, _text
-from ._errors import Paused, QuorateError
+from ._errors import Paused, QuorateError, _explaining_old_node
 from ._handlers import Handler, _until_stopped, _with_checked_payload
 from ._nodes import _Nodes
 from ._patience import _TTL_MS, _hold_ms_of
@@ -48,7 +49,7 @@ class Worker:
 
     Each handler runs in a thread of its own, and another one renews its lease. A task may run again, for example after
     a crash, but only one attempt can complete it. `registration` takes the other fields of PUT /v1/agents/{id}, such as
-    account, queues, swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
+    account, queues, swarms and ttl_ms. The worker logs to the logger `quorate`.
 
     `patience` is the longest outage that running handlers outlast, in seconds. The tasks of a lost worker move only a
     little after that time. Without it, handlers outlast about 5 s. A ttl_ms, or a task's own shorter lease, wins.
@@ -60,6 +61,7 @@ class Worker:
         *,
         name: str | None = None,
         capabilities: Sequence[str] = (),
+        labels: Mapping[str, str] | None = None,
         concurrency: int = 1,
         token: str | None = None,
         tls: ssl.SSLContext | None = None,
@@ -75,8 +77,10 @@ class Worker:
         if isinstance(capabilities, (list, tuple)) and len(capabilities) < _MAX_CAPABILITIES:
             capabilities = list(dict.fromkeys([*capabilities, *_BUILT_IN_CAPABILITIES]))[:_MAX_CAPABILITIES]
         self._registration = _fields(capabilities=capabilities, concurrency=concurrency, **registration)
+        self._registration.update(_fields(labels=None if labels is None else dict(labels)))
         self._registration.update(_fields(hold_ms=_hold_ms_of(patience, self._registration)))
         self._handlers: dict[str, Handler] = {}
+        self._values = _AgentValues()
         self._generation, self._interval = 0, 1.0
         # By fence, because a task may come again while its earlier attempt is still ending.
         self._held: dict[int, Context] = {}
@@ -103,6 +107,14 @@ class Worker:
             return handler
 
         return add
+
+    def publish(self, values: Mapping[str, str | None]) -> None:
+        """Publishes small values of the agent by gossip, such as `{"gpu": "free"}`. None removes one.
+
+        It returns at once, and may be called before `run` or by any thread. The running worker sends the values, also
+        without a leader, and again whenever the cluster lacks them. It logs a warning if a node refuses them.
+        """
+        self._values.change(values)
 
     def run(self, grace: float = 5.0) -> None:
         """Works until `stop`, SIGTERM or Ctrl-C. Running tasks then have `grace` seconds, and the rest goes to others.
@@ -152,7 +164,7 @@ class Worker:
         self._register()
         if self._generation == 0:
             return
-        for loop in (self._beat, self._claim):
+        for loop in (self._beat, self._claim, partial(self._values.keep_sending, self._send_values)):
             _start(self._guarded, loop)
         try:
             while not self._is_stopping:
@@ -191,6 +203,7 @@ class Worker:
             if ctx._has_returned and not ctx._is_reported:
                 _log.warning("no node has confirmed the end of task %s, so it may run again", ctx._task.id)
         self._has_ended = True
+        self._values.end()
         self._must_beat.set()
         # Requeues what is still held. If no node takes this, the cluster marks the agent down after its ttl.
         self._try("DELETE", f"?generation={self._generation}")
@@ -272,7 +285,12 @@ class Worker:
             detail = f"another process has registered the agent {self.name}; give each a name of its own"
             raise QuorateError(error.code, detail, error.status, error.data) from None
 
+    def _send_values(self, changes: dict[str, str | None]) -> None:
+        with _explaining_old_node("publish"):
+            self._insist("POST", "/values", {"generation": self._generation, "values": changes}, _ANSWER)
+
     def _obey(self, answer: Record) -> None:
+        self._values.compare(answer.get("values", {}))
         # Some attempt of these tasks was cancelled. A renewal says whether it is this one.
         cancelled = {command["taskId"] for command in answer.commands if command["type"] == "cancel"}
         for ctx in list(self._held.values()):

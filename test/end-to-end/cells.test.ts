@@ -1,8 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
 import * as z from 'zod';
 import { secureFetch } from '../../src/client/link/secure-fetch.ts';
@@ -224,6 +226,26 @@ describe('end to end: two cells that ask for tokens', function () {
 
     expect([...ids, keyed.id, `{${name}}`].map((id) => seen.get(id))).to.deep.equal([0, 1, 1, 0, 1, 1]);
     expect(agents.map((agent) => [agent['id'], agent['cells']])).to.deep.equal([['both', [0, 1]]]);
+  });
+
+  it('let Python watch a prefix in both, and take a lock of the other one', async () => {
+    const keys = [0, 1].map((cell) => inCell('python/', cell));
+    const program = [
+      'import sys, quorate',
+      'client = quorate.Client(sys.argv[1], token=sys.argv[2])',
+      'for key in sys.argv[3:]: client.put(key, "old")',
+      'watch = client.watch_prefix("python/", on_stale=sys.exit)',
+      'print(next(watch).value, next(watch).value)',
+      'for key in sys.argv[3:]:',
+      '    with client.lock(key) as lock: client.put(key, "new", if_held=lock)',
+      '    print(next(watch).key)',
+    ];
+    const args = ['-B', '-c', program.join('\n'), urls[0] ?? '', admin, ...keys];
+    const env = { ...process.env, PYTHONPATH: fileURLToPath(new URL('../../../sdk', import.meta.url)) };
+
+    const { stdout } = await promisify(execFile)(process.env['PYTHON'] ?? 'python3', args, { env });
+
+    expect(stdout).to.equal(`old old\n${keys.join('\n')}\n`);
   });
 
   it('find a plain agent and its mailbox through any node, and explain that it is in the wrong cell for a task', async () => {

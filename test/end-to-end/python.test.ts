@@ -11,7 +11,7 @@ import { executable, freePorts, steady, until } from './dev-cluster.ts';
 const execute = promisify(execFile);
 /** The file of each case, by its name. */
 const files = new Map(
-  ['python_steps.py', 'python_outcomes.py', 'python_cases.py'].flatMap((file) => {
+  ['python_locks.py', 'python_watches.py', 'python_steps.py', 'python_outcomes.py', 'python_cases.py'].flatMap((file) => {
     const path = fileURLToPath(new URL(`../../../test/end-to-end/${file}`, import.meta.url));
     return (readFileSync(path, 'utf8').match(/(?<=^def test_)\w+/gm) ?? []).map((name) => [name, path] as const);
   }),

@@ -1,0 +1,153 @@
+"""Hands the changes of a watch to a program, and says when the watch is stale."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+import queue
+import threading
+import warnings
+from collections.abc import AsyncGenerator, Generator, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Callable, Generic, TypeVar
+
+from ._concurrency import _start
+from ._encoding import _path
+from ._feeds import _key_feed, _lock_feed, _prefix_feeds, _Proof, _Reader
+from ._locks import _lock_path
+from ._nodes import _Nodes
+from ._records import Record
+from ._reports import _log
+from ._timing import _SLICE, _now_with_sleep
+
+_STALE_AFTER = 10.0
+_Change = TypeVar("_Change")
+_Listener = Callable[[], object]
+
+
+class _Watch(Generic[_Change]):
+    """Reads the feed of each cell in a thread, while the program iterates. The listeners run where the program does.
+
+    The watch is stale while some feed has given no proof for 10 s. Only the time in which the program waits counts.
+    """
+
+    def __init__(
+        self,
+        nodes: _Nodes,
+        name: str,
+        open_feeds: Callable[[_Reader], Sequence[Iterator[_Change | _Proof]]],
+        on_stale: _Listener | None,
+        on_current: _Listener | None,
+    ) -> None:
+        if not all(each is None or callable(each) for each in (on_stale, on_current)):
+            raise TypeError("on_stale and on_current must be functions")
+        if on_stale is None:
+            stale = "the watch of %r may be stale: for %d s it has had no proof that it is current; see on_stale"
+            on_stale = partial(_log.warning, stale, name, _STALE_AFTER)
+            on_current = on_current or partial(_log.warning, "the watch of %r is current again", name)
+        self._on_stale, self._on_current = on_stale, on_current
+        self._reader, self._open_feeds = _Reader(nodes), open_feeds
+        # Items with the number of their feed. The feeds wait for a slow program.
+        self._items: queue.Queue[tuple[int, _Change | _Proof | Exception]] = queue.Queue(1)
+        self._waited = 0.0
+        # The value of `_waited` at each feed's last proof.
+        self._proven = [0.0]
+        self._is_stale = False
+
+    def changes(self, stop: threading.Event | None) -> Generator[_Change, None, None]:
+        with self._reading():
+            while stop is None or not stop.is_set():
+                taken = self._take()
+                self._tell()
+                yield from taken
+
+    async def async_changes(self) -> AsyncGenerator[_Change, None]:
+        thread = ThreadPoolExecutor(1, "quorate")
+        with self._reading(), contextlib.ExitStack() as ending:
+            ending.callback(thread.shutdown, wait=False)
+            while True:
+                taken = await asyncio.get_running_loop().run_in_executor(thread, self._take)
+                if inspect.isawaitable(told := self._tell()):
+                    await told
+                for change in taken:
+                    yield change
+
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        try:
+            _start(self._open)
+            yield
+        finally:
+            self._reader.ended.set()
+
+    def _open(self) -> None:
+        try:
+            feeds = self._open_feeds(self._reader)
+            self._proven = [0.0] * len(feeds)
+            for number, feed in enumerate(feeds):
+                _start(self._pass_on, number, feed)
+        except Exception as error:
+            self._offer(0, error)
+
+    def _pass_on(self, number: int, feed: Iterator[_Change | _Proof]) -> None:
+        try:
+            for item in feed:
+                if not self._offer(number, item):
+                    return
+        except Exception as error:
+            self._offer(number, error)
+
+    def _offer(self, number: int, item: _Change | _Proof | Exception) -> bool:
+        """False if the watch has ended."""
+        while not self._reader.ended.is_set():
+            with contextlib.suppress(queue.Full):
+                self._items.put((number, item), timeout=_SLICE)
+                return True
+        return False
+
+    def _take(self) -> list[_Change]:
+        """Waits a short time. Returns one change, or none."""
+        began = _now_with_sleep()
+        try:
+            number, item = self._items.get(timeout=_SLICE)
+        except queue.Empty:
+            return []
+        finally:
+            self._waited += _now_with_sleep() - began
+        if isinstance(item, Exception):
+            raise item
+        if isinstance(item, _Proof):
+            self._proven[number] = self._waited
+            return []
+        return [item]
+
+    def _tell(self) -> object:
+        is_stale = self._waited - min(self._proven) >= _STALE_AFTER
+        if is_stale == self._is_stale:
+            return None
+        self._is_stale = is_stale
+        listener = self._on_stale if is_stale else self._on_current
+        return listener() if listener is not None else None
+
+
+def _key_watch(
+    nodes: _Nodes, key: str, on_stale: _Listener | None, on_current: _Listener | None
+) -> _Watch[Record | None]:
+    if not key:
+        raise ValueError("a watch needs a key; to follow all keys, call watch_prefix('')")
+    if key.endswith("/"):
+        warnings.warn(f"watch({key!r}) follows one key; for a prefix, call watch_prefix", stacklevel=3)
+    return _Watch(nodes, key, lambda reader: [_key_feed(reader, _path("kv", key))], on_stale, on_current)
+
+
+def _prefix_watch(
+    nodes: _Nodes, prefix: str, on_stale: _Listener | None, on_current: _Listener | None
+) -> _Watch[Record]:
+    return _Watch(nodes, prefix, lambda reader: _prefix_feeds(reader, prefix), on_stale, on_current)
+
+
+def _lock_watch(nodes: _Nodes, name: str, on_stale: _Listener | None, on_current: _Listener | None) -> _Watch[Record]:
+    path = _lock_path(name)
+    return _Watch(nodes, name, lambda reader: [_lock_feed(reader, path)], on_stale, on_current)
