@@ -107,7 +107,8 @@ const settingsOf = (sources: readonly Source[], tests: readonly string[]): objec
   testRunnerNodeArgs: ['--max-old-space-size=1536', '--single-threaded-gc'],
   coverageAnalysis: 'perTest',
   concurrency: 1,
-  timeoutMS: 30_000,
+  // For endless loops that the runner can't end: those at the load of a module, and asynchronous ones.
+  timeoutMS: 20_000,
   reporters: process.stdout.isTTY ? ['progress'] : [],
   warnings: false,
   logLevel: 'error',

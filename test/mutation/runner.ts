@@ -30,8 +30,9 @@ const counted = (shared[counts] ??= {});
 const withoutCounting = (source: string): string =>
   source.replaceAll(/stryMutAct_\w+\("(\d+)"\)/g, '(plantedBug === $1)').replaceAll(/stryCov_\w+\("[^)]*\)/g, '0');
 
-/** The project's modules are loaded anew under each number. Load 1 counts the coverage. */
+/** The project's modules are loaded anew under each number. */
 let loads = 0;
+let isCounting = false;
 const sandbox = pathToFileURL('dist/').href;
 recent.registerHooks({
   resolve(name, context, next) {
@@ -40,23 +41,30 @@ recent.registerHooks({
   },
   load(url, context, next) {
     const found = next(url, context);
-    return url.startsWith(`${sandbox}src/`) && loads > 1 ? { ...found, source: withoutCounting(String(found.source)) } : found;
+    return url.startsWith(`${sandbox}src/`) && !isCounting ? { ...found, source: withoutCounting(String(found.source)) } : found;
   },
 });
 
 // Any failure will do, so no time goes into making it smaller.
 configureGlobal({ seed: firstSeed, endOnFailure: true });
 
-async function loadTests(files: readonly string[]): Promise<Mocha.Test[]> {
+/** The quick tests of each file that has been loaded under the present number. */
+const loaded = new Map<string, Mocha.Test[]>();
+
+function unload(): void {
   loads++;
+  loaded.clear();
+}
+
+async function testsOf(file: string): Promise<Mocha.Test[]> {
+  const known = loaded.get(file);
+  if (known !== undefined) return known;
   const mocha = new Mocha({ timeout: 0 });
-  await import(`${sandbox}src/core/polyfill.js`);
-  for (const file of files) {
-    mocha.suite.emit('pre-require', globalThis, file, mocha);
-    await import(pathToFileURL(file).href);
-  }
+  mocha.suite.emit('pre-require', globalThis, file, mocha);
+  for (const url of [`${sandbox}src/core/polyfill.js`, pathToFileURL(file).href]) await import(url);
   const tests: Mocha.Test[] = [];
   mocha.suite.eachTest((test) => void (test.isPending() || test.fullTitle().includes('@slow') || tests.push(test)));
+  loaded.set(file, tests);
   return tests;
 }
 
@@ -103,12 +111,20 @@ const noBug = -1;
 /** A test that takes longer keeps its place behind the cheap ones, however much it notices. */
 const cheapMs = 20;
 
+interface TestRecord {
+  readonly file: string;
+  readonly place: number;
+  readonly name: string;
+  readonly ms: number;
+  /** The number of the last run in which the test failed. */
+  failedIn: number;
+}
+
 class Runner {
   static readonly inject = ['options'];
   readonly #files: readonly string[];
-  #tests: Mocha.Test[] = [];
-  /** The time of each test, and the number of the last run in which it failed. */
-  readonly #records = new Map<number, { ms: number; failedIn: number }>();
+  /** A test's place in this list is its id. */
+  #records: TestRecord[] = [];
   #runs = 0;
 
   constructor(options: { quickTests: readonly string[] }) {
@@ -119,55 +135,83 @@ class Runner {
     return { reloadEnvironment: true };
   }
 
+  /** Measures the tests. Stryker's limit for the time of a bug doesn't run yet. */
+  async init(): Promise<void> {
+    this.#records = await this.#runAll();
+  }
+
   async dryRun(): Promise<object> {
-    const tests: object[] = [];
-    for (const [id, test] of (await loadTests(this.#files)).entries()) {
-      counted.currentTestId = String(id);
-      const startMs = performance.now();
-      const error = await errorOf(test, 60_000);
-      const result = error === undefined ? { status: 0 } : { status: 1, failureMessage: inspect(error) };
-      tests.push({ id: String(id), name: test.fullTitle(), timeSpentMs: performance.now() - startMs, ...result });
-    }
+    isCounting = true;
+    counted.currentTestId = undefined;
+    const tests = (await this.#runAll()).map(({ name, ms }, id) => ({ id: String(id), name, timeSpentMs: ms, status: 0 }));
+    isCounting = false;
+    unload();
     return { status: 'complete', tests, mutantCoverage: counted.mutantCoverage };
   }
 
   async mutantRun(run: MutantRun): Promise<object> {
-    const { activeMutant, testFilter, reloadEnvironment } = run;
-    if (this.#records.size === 0) await this.#time();
-    shared.plantedBug = Number(activeMutant.id);
-    try {
-      if (reloadEnvironment) this.#tests = await loadTests(this.#files);
-    } catch (error) {
-      return killed(error);
-    }
-    const ids = new Set(testFilter?.map(Number) ?? this.#tests.keys());
-    const order = [...this.#records].filter(([id]) => ids.has(id)).toSorted(([, a], [, b]) => b.failedIn - a.failedIn || a.ms - b.ms);
-    for (const [id, record] of order) {
-      const test = this.#tests[id];
-      // A time-out counts as noticed, so a busy machine must not cause one.
-      const limitMs = Math.ceil(1000 + 20 * record.ms);
-      const error = test && (await errorOf(test, limitMs));
-      if (test === undefined || error === undefined) continue;
+    const isAtLoad = run.testFilter === undefined;
+    if (run.reloadEnvironment || isAtLoad) unload();
+    for (const record of this.#orderFor(run)) {
+      shared.plantedBug = Number(run.activeMutant.id);
+      const error = await errorOfRecord(record);
+      if (error === undefined) continue;
       // An earlier bug may have spoiled what tests share. Then this test fails without any bug, too.
       shared.plantedBug = noBug;
-      if (!reloadEnvironment && (await errorOf(test, limitMs)) !== undefined) return this.mutantRun({ ...run, reloadEnvironment: true });
+      if (!isAtLoad && !run.reloadEnvironment && (await errorOfRecord(record)) !== undefined)
+        return this.mutantRun({ ...run, reloadEnvironment: true });
       if (record.ms < cheapMs) record.failedIn = ++this.#runs;
-      return (error as { code?: unknown }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT' ? { status: 'timeout' } : killed(error);
+      return isTimeOut(error) ? { status: 'timeout' } : killed(error);
     }
-    return { status: 'survived', nrOfTests: order.length };
+    return { status: 'survived', nrOfTests: 1 };
   }
 
-  /** Runs all tests without a bug and without counting. */
-  async #time(): Promise<void> {
+  /** If all files must be loaded again, the tests go file by file, so that an early failure saves most loads. */
+  #orderFor({ testFilter }: MutantRun): TestRecord[] {
+    const reaching = testFilter?.flatMap((id) => this.#records[Number(id)] ?? []) ?? this.#records;
+    const order = reaching.toSorted((a, b) => b.failedIn - a.failedIn || a.ms - b.ms);
+    if (testFilter !== undefined) return order;
+    return [...new Set(order.map(({ file }) => file))].flatMap((file) => order.filter((record) => record.file === file));
+  }
+
+  /** Loads all tests anew, and runs them without a bug. */
+  async #runAll(): Promise<TestRecord[]> {
     shared.plantedBug = noBug;
-    loads = Math.max(loads, 1);
-    this.#tests = await loadTests(this.#files);
-    for (const [id, test] of this.#tests.entries()) {
-      const startMs = performance.now();
-      const error = await errorOf(test, 60_000);
-      if (error !== undefined) throw new Error(`"${test.fullTitle()}" fails without a bug`, { cause: error });
-      this.#records.set(id, { ms: performance.now() - startMs, failedIn: 0 });
+    unload();
+    for (const file of this.#files) await testsOf(file);
+    const records: TestRecord[] = [];
+    for (const [file, tests] of loaded)
+      for (const [place, test] of tests.entries()) {
+        counted.currentTestId = String(records.length);
+        const [name, startMs] = [test.fullTitle(), processorMs()];
+        const error = await errorOf(test, 60_000);
+        if (error !== undefined) throw new Error(`"${name}" fails without a bug: ${inspect(error)}`);
+        records.push({ file, place, name, ms: processorMs() - startMs, failedIn: 0 });
+      }
+    return records;
+  }
+}
+
+function processorMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+const isTimeOut = (error: unknown): boolean => (error as { code?: unknown } | undefined)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';
+
+/** A time-out counts as noticed, so it holds only if the test has had the processor. Otherwise it gets more time. */
+async function errorOfRecord({ file, place, ms }: TestRecord): Promise<unknown> {
+  const allowedMs = Math.ceil(300 + 20 * ms);
+  try {
+    const test = (await testsOf(file))[place];
+    for (let limitMs = 2 * allowedMs; test !== undefined; limitMs *= 3) {
+      const startMs = processorMs();
+      const error = await errorOf(test, limitMs);
+      if (!isTimeOut(error) || processorMs() - startMs >= allowedMs) return error;
     }
+    return undefined;
+  } catch (error) {
+    return error;
   }
 }
 
