@@ -5,8 +5,9 @@ import type { ByzantineMessage, StatementMessage } from '../../src/byzantine/mes
 import type { Memory, EngineReady } from '../../src/byzantine/ready.ts';
 import { emptyMemory } from '../../src/byzantine/ready.ts';
 import type { Statement } from '../../src/byzantine/agreement/statement.ts';
-import { expired } from '../../src/byzantine/ballots/witness.ts';
-import { motion, Signing, statement, vote, x } from './support.ts';
+import { expired, type Witness } from '../../src/byzantine/ballots/witness.ts';
+import { proposalNumber } from '../../sim/votes/seals.ts';
+import { motion, Signing, statement, vote, x, y } from './support.ts';
 
 const sign = new Signing();
 const approve = Uint8Array.of(0);
@@ -383,6 +384,287 @@ describe('byzantine: the engine, time', () => {
     again.tick(110);
 
     expect(drain(again, 110).messages.map(({ to }) => to)).to.deep.equal([2]);
+  });
+});
+
+const expiryOf = (voter: number, of = motion, ...items: number[]): ByzantineMessage => ({ type: 'expiry', expiry: sign.expiryBy(voter, of, ...items) });
+const approval: Witness = { proposal: motion.proposal, value: approved, outcome: approve, ballots: [1, 2, 3].map((voter) => sign.by(voter, 0)), expiries: [] };
+const remembering = (fields: Partial<Statement>): Engine => engine({ memory: { ...emptyMemory(1), statement: statement(fields) } });
+
+function toldAt(one: Engine, nowMs: number, to = 1): string[] {
+  one.tick(nowMs);
+  return told(drain(one, nowMs), to);
+}
+
+describe('byzantine: the engine, its own ballot and expiry', () => {
+  const bundle = { ...motion, items: 2 };
+  const signedAt = (one: Engine, nowMs: number): string[] => (one.tick(nowMs), drain(one, nowMs).toSign.map((each) => ('items' in each ? `expiry ${each.items.join()}` : 'ballot')));
+
+  it('takes one signed ballot, and no expiry that is smaller than its last', () => {
+    const one = engine({ motion: bundle });
+    for (const signed of [sign.by(0, 0, 0), sign.expiryBy(0, bundle, 0), sign.expiryBy(0, bundle, 0, 1)]) one.signed(signed, 0);
+    expect(told(drain(one))).to.deep.equal(['ballot', 'expiry', 'expiry']);
+
+    for (const signed of [sign.by(0, 1, 1), sign.expiryBy(0, bundle, 0)]) one.signed(signed, 0);
+
+    expect(one.takeReady()).to.equal(undefined);
+  });
+
+  it('votes at once if its own ballot is the last that was needed', () => {
+    const one = engine();
+    for (const voter of [1, 2]) one.step(voter, ballotOf(voter), 0);
+
+    one.signed(sign.by(0, 0), 0);
+
+    expect(one.statement.current[0]).to.equal(approved);
+  });
+
+  it('sends both again to a silent peer, and nothing of others', () => {
+    const one = engine();
+    for (const message of [ballotOf(2), expiryOf(2, motion, 0)]) one.step(2, message, 0);
+    for (const signed of [sign.by(0, 0), sign.expiryBy(0, motion, 0)]) one.signed(signed, 0);
+    drain(one);
+
+    expect([one.wakeAtMs, ...toldAt(one, 100)]).to.deep.equal([100, 'ballot', 'expiry', 'statement']);
+  });
+
+  it('signs one expiry, and none again after a restart, when it still sends that one and may cast its ballot', () => {
+    const one = engine();
+    expect([999, 1000].map((nowMs) => (one.tick(nowMs), one.takeReady()?.toSign.length))).to.deep.equal([undefined, 1]);
+    one.signed(sign.expiryBy(0, motion, 0), 1000);
+    const again = engine({ boot: 2, ...withMemory(drain(one).save) });
+
+    expect([toldAt(again, 0), signedAt(again, 1000), signedAt(one, 1001)]).to.deep.equal([['expiry', 'statement'], [], []]);
+    expect(again.cast(approve)).to.equal(true);
+    expect(drain(again).save?.expiry).to.not.equal(undefined);
+  });
+
+  it('has its ballot after a restart', () => {
+    expect(engine({ boot: 2, ...withMemory(drain(conclusive()).save) }).ownBallot?.choices).to.deep.equal(approve);
+  });
+
+  it('signs no expiry once it knows the decision', () => {
+    const one = engine();
+    for (const peer of [1, 2]) one.step(peer, says({ decided: approved }), 0);
+
+    expect(signedAt(one, 1000)).to.deep.equal([]);
+  });
+
+  for (const [what, hasExpired, signed] of [['a larger expiry', false, ['expiry 3']], ['no larger expiry if a quorum has expired the vote', true, []]] as const)
+    it(`signs ${what} when a double ballot opens another item`, () => {
+      const one = engine({ motion: bundle });
+      for (const voter of [1, 2, 3]) one.step(voter, { type: 'ballot', ballot: sign.by(voter, 0, voter === 3 ? 1 : 0) }, 0);
+      expect(signedAt(one, 1000)).to.deep.equal(['expiry 2']);
+      if (hasExpired) for (const voter of [1, 2]) one.step(voter, expiryOf(voter, bundle, 1), 1000);
+
+      one.step(3, { type: 'ballot', ballot: sign.by(3, 1, 1) }, 1000);
+
+      expect(signedAt(one, 1000)).to.deep.equal(signed);
+    });
+
+  it('keeps in a larger expiry the items that have been closed since', () => {
+    const memory = { ...emptyMemory(1), expiry: sign.expiryBy(0, bundle, 0) };
+    const one = engine({ motion: bundle, memory });
+    for (const voter of [1, 2, 3]) one.step(voter, { type: 'ballot', ballot: sign.by(voter, 0, voter === 3 ? 1 : 0) }, 0);
+
+    expect(signedAt(one, 1000)).to.deep.equal(['expiry 3']);
+  });
+
+  it('adopts its forgotten expiry from a peer, and saves nothing for the ballot of another', () => {
+    const one = engine();
+    one.step(1, ballotOf(1), 0);
+    expect(one.takeReady()).to.equal(undefined);
+
+    one.step(1, expiryOf(0, motion, 0), 0);
+
+    expect([drain(one).save?.expiry?.expiry.voter, signedAt(one, 1000), one.cast(approve)]).to.deep.equal([0, [], true]);
+  });
+
+  it('reports a double ballot once', () => {
+    const one = engine();
+
+    for (const choice of [0, 1]) one.step(1, ballotOf(1, choice), 0);
+
+    expect([one.takeReady()?.evidence.map(({ kind }) => kind), one.takeReady()]).to.deep.equal([['double_ballot'], undefined]);
+  });
+});
+
+describe('byzantine: the engine, what it takes from peers', () => {
+  it("is a proposal of the view's leader alone, whom the first 32 bits of the proposal's id choose", () => {
+    const one = engine({ motion: { ...motion, proposal: proposalNumber(0x11) } });
+
+    expect([1, 2].map((from) => one.step(from, says({ view: 1, proposed: x }), 0).type)).to.deep.equal(['rejected', 'taken']);
+  });
+
+  it('is no malformed bitmap of expiries, and no statement twice', () => {
+    const one = engine();
+
+    const verdicts = [says({}, { expiries: Uint8Array.of(16) }), says({}), says({})].map((message) => one.step(1, message, 0).type);
+
+    expect(verdicts).to.deep.equal(['rejected', 'taken', 'ignored']);
+  });
+
+  it('is no question in a stale statement, and no answer is sent without one', () => {
+    const one = engine();
+
+    for (const message of [says({ revision: 5 }), says({ revision: 4 }, { asks: true })]) one.step(1, message, 0);
+
+    expect([one.takeReady(), one.wakeAtMs]).to.deep.equal([undefined, 1000]);
+  });
+
+  it('leaves its own question standing when it answers one', () => {
+    const one = engine({ memory: emptyMemory(1) });
+    one.tick(0);
+
+    one.step(1, says({}, { asks: true }), 0);
+    for (const peer of [2, 3]) one.step(peer, says({ viewChange: 1 }), 0);
+
+    expect(drain(one).messages.find(({ to }) => to === 1)?.message).to.deep.include({ asks: true, seen: { boot: 1, revision: 1 } });
+  });
+
+  it('does nothing at a tick once it has stopped', () => {
+    const one = remembering({ decided: x });
+    for (const peer of [1, 2]) one.step(peer, says({ decided: y }), 0);
+    drain(one);
+
+    one.tick(5000);
+
+    expect(one.takeReady()).to.equal(undefined);
+  });
+});
+
+describe('byzantine: the engine, reminders', () => {
+  /** It has the ballot and the expiry of member 2, and nothing to say itself. */
+  function holding(): Engine {
+    const one = engine();
+    for (const message of [ballotOf(2), expiryOf(2, motion, 0)]) one.step(2, message, 0);
+    return one;
+  }
+  const has = Uint8Array.of(0b100);
+
+  const peers: [string, StatementMessage, string[]][] = [
+    ['lacks a ballot', says({}, { expiries: has }), ['ballot', 'statement']],
+    ['lacks an expiry', says({}, { ballots: has }), ['expiry', 'statement']],
+    ['lacks nothing', says({}, { ballots: has, expiries: has }), []],
+    ['has decided', says({ decided: x }), []],
+  ];
+  for (const [what, message, sent] of peers)
+    it(`bring ${sent[0] ?? 'nothing'} to a peer that ${what}`, () => {
+      const one = holding();
+
+      for (const each of [says({ revision: 0 }, { ballots: has, expiries: has }), message]) one.step(1, each, 0);
+
+      expect(toldAt(one, 100)).to.deep.equal(sent);
+    });
+
+  it('go on until the peer has seen the newest statement, and then end', () => {
+    const one = remembering({ revision: 2 });
+    const shows = (revision: number): void => {
+      for (const peer of [1, 2, 3]) one.step(peer, says({}, { seen: { boot: 1, revision } }), 0);
+    };
+    shows(1);
+    expect(toldAt(one, 0)).to.deep.equal(['statement']);
+
+    shows(2);
+
+    expect([toldAt(one, 100), one.wakeAtMs]).to.deep.equal([[], 1000]);
+  });
+
+  it('end after the decision, although it has asked for another view', () => {
+    const one = engine({ memory: { ...emptyMemory(1), statement: statement({ viewChange: 1, decided: approved }), witnesses: [approval] } });
+
+    one.step(1, says({ decided: approved }), 0);
+
+    expect(toldAt(one, 0)).to.deep.equal([]);
+  });
+
+  it("don't come with all ballots when it only asks for a view", () => {
+    const one = holding();
+    one.tick(1000);
+    drain(one, 1000);
+
+    one.tick(1150);
+
+    expect([one.statement.viewChange, told(drain(one, 1150)).includes('ballot')]).to.deep.equal([1, false]);
+  });
+
+  const outcomes: [string, ByzantineMessage[], boolean][] = [
+    ['no outcome', [], true],
+    ['conclusive ballots', [ballotOf(1), ballotOf(3)], false],
+    ['a quorum of expiries', [expiryOf(1, motion, 0), expiryOf(3, motion, 0)], false],
+  ];
+  for (const [what, messages, isShared] of outcomes)
+    it(`${isShared ? 'come' : "don't come"} with all ballots and expiries in a new view, if it has ${what}`, () => {
+      const one = holding();
+      for (const message of messages) one.step(1, message, 0);
+
+      for (const peer of [1, 2]) one.step(peer, says({ viewChange: 1 }), 0);
+
+      expect(told(drain(one))).to.deep.equal(isShared ? ['ballot', 'expiry', 'statement'] : ['statement']);
+    });
+});
+
+describe('byzantine: the engine, missing witnesses', () => {
+  const wants = (one: Engine): string[] => drain(one).messages.flatMap(({ to, message }) => (message.type === 'want' ? [`${to} ${message.value[0]}`] : []));
+  const naming = says({ view: 1, frozen: [vote(0, x), none, none, none] });
+
+  const cases: [string, Partial<Statement>, StatementMessage, string[]][] = [
+    ["its leader's proposal", { view: 1 }, says({ view: 1, proposed: x }), ['1 a']],
+    ['no proposal, once it has voted in the view', { view: 1, current: [y, none, none, none] }, says({ view: 1, proposed: x }), []],
+    ['its own vote of phase 3', { current: [none, none, x, none] }, naming, ['1 a']],
+    ['its own earlier vote of phase 3', { view: 1, frozen: [none, none, vote(0, x), none] }, naming, ['1 a']],
+    ['no vote of another phase', { view: 1, frozen: [vote(0, x), vote(0, x), none, vote(0, x)], current: [x, x, none, x] }, naming, []],
+    ['nothing from a peer that names other values', { current: [none, none, y, none] }, naming, []],
+  ];
+  for (const [what, own, message, asked] of cases)
+    it(`are asked for ${what}`, () => {
+      const one = remembering(own);
+
+      one.step(1, message, 0);
+
+      expect(wants(one)).to.deep.equal(asked);
+    });
+
+  for (const [what, own, asked] of [['as the leader', { view: 4 }, ['1 a']], ['not after its proposal', { view: 4, proposed: approved }, []], ['not as another member', { view: 5 }, []]] as const)
+    it(`are asked for a value that may have been decided: ${what}`, () => {
+      const one = remembering(own);
+
+      one.step(1, says({ view: own.view, frozen: [none, none, vote(0, x), none] }), 0);
+      one.step(2, says({ view: own.view }), 0);
+
+      expect(wants(one)).to.deep.equal(asked);
+    });
+
+  it('are asked for once, again with each reminder, and no more when they have come', () => {
+    const one = remembering({ revision: 0, decided: approved });
+    for (const peer of [1, 2, 3]) one.step(peer, says({ revision: 0 }), 0);
+    one.tick(0);
+    for (const revision of [1, 2]) one.step(1, says({ revision, decided: approved }), 0);
+    expect([told(drain(one)), toldAt(one, 99), toldAt(one, 100)]).to.deep.equal([['want'], [], ['want']]);
+
+    one.step(1, { type: 'witness', witness: approval }, 100);
+    drain(one);
+    one.tick(10_000);
+
+    expect(wants(one)).to.deep.equal([]);
+  });
+
+  it('are saved when they come for a vote that was cast without them, and only then', () => {
+    const saves = [{ current: [approved, approved, approved, none] } as const, { current: [x, none, none, none] } as const].map((own) => {
+      const one = remembering(own);
+      one.step(1, { type: 'witness', witness: approval }, 0);
+      return drain(one).save?.witnesses.length;
+    });
+
+    expect(saves).to.deep.equal([1, undefined]);
+  });
+
+  it('are sent with a proposal once', () => {
+    const one = engine({ memory: { ...emptyMemory(1), statement: statement({ view: 4, proposed: approved }), witnesses: [approval] } });
+
+    for (const peer of [1, 2]) one.step(peer, says({ view: 4 }), 0);
+
+    expect(told(drain(one))).to.deep.equal(['statement']);
   });
 });
 

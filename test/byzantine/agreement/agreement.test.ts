@@ -146,6 +146,12 @@ describe('byzantine: R6, proposing', () => {
     expect(own.proposed).to.equal(y);
   });
 
+  it('prefers the later of two values that are both safe', () => {
+    const [older, newer] = [vote(1, x), vote(2, y)].map((last) => statement({ view: 4, frozen: [none, vote(3, z), last, none], previous: [none, vote(2, y)] }));
+
+    expect(hear(member({ ...older, frozen: [none, vote(3, z), none, none] }), older, newer, here).proposed).to.equal(y);
+  });
+
   it('proposes nothing without a witness, or without a quorum in its view', () => {
     expect(hear(member({ view: 4 }, { conclusive: z }), here, here).proposed).to.equal(undefined);
     expect(hear(member({ view: 4 }, { conclusive: x }), here, statement({ view: 3 })).proposed).to.equal(undefined);

@@ -60,7 +60,8 @@ const anyStatement = (view: number): fc.Arbitrary<Statement> => {
 };
 
 describe('byzantine: which values are safe', () => {
-  it('says the same as the design, word for word @slow', () => {
+  for (const [numRuns, tag] of [[150, ''], [3000, ' @slow']] as const)
+  it(`says the same as the design, word for word, in ${numRuns} cases${tag}`, () => {
     const settings = fc.constantFrom(4, 5, 6, 7).chain((n) =>
       fc.nat(6).chain((view) =>
         fc.record({
@@ -85,10 +86,10 @@ describe('byzantine: which values are safe', () => {
           expect(isSafe(statements, groupSizes(n), view, x, level)).to.equal(expected);
         }
       }),
-      { numRuns: 3000 },
+      { numRuns },
     );
 
-    expect(safeOnes, 'safe ones among them').to.be.greaterThan(100);
+    expect(safeOnes, 'safe ones among them').to.be.greaterThan(numRuns / 30);
   });
 
   it('says how far a statement claims a value', () => {
@@ -213,5 +214,26 @@ describe('byzantine: counting votes', () => {
     expect(askedAbove(asks, 3, 0)).to.equal(3);
     expect(askedAbove(asks, 3, 3)).to.equal(undefined);
     expect(askedAbove([none, none, none, statement({ viewChange: 9 })], 2, 0), 'one liar').to.equal(undefined);
+  });
+});
+
+describe('byzantine: quorums among mixed statements', () => {
+  const decisive = (view: number, value: Value): Statement => statement({ view, current: [none, none, none, value] });
+  const first = (view: number): Statement => statement({ view, current: [x, none, none, none] });
+
+  it('are found after a lone vote for the same value in another view, or for another value in the same view', () => {
+    for (const lone of [decisive(1, x), decisive(2, y)]) expect(decisions([lone, decisive(2, x), decisive(2, x), decisive(2, x)], four)).to.deep.equal([x]);
+  });
+
+  it('give the highest view, also if an earlier one is found later', () => {
+    const both = statement({ view: 5, frozen: [vote(4, x), vote(2, x), none, none] });
+
+    expect([acceptedAbove([both, both, both, first(9)], four, 0), acceptedAbove([both, both, both], four, 4)]).to.deep.equal([4, undefined]);
+  });
+
+  it('count a previous vote for its own phase alone', () => {
+    const s = statement({ view: 5, frozen: [vote(4, y), vote(4, y), none, none], previous: [vote(1, x), vote(2, x)] });
+
+    expect(([0, 1, 2, 3] as const).map((phase) => isAccepted([s, s, s], four, 2, phase, x))).to.deep.equal([false, true, false, false]);
   });
 });

@@ -125,6 +125,36 @@ describe('byzantine: the ballot box', () => {
     expect(taken.takeEvidence().map(({ kind, member }) => [kind, member])).to.deep.equal([['double_expiry', 2]]);
   });
 
+  it('rejects an invalid expiry, and one not signed by its voter', () => {
+    const verdicts = [sign.expiryBy(4, motion, 0), { ...sign.expiryBy(1, motion, 0) }].map((expiry) => box().addExpiry(expiry));
+
+    expect(verdicts).to.deep.equal(['malformed expiry', 'expiry not signed by its voter'].map((why) => ({ type: 'rejected', why })));
+  });
+
+  it('checks no signature that its caller has checked', () => {
+    expect([box().addBallot(sign.forged(1, 0), 'checked').type, box().addExpiry({ ...sign.expiryBy(1, motion, 0) }, 'checked').type]).to.deep.equal(['taken', 'taken']);
+  });
+
+  it('counts an expiry that has grown once, and a voter with two for nothing', () => {
+    const bundle = { ...motion, items: 2 };
+    const taken = box(bundle);
+    for (const voter of [0, 1, 2]) taken.addBallot(sign.by(voter, voter === 2 ? 1 : 0, 0));
+    for (const [voter, ...items] of [[0, 0], [0, 0, 1], [3, 0], [3, 1], [1, 0]] as const) taken.addExpiry(sign.expiryBy(voter, bundle, ...items));
+    expect([taken.afterExpiry, taken.hasEvidence, taken.addExpiry(sign.expiryBy(3, bundle, 0, 1)).type]).to.deep.equal([undefined, true, 'ignored']);
+
+    taken.addExpiry(sign.expiryBy(2, bundle, 0));
+
+    expect(taken.afterExpiry?.expiries.map(({ expiry }) => expiry.voter)).to.deep.equal([0, 1, 2]);
+  });
+
+  it('has no result by expiries before the first one', () => {
+    const taken = box();
+
+    for (const voter of [0, 1, 2]) taken.addBallot(sign.by(voter, 0));
+
+    expect(taken.afterExpiry).to.equal(undefined);
+  });
+
   it('opens an item again that rested on a ballot that is one of two', () => {
     const taken = box({ ...motion, items: 2 });
     for (const voter of [0, 1, 3]) taken.addBallot(sign.by(voter, 0, voter === 3 ? abstain : 0));
@@ -157,6 +187,8 @@ describe('byzantine: witnesses', () => {
   it('convince every member when their ballots show the outcome', () => {
     expect(faultOf(motion, sign, good)).to.equal(undefined);
     expect(faultOf(motion, sign, gone)).to.equal(undefined);
+    const all = { ballots: [...good.ballots, sign.by(3, 1)], expiries: [...gone.expiries, sign.expiryBy(3, motion, 0)] };
+    expect(faultOf(motion, sign, { ...good, ...all }), 'one of each member').to.equal(undefined);
   });
 
   const [first, second] = [sign.by(0, 0), sign.by(1, 0)];
@@ -165,6 +197,8 @@ describe('byzantine: witnesses', () => {
     ['its outcome must have one byte per item', { ...good, outcome: Uint8Array.of(0, 0) }],
     ['it has more ballots or expiries than members', { ...good, ballots: [0, 1, 2, 3, 4].map((voter) => sign.by(voter, 0)) }],
     ['a ballot is malformed', { ...good, ballots: [...good.ballots, sign.by(4, 0)] }],
+    ['it has more ballots or expiries than members', { ...gone, expiries: [0, 1, 2, 3, 4].map((voter) => sign.expiryBy(voter, motion, 0)) }],
+    ['an expiry is malformed', { ...gone, expiries: [...gone.expiries, sign.expiryBy(4, motion, 0)] }],
     ['it has two ballots from one voter', { ...good, ballots: [first, second, sign.by(1, 0)] }],
     ['its ballots do not show the outcome of item 0', { ...good, ballots: [first, second, sign.by(2, 1)] }],
     ['its ballots do not show the outcome of item 0', { ...good, ballots: [first, second] }],

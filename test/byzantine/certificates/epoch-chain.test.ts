@@ -6,13 +6,16 @@ import {
   followChain,
   isGuarded,
   isGuardedByDefault,
+  isSuccession,
+  linkFlawText,
   nextConfiguration,
+  sameMembersAfter,
   successionAction,
   successorBy,
 } from '../../../src/byzantine/certificates/epoch-chain.ts';
 import type { EpochConfiguration } from '../../../src/byzantine/epoch.ts';
 import { publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
-import type { NodeId } from '../../../src/core/ids.ts';
+import { type NodeId, nodeId as nodeIdOf } from '../../../src/core/ids.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate, fixedSeeds } from '../electorate.ts';
@@ -133,5 +136,51 @@ describe('byzantine: epochs', () => {
 
     expect(successorBy(rules, four, action)).to.equal(undefined);
     expect(codeOf(four, { configuration, certificate })).to.equal('not_the_next');
+  });
+});
+
+describe('byzantine: the next epoch at the edges', () => {
+  const four = founders(4);
+  const anyKey = { hashes: nodeHashes, keyOf: () => new Uint8Array(32) };
+
+  it('has the next number, up to 10,000, and up to 128 members with keys, in order', () => {
+    const names = Array.from({ length: 129 }, (_, i) => nodeIdOf(`n${i}`));
+
+    expect([9999, 10_000].map((epoch) => sameMembersAfter(rules, { ...four, epoch })?.epoch)).to.deep.equal([10_000, undefined]);
+    expect([names.slice(1), names].map((voters) => nextConfiguration(anyKey, four, voters)?.members.length)).to.deep.equal([128, undefined]);
+    expect(nextConfiguration(rules, four, [...idsOf(four), nodeIdOf('n1')])).to.equal(undefined);
+    expect([sameMembersAfter(rules, four)?.members, next(four, idsOf(four).toReversed()).members]).to.deep.equal([four.members, four.members]);
+  });
+
+  it('is an eviction only if one member leaves and none comes, and needs force only to give up all tolerance', () => {
+    const three = next(four, idsOf(four).slice(1));
+    const changes = [[four, idsOf(three)], [four, [...idsOf(three), stranger(four)]], [four, idsOf(four)], [three, idsOf(three).slice(1)]] as const;
+
+    const actions = changes.map(([current, voters]) => successionAction(current, next(current, voters)));
+
+    expect(actions.map(({ kind, payload }) => `${kind} ${JSON.parse(payload).force}`)).to.deep.equal(['evict true', 'membership undefined', 'membership undefined', 'evict undefined']);
+    expect(['evict', 'membership', 'deploy'].map(isSuccession)).to.deep.equal([true, true, false]);
+  });
+
+  it('follows only from the very action that describes it', () => {
+    const three = next(four, idsOf(four).slice(1));
+    const action = successionAction(four, three);
+    const payloads = ['{', 'null', '7', '{}', '{"members":"a"}', '{"members":[7]}', `${action.payload} `];
+    const others = [{ kind: 'membership' }, { subject: 'epoch:1' }, successionAction(four, next(four, idsOf(four).slice(2))), ...payloads.map((payload) => ({ payload }))];
+
+    expect(successorBy(rules, four, action)).to.deep.equal(three);
+    for (const other of others) expect(successorBy(rules, four, { ...action, ...other }), JSON.stringify(other)).to.equal(undefined);
+  });
+
+  it('has a text of its own for each flaw', () => {
+    const action = { kind: 'evict', subject: 'evict:a', payload: '' };
+    const flaws = [{ code: 'not_the_next' }, { code: 'too_many_removals', removed: 2 }, { code: 'certificate_required', action }, { code: 'malformed' }] as const;
+
+    expect(flaws.map((flaw) => linkFlawText(flaw, four))).to.deep.equal([
+      "its members can't follow those of epoch 0",
+      'it removes 2 members; the limit is 1 per epoch',
+      'it requires a certificate by the members of epoch 0: kind evict, subject evict:a',
+      'it is not a certificate',
+    ]);
   });
 });

@@ -5,6 +5,7 @@ import type { AgreementKey, Hashes } from '../../../src/byzantine/crypto.ts';
 import { toHex } from '../../../src/byzantine/digest.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
 import { encodeAnnouncement, isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
+import { nodeId as nodeIdOf } from '../../../src/core/ids.ts';
 import { nobleHashes } from '../../crypto/noble.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate } from '../electorate.ts';
@@ -109,6 +110,13 @@ describe('byzantine: authenticated frames', () => {
     expect(refusalOf(b, frame)).to.equal('replayed');
   });
 
+  it('are refused from a sender beyond the members', () => {
+    const [a, b] = [member(0), member(1)];
+    introduce(a, b);
+
+    expect(refusalOf(b, sealed(a, 1).with(16, 4), 4)).to.equal('not_a_member');
+  });
+
   it('have keys of one direction: a frame with its ends exchanged has a wrong tag', () => {
     const [a, b] = [member(0), member(1)];
     introduce(a, b);
@@ -199,9 +207,32 @@ describe('byzantine: generations of keys', () => {
     expect(b.learn(a.announcement(), 5000)).to.equal('new');
 
     expect(refusalOf(b, sealed(a, 1), 0, 5000)).to.equal(undefined);
-    expect(refusalOf(b, first, 0, 5000 + oldGenerationMs - 1)).to.equal(undefined);
-    expect(refusalOf(b, second, 0, 5000 + oldGenerationMs)).to.equal('unknown_key');
+    expect(refusalOf(b, first, 0, 6999)).to.equal(undefined);
+    expect(refusalOf(b, second, 0, 7000)).to.equal('unknown_key');
     expect(refusalOf(a, sealed(b, 0), 1, 5000 + oldGenerationMs)).to.equal(undefined);
+  });
+
+  it('only grow, and belong to a member', () => {
+    const ownKey = { key: createAgreementKey(), generation: 1 };
+    const { configuration } = electorate;
+    const options = { hashes: nodeHashes, verify: verifySignature, sign: electorate.keyOf(0).sign, configuration, ownKey, boot: 1 };
+
+    expect(() => member(0).rotate(ownKey, 0)).to.throw('generations grow');
+    expect(() => new Authenticator({ ...options, self: 4 })).to.throw('is a member');
+  });
+
+  it('cost one derivation for each pair and direction, which is forgotten when either side has a new key', () => {
+    let derived = 0;
+    const hashes: Hashes = { ...nodeHashes, hkdf: (...given) => (derived++, nodeHashes.hkdf(...given)) };
+    const [a, b] = [member(0), member(1, { hashes })];
+    introduce(a, b);
+    const frames = [1, 2, 3, 4].map(() => sealed(a, 1));
+    const next = (): OwnKey => ({ key: createAgreementKey(), generation: 2 });
+    const changes = [() => {}, () => {}, () => b.rotate(next(), 0), () => (a.rotate(next(), 0), b.learn(a.announcement(), 0))];
+
+    const counts = frames.map((frame, i) => (changes[i]?.(), refusalOf(b, frame) ?? derived));
+
+    expect(counts).to.deep.equal([1, 1, 2, 3]);
   });
 
   it('overlap at the receiver that changed its key too', () => {
@@ -240,7 +271,7 @@ describe('byzantine: generations of keys', () => {
     expect(refusalOf(b, early, 0, 10)).to.equal('replayed');
   });
 
-  it('are believed under the identity of a member of the cluster only @slow', () => {
+  it('are believed under the identity of a member of the cluster only', () => {
     const b = member(1);
     const key = createAgreementKey();
     const { nodeId } = electorate.configuration.members[0] ?? { nodeId: undefined };
@@ -252,7 +283,14 @@ describe('byzantine: generations of keys', () => {
     expect(b.learn(encodeAnnouncement({ ...words, cluster: 'cluster-b' }, sign), 0)).to.equal('refused');
     expect(b.learn(b.announcement(), 0)).to.equal('refused');
     expect(b.learn(new Uint8Array(10), 0)).to.equal('refused');
-    const announcement = encodeAnnouncement(words, sign);
+    expect(b.learn(encodeAnnouncement({ ...words, nodeId: nodeIdOf('stranger') }, sign), 0)).to.equal('refused');
+    expect(b.learn(encodeAnnouncement(words, sign), 0)).to.equal('new');
+  });
+
+  it('are refused when any one bit of their announcement is flipped @slow', () => {
+    const b = member(1);
+    const announcement = member(0).announcement();
+
     for (let bit = 0; bit < announcement.length * 8; bit++) {
       const flipped = Uint8Array.from(announcement, (byte, i) => (i === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
       expect(b.learn(flipped, 0), `bit ${bit}`).to.equal('refused');
