@@ -213,7 +213,7 @@ describe('raft: entries that only the store of a leader has', () => {
 
       raft.reportEntries(n3, answer);
 
-      expect(gather(raft, 'entryReads')).to.have.length(1);
+      expect(raft.takeReady()).to.deep.include({ messages: [], entryReads: [{ to: n3, after: 1, upTo: 4, maxBytes: 500 }] });
     }
   });
 });
@@ -255,6 +255,15 @@ describe("raft: a leader's snapshot at the edges (§7)", () => {
     const { raft, send } = sending();
 
     for (const other of [{ term: 0 }, { snapshot: snapshotAt(3) }]) raft.reportSnapshot({ ...send, ...other }, undefined);
+
+    expect(viewOf(raft, n3)?.state).to.equal('snapshot');
+  });
+
+  it('goes on after an answered heartbeat', () => {
+    const { raft, send } = sending();
+    raft.reportSnapshot(send, sent);
+    commit(raft);
+    roundTrip(raft, n3);
 
     expect(viewOf(raft, n3)?.state).to.equal('snapshot');
   });
@@ -470,6 +479,14 @@ describe('raft: a leader whose majority changes', () => {
     for (const member of [n4, n5]) raft.step(member, ack(2));
 
     expect([n4, n5].map((id) => viewOf(raft, id)?.isRejoining)).to.deep.equal([false, true]);
+  });
+
+  it('commits not even its first entry with a member that is left out', () => {
+    const raft = elected();
+
+    raft.step(n3, ack(1, { rejoining: 7 }));
+
+    expect(raft.commitIndex).to.equal(0);
   });
 
   it('readmits no member during a transfer', () => {

@@ -130,7 +130,10 @@ describe("raft: a leader's record of a member's loss", () => {
 
   it('ends when the member is whole and holds the entry for this very loss', () => {
     const readmission = new Readmission();
-    const isBackWith = (held: number): boolean => !readmission.hear(wholeNode, 0, held) && !readmission.isLeftOut;
+    const isBackWith = (held: number): boolean => {
+      expect(readmission.hear(wholeNode, 0, held), 'is no new loss').to.equal(false);
+      return !readmission.isLeftOut;
+    };
     expect([1, 1].map((nonce) => readmission.hear(lostDisk(nonce), 0, 0))).to.deep.equal([true, false]);
     readmission.onEnded(3);
     readmission.hear(lostDisk(2), 0, 0);

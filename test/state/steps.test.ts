@@ -8,58 +8,8 @@ import { saveStep } from '../../src/state/commands/save-step.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
-import { settings, work, WorkLog } from './work-log.ts';
-
-/** The task `p` is assigned to an agent with steps. Each check is made on a state that was restored from a snapshot. */
-class StepLog extends WorkLog {
-  constructor(parent = work('p'), ...limits: ConstructorParameters<typeof WorkLog>) {
-    super(...limits);
-    this.join('a1', { concurrency: 1000, capabilities: [...parent.requires, stepsCapability] });
-    this.must(parent);
-    this.starts('p');
-  }
-
-  step = (name: string, fields: Partial<CommandOf<'SaveStep'>> = {}, id = 'p') =>
-    ({ op: 'SaveStep', ...this.holding(id), usage: undefined, name, value: '1', error: undefined, ms: 0, ...fields }) as const;
-
-  checkpoint = (value: string, seq = 0, stay = false) =>
-    ({ op: 'SaveCheckpoint', ...this.holding('p'), usage: undefined, value, seq, stay }) as const;
-
-  wait = (name: string, kind: CommandOf<'WaitTask'>['kind'], names: string[], ms?: number, id = 'p') =>
-    ({ op: 'WaitTask', ...this.holding(id), usage: undefined, name, kind, names, ms }) as const;
-
-  spawn(name: string, children: (string | CommandOf<'SubmitTask'>)[], id = 'p', detached = false) {
-    const tasks = children.map((child) => (typeof child === 'string' ? work(child) : child));
-    return { op: 'SpawnTasks', ...this.holding(id), usage: undefined, name, detached, tasks } as const;
-  }
-
-  finish(id: string, result = '1', usd?: number) {
-    this.starts(id);
-    this.must({ op: 'CompleteTask', ...this.holding(id), result, usage: usd === undefined ? undefined : { usd } });
-  }
-
-  pass(ms = 0) {
-    const hash = this.state.hash();
-    this.restore();
-    expect(this.state.hash()).to.equal(hash);
-    this.later(ms);
-    while ((this.state.nextDueTs() ?? Infinity) <= this.ts) this.tick();
-  }
-
-  states(...ids: string[]) {
-    this.pass();
-    return ids.map((id) => this.stateOf(id));
-  }
-
-  get parent() {
-    this.pass();
-    return this.task(taskId('p'));
-  }
-
-  get values() {
-    return Object.fromEntries(logbookOf(this.parent).steps.map(({ name, value }) => [name, JSON.parse(value)]));
-  }
-}
+import { StepLog } from './step-log.ts';
+import { settings, work } from './work-log.ts';
 
 const signal = (name: string, value = 'null') => ({ op: 'SignalTask', task: taskId('p'), name, value }) as const;
 const retry = (from?: string, id = 'p') => ({ op: 'RetryTask', task: taskId(id), from }) as const;
@@ -427,6 +377,48 @@ describe('state: clean-up tasks', () => {
     expect(ids(log)).to.deep.equal(['p']);
   });
 
+  it('may be saved again, but not under the name of another step, with an id that is taken, or with predecessors', () => {
+    const log = booked();
+    log.must(log.step('plain', { value: '"x"' }));
+    log.must(cleanUp(log, 'car', work('car')));
+
+    const commands = [cleanUp(log, 'car', work('x')), cleanUp(log, 'plain', work('x')), cleanUp(log, 'x', work('hotel')), cleanUp(log, 'x', work('p')), cleanUp(log, 'x', work('x', { after: ['p'] })), cleanUp(log, 'x', work('x', { queue: 'none' })), cleanUp(log, 'book')];
+
+    expect(commands.map((each) => log.refusal(each))).to.deep.equal(['step_conflict', 'step_conflict', 'id_conflict', 'id_conflict', 'invalid_argument', 'not_found', 'invalid_argument']);
+    expect(log.apply(cleanUp(log, 'x', work('x'))).ok, 'the value of a plain step is no id').to.equal(true);
+  });
+
+  it('are 64 at most, without the withdrawn ones', () => {
+    const log = booked();
+    for (let k = 2; k < 64; k++) log.must(cleanUp(log, `c${k}`, work(`c${k}`)));
+
+    expect(log.refusal(cleanUp(log, 'more', work('more')))).to.equal('too_large');
+  });
+
+  it('are submitted once, and leave a task alone that has got their id meanwhile', () => {
+    const log = booked();
+    log.submit('car', { type: 'other' });
+    log.must(log.wait('go', 'signal', ['go']));
+
+    log.must(cancel);
+
+    expect([ids(log), log.task(taskId('car')).type, log.task(taskId('flight')).extras?.parent?.level]).to.deep.equal([['p', 'car', 'flight'], 'other', 0]);
+    expect(log.must(retry('flight')), 'a retry may begin with the first of them').to.include({ state: 'pending' });
+  });
+
+  it('are spread over ticks', () => {
+    const log = new StepLog(work('p'), { maxMovesPerTick: 1 });
+    log.submit('q');
+    log.starts('q');
+    for (const id of ['p', 'q']) {
+      log.must({ ...cleanUp(log, 'undo', work(`undo-${id}`)), ...log.holding(id) });
+      log.must(log.wait('go', 'signal', ['go'], undefined, id));
+      log.must({ ...cancel, task: taskId(id) });
+    }
+
+    expect([1, 2].map(() => (log.tick(), log.state.tasks.size))).to.deep.equal([3, 4]);
+  });
+
   it('allow only a retry that discards their steps', () => {
     const log = booked();
     log.must(log.wait('go', 'signal', ['go']));
@@ -436,6 +428,67 @@ describe('state: clean-up tasks', () => {
 
     expect([retry(), retry('car')].map((each) => log.refusal(each))).to.deep.equal(['step_conflict', 'step_conflict']);
     expect(log.must(retry('book'))).to.include({ state: 'pending' });
+  });
+});
+
+describe('state: a retry by hand', () => {
+  it('gives the task its attempts, its time to the deadline, and a longer timeout of its queue', () => {
+    const log = new StepLog(work('p', { maxAttempts: 2, deadlineMs: 500_000, attemptTimeoutMs: 1000 }));
+    log.fail('p', true);
+    log.pass(60_000);
+    log.starts('p');
+    log.must(log.step('a'));
+    log.fail('p');
+    log.must(settings('default', { task: { attemptTimeoutMs: 9000 } }));
+
+    log.must(retry());
+
+    expect(log.parent).to.include({ attempt: 0, releases: 0, exclusionEndsTs: 0, deadlineTs: log.ts + 500_000 });
+    expect(log.parent.extras).to.include({ attemptsBefore: 0, attemptTimeoutMs: 9000 });
+  });
+
+  it('asks a question again that the end of its task had withdrawn, but runs no other child again', () => {
+    for (const isWithdrawn of [false, true]) {
+      const log = new StepLog();
+      log.must(log.spawn('s', [work('question', { requires: ['person'] }), work('refused', { requires: ['person'] }), 'child']));
+      log.must(log.wait('j', 'join', ['s']));
+      for (const id of ['refused', 'p']) log.must({ op: 'CancelTask', task: taskId(id) });
+      if (isWithdrawn) log.pass();
+
+      log.must(retry());
+
+      expect(log.states('question', 'refused', 'child')).to.deep.equal(['pending', 'cancelled', 'cancelled']);
+      expect(logbookOf(log.parent).ends.map(({ id }) => id)).to.have.members(['refused', 'child']);
+    }
+  });
+
+  it('drops a checkpoint that came after the failed step, and keeps an earlier one', () => {
+    const kept = [true, false].map((isEarlier) => {
+      const log = new StepLog();
+      const commands = [log.checkpoint('1'), log.step('a', { error: 'declined' })];
+      for (const command of isEarlier ? commands : commands.toReversed()) log.must(command);
+      log.fail('p');
+      log.must(retry());
+      return logbookOf(log.parent).checkpoint?.value;
+    });
+
+    expect(kept).to.deep.equal(['1', undefined]);
+  });
+});
+
+describe('state: the pause after a failure', () => {
+  it('begins anew after a saved step', () => {
+    const log = new StepLog(work('p', { maxAttempts: 9, backoff: { baseMs: 1000, factor: 10, maxMs: 1e6 } }));
+    const pauses = [false, false, true].map((hasSaved) => {
+      if (hasSaved) log.must(log.step('a'));
+      log.fail('p', true);
+      const pauseMs = log.parent.notBeforeTs - log.ts;
+      log.pass(1e6);
+      log.starts('p');
+      return Math.ceil(Math.log10(pauseMs));
+    });
+
+    expect(pauses).to.deep.equal([3, 4, 3]);
   });
 });
 

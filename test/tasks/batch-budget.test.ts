@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { BareLeader } from '../../sim/balance/bare-leader.ts';
 import { rowsLike } from '../../sim/drill/rows.ts';
-import { taskId } from '../../src/core/ids.ts';
+import { defined } from '../../src/core/assert.ts';
+import { type TaskId, taskId } from '../../src/core/ids.ts';
 import type { TaskOptions } from '../../src/tasks/task.ts';
 import { submission } from '../state/support.ts';
 
@@ -55,6 +56,27 @@ describe('tasks: the budget of a batch', () => {
       }
 
     expect(leader.state.tasks.counts()).to.include({ blocked: 20, assigned: 1, pending: 19 });
+  });
+
+  it('reserves for held children as for held rows', () => {
+    const leader = budgeted();
+    const holding = (task: TaskId) => ({ task, fence: leader.state.tasks.get(task)?.fence ?? 0 });
+    const spawn = (task: TaskId, child: string): void => {
+      const tasks = [submission({ task: taskId(child), requires: [], priority: 9 })];
+      leader.apply({ op: 'SpawnTasks', ...holding(task), usage: undefined, name: child, detached: false, tasks });
+    };
+    const row = defined(leader.assign()[0], 'the first row starts').task;
+    spawn(row, 'first');
+    leader.apply({ op: 'WaitTask', ...holding(row), usage: undefined, name: 'joined', kind: 'join', names: ['first'], ms: undefined });
+    for (const { task } of leader.assign()) leader.apply({ op: 'CompleteTask', ...holding(task), result: '1', usage: { usd: 1 } });
+    const [parent, ...others] = leader.assign().map(({ task }) => task);
+    for (const task of others) leader.apply({ op: 'ReleaseTask', ...holding(task) });
+    for (const child of ['second', 'third']) spawn(defined(parent, 'a row is held'), child);
+
+    const started = [...leader.assign(), ...leader.assign()].map(({ task }) => task);
+
+    // 4 usd are left. The parent and its two children reserve three of them.
+    expect(started).to.have.lengthOf(3).and.include.members(['second', 'third']);
   });
 
   it('counts assignments in flight, and learns no cost from a free failure', () => {
