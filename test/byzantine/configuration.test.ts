@@ -15,7 +15,9 @@ describe('byzantine: the configuration of a new cluster', () => {
   });
 
   it('has an id of 1 to 128 bytes, and 1 to 128 members', () => {
-    expect([genesisConfiguration('é'.repeat(64), idsOf(1)), genesisConfiguration('c', idsOf(128))].map(({ members }) => members.length)).to.deep.equal([1, 128]);
+    expect(
+      [genesisConfiguration('é'.repeat(64), idsOf(1)), genesisConfiguration('c', idsOf(128))].map(({ members }) => members.length),
+    ).to.deep.equal([1, 128]);
     for (const id of ['', `${'é'.repeat(64)}c`]) expect(() => genesisConfiguration(id, idsOf(1))).to.throw('the cluster id is');
     for (const count of [0, 129]) expect(() => genesisConfiguration('c', idsOf(count))).to.throw(`has ${count} members`);
   });

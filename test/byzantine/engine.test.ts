@@ -387,8 +387,17 @@ describe('byzantine: the engine, time', () => {
   });
 });
 
-const expiryOf = (voter: number, of = motion, ...items: number[]): ByzantineMessage => ({ type: 'expiry', expiry: sign.expiryBy(voter, of, ...items) });
-const approval: Witness = { proposal: motion.proposal, value: approved, outcome: approve, ballots: [1, 2, 3].map((voter) => sign.by(voter, 0)), expiries: [] };
+const expiryOf = (voter: number, of = motion, ...items: number[]): ByzantineMessage => ({
+  type: 'expiry',
+  expiry: sign.expiryBy(voter, of, ...items),
+});
+const approval: Witness = {
+  proposal: motion.proposal,
+  value: approved,
+  outcome: approve,
+  ballots: [1, 2, 3].map((voter) => sign.by(voter, 0)),
+  expiries: [],
+};
 const remembering = (fields: Partial<Statement>): Engine => engine({ memory: { ...emptyMemory(1), statement: statement(fields) } });
 
 function toldAt(one: Engine, nowMs: number, to = 1): string[] {
@@ -398,7 +407,9 @@ function toldAt(one: Engine, nowMs: number, to = 1): string[] {
 
 describe('byzantine: the engine, its own ballot and expiry', () => {
   const bundle = { ...motion, items: 2 };
-  const signedAt = (one: Engine, nowMs: number): string[] => (one.tick(nowMs), drain(one, nowMs).toSign.map((each) => ('items' in each ? `expiry ${each.items.join()}` : 'ballot')));
+  const signedAt = (one: Engine, nowMs: number): string[] => (
+    one.tick(nowMs), drain(one, nowMs).toSign.map((each) => ('items' in each ? `expiry ${each.items.join()}` : 'ballot'))
+  );
 
   it('takes one signed ballot, and no expiry that is smaller than its last', () => {
     const one = engine({ motion: bundle });
@@ -450,7 +461,10 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
     expect(signedAt(one, 1000)).to.deep.equal([]);
   });
 
-  for (const [what, hasExpired, signed] of [['a larger expiry', false, ['expiry 3']], ['no larger expiry if a quorum has expired the vote', true, []]] as const)
+  for (const [what, hasExpired, signed] of [
+    ['a larger expiry', false, ['expiry 3']],
+    ['no larger expiry if a quorum has expired the vote', true, []],
+  ] as const)
     it(`signs ${what} when a double ballot opens another item`, () => {
       const one = engine({ motion: bundle });
       for (const voter of [1, 2, 3]) one.step(voter, { type: 'ballot', ballot: sign.by(voter, 0, voter === 3 ? 1 : 0) }, 0);
@@ -571,7 +585,9 @@ describe('byzantine: the engine, reminders', () => {
   });
 
   it('end after the decision, although it has asked for another view', () => {
-    const one = engine({ memory: { ...emptyMemory(1), statement: statement({ viewChange: 1, decided: approved }), witnesses: [approval] } });
+    const one = engine({
+      memory: { ...emptyMemory(1), statement: statement({ viewChange: 1, decided: approved }), witnesses: [approval] },
+    });
 
     one.step(1, says({ decided: approved }), 0);
 
@@ -605,7 +621,8 @@ describe('byzantine: the engine, reminders', () => {
 });
 
 describe('byzantine: the engine, missing witnesses', () => {
-  const wants = (one: Engine): string[] => drain(one).messages.flatMap(({ to, message }) => (message.type === 'want' ? [`${to} ${message.value[0]}`] : []));
+  const wants = (one: Engine): string[] =>
+    drain(one).messages.flatMap(({ to, message }) => (message.type === 'want' ? [`${to} ${message.value[0]}`] : []));
   const naming = says({ view: 1, frozen: [vote(0, x), none, none, none] });
 
   const cases: [string, Partial<Statement>, StatementMessage, string[]][] = [
@@ -625,7 +642,11 @@ describe('byzantine: the engine, missing witnesses', () => {
       expect(wants(one)).to.deep.equal(asked);
     });
 
-  for (const [what, own, asked] of [['as the leader', { view: 4 }, ['1 a']], ['not after its proposal', { view: 4, proposed: approved }, []], ['not as another member', { view: 5 }, []]] as const)
+  for (const [what, own, asked] of [
+    ['as the leader', { view: 4 }, ['1 a']],
+    ['not after its proposal', { view: 4, proposed: approved }, []],
+    ['not as another member', { view: 5 }, []],
+  ] as const)
     it(`are asked for a value that may have been decided: ${what}`, () => {
       const one = remembering(own);
 

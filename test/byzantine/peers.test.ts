@@ -22,7 +22,15 @@ describe('byzantine: the other members of a vote', () => {
 describe('byzantine: another member of a vote', () => {
   it('is reminded at the earliest time that was set, and ever more rarely until there is news or a new link', () => {
     const peer = new Peer(() => 100);
-    const events = [() => peer.armIfIdle(0), () => peer.arm(50), () => peer.reminded(100), () => peer.armIfIdle(100), () => peer.reminded(200), () => peer.hurry(250), () => peer.reminded(250)];
+    const events = [
+      () => peer.armIfIdle(0),
+      () => peer.arm(50),
+      () => peer.reminded(100),
+      () => peer.armIfIdle(100),
+      () => peer.reminded(200),
+      () => peer.hurry(250),
+      () => peer.reminded(250),
+    ];
 
     expect(events.map((event) => (event(), peer.remindAtMs))).to.deep.equal([100, 100, 200, 200, 400, 250, 350]);
   });

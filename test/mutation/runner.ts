@@ -204,12 +204,12 @@ async function errorOfRecord({ file, place, ms }: TestRecord): Promise<unknown> 
   const allowedMs = Math.ceil(300 + 20 * ms);
   try {
     const test = (await testsOf(file))[place];
-    for (let limitMs = 2 * allowedMs; test !== undefined; limitMs *= 3) {
+    if (test === undefined) return undefined;
+    for (let limitMs = 2 * allowedMs; ; limitMs *= 3) {
       const startMs = processorMs();
       const error = await errorOf(test, limitMs);
       if (!isTimeOut(error) || processorMs() - startMs >= allowedMs) return error;
     }
-    return undefined;
   } catch (error) {
     return error;
   }

@@ -10,7 +10,10 @@ import { StepLog } from './step-log.ts';
 import { settings, work, WorkLog } from './work-log.ts';
 
 const p = taskId('p');
-const reasonOf = (log: WorkLog, id: string): string => reasonsOf(log.state, log.task(taskId(id)), log.ts).map(({ detail, next }) => `${detail} | ${next}`).join();
+const reasonOf = (log: WorkLog, id: string): string =>
+  reasonsOf(log.state, log.task(taskId(id)), log.ts)
+    .map(({ detail, next }) => `${detail} | ${next}`)
+    .join();
 const unitsOf = (count: number): Record<string, number> => Object.fromEntries(Array.from({ length: count }, (_, k) => [`u${k}`, 1]));
 
 describe('state: the usage of a task', () => {
@@ -94,7 +97,10 @@ describe('state: the budget of a batch, at the edges', () => {
 
     log.complete(second, { usd: 1.5 });
 
-    expect(exhaustionOf(log.state.batches.get(batch))).to.deep.equal({ detail: 'batch b spent 3 of 3 usd', next: 'quorate batch budget b usd=6' });
+    expect(exhaustionOf(log.state.batches.get(batch))).to.deep.equal({
+      detail: 'batch b spent 3 of 3 usd',
+      next: 'quorate batch budget b usd=6',
+    });
   });
 
   it('takes a new limit in any spelling, keeps the others, and has a limited number of them', () => {
@@ -128,7 +134,9 @@ describe('state: the budget of a queue, at the edges', () => {
     const tokens = (length: number) => Array.from({ length }, () => ({ tokens: 1 }));
 
     expect([warningsAfter(), warningsAfter({ USD: 1 }, ...tokens(19))]).to.deep.equal(['', '']);
-    expect(warningsAfter({ usd: 1 }, ...tokens(20))).to.equal("the workers of queue default never report usd, only tokens, so the budget doesn't hold");
+    expect(warningsAfter({ usd: 1 }, ...tokens(20))).to.equal(
+      "the workers of queue default never report usd, only tokens, so the budget doesn't hold",
+    );
     expect(warningsAfter(undefined)).to.include('so each task costs the reserve');
   });
 
@@ -137,6 +145,8 @@ describe('state: the budget of a queue, at the edges', () => {
     for (const id of ['held', 'next']) log.submit(id);
     log.starts('held');
 
-    expect(reasonOf(log, 'next')).to.equal('queue default spent 50 of 100 usd; each start reserves 30, and 1 run | quorate queue set default --budget usd=200');
+    expect(reasonOf(log, 'next')).to.equal(
+      'queue default spent 50 of 100 usd; each start reserves 30, and 1 run | quorate queue set default --budget usd=200',
+    );
   });
 });

@@ -382,9 +382,25 @@ describe('state: clean-up tasks', () => {
     log.must(log.step('plain', { value: '"x"' }));
     log.must(cleanUp(log, 'car', work('car')));
 
-    const commands = [cleanUp(log, 'car', work('x')), cleanUp(log, 'plain', work('x')), cleanUp(log, 'x', work('hotel')), cleanUp(log, 'x', work('p')), cleanUp(log, 'x', work('x', { after: ['p'] })), cleanUp(log, 'x', work('x', { queue: 'none' })), cleanUp(log, 'book')];
+    const commands = [
+      cleanUp(log, 'car', work('x')),
+      cleanUp(log, 'plain', work('x')),
+      cleanUp(log, 'x', work('hotel')),
+      cleanUp(log, 'x', work('p')),
+      cleanUp(log, 'x', work('x', { after: ['p'] })),
+      cleanUp(log, 'x', work('x', { queue: 'none' })),
+      cleanUp(log, 'book'),
+    ];
 
-    expect(commands.map((each) => log.refusal(each))).to.deep.equal(['step_conflict', 'step_conflict', 'id_conflict', 'id_conflict', 'invalid_argument', 'not_found', 'invalid_argument']);
+    expect(commands.map((each) => log.refusal(each))).to.deep.equal([
+      'step_conflict',
+      'step_conflict',
+      'id_conflict',
+      'id_conflict',
+      'invalid_argument',
+      'not_found',
+      'invalid_argument',
+    ]);
     expect(log.apply(cleanUp(log, 'x', work('x'))).ok, 'the value of a plain step is no id').to.equal(true);
   });
 
@@ -402,7 +418,11 @@ describe('state: clean-up tasks', () => {
 
     log.must(cancel);
 
-    expect([ids(log), log.task(taskId('car')).type, log.task(taskId('flight')).extras?.parent?.level]).to.deep.equal([['p', 'car', 'flight'], 'other', 0]);
+    expect([ids(log), log.task(taskId('car')).type, log.task(taskId('flight')).extras?.parent?.level]).to.deep.equal([
+      ['p', 'car', 'flight'],
+      'other',
+      0,
+    ]);
     expect(log.must(retry('flight')), 'a retry may begin with the first of them').to.include({ state: 'pending' });
   });
 

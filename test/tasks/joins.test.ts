@@ -9,29 +9,55 @@ import { StepLog } from '../state/step-log.ts';
 import { work } from '../state/work-log.ts';
 
 const [c1, c2] = [taskId('c1'), taskId('c2')];
-const step = (name: string, fields: Partial<SavedStep> = {}): SavedStep => ({ name, kind: 'spawn', value: '1', error: undefined, fence: 1, startedTs: 0, endedTs: 0, ...fields });
+const step = (name: string, fields: Partial<SavedStep> = {}): SavedStep => ({
+  name,
+  kind: 'spawn',
+  value: '1',
+  error: undefined,
+  fence: 1,
+  startedTs: 0,
+  endedTs: 0,
+  ...fields,
+});
 const textOf = (length: number): string => JSON.stringify('x'.repeat(length - 2));
 
 describe('tasks: a logbook', () => {
   const full: Logbook = amended(emptyLogbook, {
     steps: [step('a', { error: 'no', note: 'n' }), step('b')],
     inbox: [{ name: 'go', value: '1', ts: 0 }],
-    children: [{ id: c1, spawn: 'a' }, { id: c2, spawn: 'b' }],
-    ends: [{ id: c1, state: 'dead', result: undefined, error: 'oh' }, { id: c2, state: 'succeeded', result: '1', error: undefined }],
+    children: [
+      { id: c1, spawn: 'a' },
+      { id: c2, spawn: 'b' },
+    ],
+    ends: [
+      { id: c1, state: 'dead', result: undefined, error: 'oh' },
+      { id: c2, state: 'succeeded', result: '1', error: undefined },
+    ],
     retries: [{ name: 'r', attempts: 1, error: 'bad' }],
-    cleanUps: [{ step: 'a', submission: '{}', isSubmitted: false }, { step: 'b', submission: '{}', isSubmitted: false }],
+    cleanUps: [
+      { step: 'a', submission: '{}', isSubmitted: false },
+      { step: 'b', submission: '{}', isSubmitted: false },
+    ],
     wait: { name: 'w', kind: 'join', names: ['a', 'b'], fence: 1, startedTs: 0, untilTs: undefined },
     checkpoint: { value: '12', fence: 1, seq: 0, steps: 1, stay: false },
   });
 
   it('counts all its text', () => {
-    expect([emptyLogbook.length, full.length]).to.deep.equal([0, ['a1non', 'b1', 'go1', 'c1a', 'c2b', 'c1oh', 'c21', 'rbad', 'a{}', 'b{}', 'wab', '12'].join('').length]);
+    expect([emptyLogbook.length, full.length]).to.deep.equal([
+      0,
+      ['a1non', 'b1', 'go1', 'c1a', 'c2b', 'c1oh', 'c21', 'rbad', 'a{}', 'b{}', 'wab', '12'].join('').length,
+    ]);
   });
 
   it('keeps what its first steps have made when it is rewound, and a checkpoint that came right after them', () => {
     const { children, ends, cleanUps, checkpoint } = rewound(full, 1);
 
-    expect([children, ends, cleanUps, checkpoint]).to.deep.equal([full.children.slice(0, 1), full.ends.slice(0, 1), full.cleanUps.slice(0, 1), full.checkpoint]);
+    expect([children, ends, cleanUps, checkpoint]).to.deep.equal([
+      full.children.slice(0, 1),
+      full.ends.slice(0, 1),
+      full.cleanUps.slice(0, 1),
+      full.checkpoint,
+    ]);
     expect(rewound(full, 0).checkpoint).to.equal(undefined);
   });
 
@@ -45,8 +71,12 @@ describe('tasks: a logbook', () => {
   });
 
   it('has a failure retried only if no step has begun after it', () => {
-    const failed = (name: string, startedTs: number, endedTs: number, seen?: number): SavedStep => step(name, { error: 'no', startedTs, endedTs, seen });
-    const retried = (...steps: SavedStep[]): string => unansweredFailures(steps).map(({ name }) => name).join();
+    const failed = (name: string, startedTs: number, endedTs: number, seen?: number): SavedStep =>
+      step(name, { error: 'no', startedTs, endedTs, seen });
+    const retried = (...steps: SavedStep[]): string =>
+      unansweredFailures(steps)
+        .map(({ name }) => name)
+        .join();
 
     expect([retried(failed('a', 0, 5), failed('b', 5, 9)), retried(failed('a', 0, 5), failed('b', 6, 9))]).to.deep.equal(['a,b', 'b']);
     expect([retried(failed('a', 0, 5), step('b')), retried(failed('a', 0, 5), step('b', { seen: 0 }))]).to.deep.equal(['', 'a']);
@@ -59,13 +89,20 @@ describe('tasks: a join with more results than a step holds', () => {
     const log = new StepLog();
     log.must(log.spawn('s', ['c1', 'c2', 'c3', 'c4']));
     log.must(log.wait('j', 'join', ['s']));
-    for (const [id, length] of [['c1', stepLimits.valueLength], ['c2', 1000], ['c3', 1000]] as const) log.finish(id, textOf(length));
+    for (const [id, length] of [
+      ['c1', stepLimits.valueLength],
+      ['c2', 1000],
+      ['c3', 1000],
+    ] as const)
+      log.finish(id, textOf(length));
     log.starts('c4');
     log.fail('c4');
     return log;
   }
   const fieldsWith = (log: StepLog, maxAdded: number): string[] =>
-    [...withWholeJoins(log.state, log.task(taskId('p')), 1, maxAdded)].flatMap(({ value }) => JSON.parse(value).map((end: object) => Object.keys(end).at(-1)));
+    [...withWholeJoins(log.state, log.task(taskId('p')), 1, maxAdded)].flatMap(({ value }) =>
+      JSON.parse(value).map((end: object) => Object.keys(end).at(-1)),
+    );
 
   it('is filled in for a reader, as far as its room goes', () => {
     const log = joined();
@@ -87,7 +124,10 @@ describe('tasks: a join with more results than a step holds', () => {
 
     log.finish('c1', textOf(2000));
 
-    expect([logbookOf(log.task(taskId('p'))).ends[0]?.result, [...withWholeJoins(log.state, log.task(taskId('p')), 2, 5000)][0]?.value.length ?? 0]).to.deep.equal([undefined, 2043]);
+    expect([
+      logbookOf(log.task(taskId('p'))).ends[0]?.result,
+      [...withWholeJoins(log.state, log.task(taskId('p')), 2, 5000)][0]?.value.length ?? 0,
+    ]).to.deep.equal([undefined, 2043]);
   });
 });
 
@@ -101,13 +141,20 @@ describe('tasks: a wait for children', () => {
     log.starts('c1');
     log.fail('c1');
 
-    expect(reasonOf(log)).to.match(/step j waits for the first success of 2 of its 3 children: c2 .*c3 .*, at most 5 s more \| quorate explain task c2/);
+    expect(reasonOf(log)).to.match(
+      /step j waits for the first success of 2 of its 3 children: c2 .*c3 .*, at most 5 s more \| quorate explain task c2/,
+    );
   });
 
   it('is explained as a question only if its one open child waits for a person', () => {
     const asks = (...children: string[][]): boolean => {
       const log = new StepLog();
-      log.must(log.spawn('s', children.map((requires, i) => work(`c${i}`, { requires }))));
+      log.must(
+        log.spawn(
+          's',
+          children.map((requires, i) => work(`c${i}`, { requires })),
+        ),
+      );
       log.must(log.wait('j', 'join', ['s']));
       return reasonOf(log).includes('quorate answer c0 TEXT');
     };
@@ -119,7 +166,9 @@ describe('tasks: a wait for children', () => {
     const log = new StepLog();
     log.must(log.step('plain'));
 
-    const codes = [log.wait('j', 'join', ['plain']), log.wait('j', 'race', ['none']), log.wait('plain', 'sleep', [], 1)].map((each) => log.refusal(each));
+    const codes = [log.wait('j', 'join', ['plain']), log.wait('j', 'race', ['none']), log.wait('plain', 'sleep', [], 1)].map((each) =>
+      log.refusal(each),
+    );
 
     expect(codes).to.deep.equal(['invalid_argument', 'invalid_argument', 'step_conflict']);
   });
@@ -129,7 +178,10 @@ describe('tasks: a wait for children', () => {
     log.must(log.step('begun'));
     log.must({ op: 'CancelTask', task: taskId('p') });
 
-    expect([log.refusal(log.spawn('s', ['c1'])), log.must(log.step('a'))]).to.deep.equal(['wrong_state', { kind: 'saved', next: 'cancel' }]);
+    expect([log.refusal(log.spawn('s', ['c1'])), log.must(log.step('a'))]).to.deep.equal([
+      'wrong_state',
+      { kind: 'saved', next: 'cancel' },
+    ]);
     log.must(log.wait('nap', 'sleep', [], 1));
 
     expect(log.stateOf('p')).to.equal('cancelled');
@@ -153,7 +205,10 @@ describe('tasks: a spawn', () => {
     const log = new StepLog();
     for (const command of [log.spawn('s', ['c1']), log.spawn('s', ['c1']), log.step('plain', { value: '["c2"]' })]) log.must(command);
 
-    expect([log.spawn('s', ['c2']), log.spawn('plain', ['c2'])].map((each) => log.refusal(each))).to.deep.equal(['step_conflict', 'step_conflict']);
+    expect([log.spawn('s', ['c2']), log.spawn('plain', ['c2'])].map((each) => log.refusal(each))).to.deep.equal([
+      'step_conflict',
+      'step_conflict',
+    ]);
   });
 
   it('hands on the swarm and the correlation of the parent, unless the child has its own', () => {
@@ -166,7 +221,13 @@ describe('tasks: a spawn', () => {
 
   it('makes 1,000 children of one task at most', () => {
     const log = new StepLog();
-    for (const name of 'abcd') log.must(log.spawn(name, Array.from({ length: 250 }, (_, k) => `${name}${k}`)));
+    for (const name of 'abcd')
+      log.must(
+        log.spawn(
+          name,
+          Array.from({ length: 250 }, (_, k) => `${name}${k}`),
+        ),
+      );
 
     expect(log.refusal(log.spawn('more', ['c1']))).to.equal('too_large');
   });

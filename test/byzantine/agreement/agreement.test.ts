@@ -147,7 +147,9 @@ describe('byzantine: R6, proposing', () => {
   });
 
   it('prefers the later of two values that are both safe', () => {
-    const [older, newer] = [vote(1, x), vote(2, y)].map((last) => statement({ view: 4, frozen: [none, vote(3, z), last, none], previous: [none, vote(2, y)] }));
+    const [older, newer] = [vote(1, x), vote(2, y)].map((last) =>
+      statement({ view: 4, frozen: [none, vote(3, z), last, none], previous: [none, vote(2, y)] }),
+    );
 
     expect(hear(member({ ...older, frozen: [none, vote(3, z), none, none] }), older, newer, here).proposed).to.equal(y);
   });

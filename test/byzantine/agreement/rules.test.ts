@@ -60,37 +60,40 @@ const anyStatement = (view: number): fc.Arbitrary<Statement> => {
 };
 
 describe('byzantine: which values are safe', () => {
-  for (const [numRuns, tag] of [[150, ''], [3000, ' @slow']] as const)
-  it(`says the same as the design, word for word, in ${numRuns} cases${tag}`, () => {
-    const settings = fc.constantFrom(4, 5, 6, 7).chain((n) =>
-      fc.nat(6).chain((view) =>
-        fc.record({
-          n: fc.constant(n),
-          view: fc.constant(view),
-          statements: fc.array(
-            fc.option(fc.oneof({ weight: 9, arbitrary: anyStatement(view) }, anyStatement(view + 1)), { nil: none, freq: 9 }),
-            {
-              minLength: n,
-              maxLength: n,
-            },
-          ),
+  for (const [numRuns, tag] of [
+    [150, ''],
+    [3000, ' @slow'],
+  ] as const)
+    it(`says the same as the design, word for word, in ${numRuns} cases${tag}`, () => {
+      const settings = fc.constantFrom(4, 5, 6, 7).chain((n) =>
+        fc.nat(6).chain((view) =>
+          fc.record({
+            n: fc.constant(n),
+            view: fc.constant(view),
+            statements: fc.array(
+              fc.option(fc.oneof({ weight: 9, arbitrary: anyStatement(view) }, anyStatement(view + 1)), { nil: none, freq: 9 }),
+              {
+                minLength: n,
+                maxLength: n,
+              },
+            ),
+          }),
+        ),
+      );
+      let safeOnes = 0;
+      fc.assert(
+        fc.property(settings, ({ n, view, statements }) => {
+          for (const level of [toPropose, toVote]) {
+            const expected = safe(statements, groupSizes(n), view, x, level);
+            if (expected && view > 0) safeOnes++;
+            expect(isSafe(statements, groupSizes(n), view, x, level)).to.equal(expected);
+          }
         }),
-      ),
-    );
-    let safeOnes = 0;
-    fc.assert(
-      fc.property(settings, ({ n, view, statements }) => {
-        for (const level of [toPropose, toVote]) {
-          const expected = safe(statements, groupSizes(n), view, x, level);
-          if (expected && view > 0) safeOnes++;
-          expect(isSafe(statements, groupSizes(n), view, x, level)).to.equal(expected);
-        }
-      }),
-      { numRuns },
-    );
+        { numRuns },
+      );
 
-    expect(safeOnes, 'safe ones among them').to.be.greaterThan(numRuns / 30);
-  });
+      expect(safeOnes, 'safe ones among them').to.be.greaterThan(numRuns / 30);
+    });
 
   it('says how far a statement claims a value', () => {
     const s = statement({ view: 9, frozen: [vote(7, x), vote(5, y), none, none], previous: [vote(4, y), none] });
@@ -222,13 +225,17 @@ describe('byzantine: quorums among mixed statements', () => {
   const first = (view: number): Statement => statement({ view, current: [x, none, none, none] });
 
   it('are found after a lone vote for the same value in another view, or for another value in the same view', () => {
-    for (const lone of [decisive(1, x), decisive(2, y)]) expect(decisions([lone, decisive(2, x), decisive(2, x), decisive(2, x)], four)).to.deep.equal([x]);
+    for (const lone of [decisive(1, x), decisive(2, y)])
+      expect(decisions([lone, decisive(2, x), decisive(2, x), decisive(2, x)], four)).to.deep.equal([x]);
   });
 
   it('give the highest view, also if an earlier one is found later', () => {
     const both = statement({ view: 5, frozen: [vote(4, x), vote(2, x), none, none] });
 
-    expect([acceptedAbove([both, both, both, first(9)], four, 0), acceptedAbove([both, both, both], four, 4)]).to.deep.equal([4, undefined]);
+    expect([acceptedAbove([both, both, both, first(9)], four, 0), acceptedAbove([both, both, both], four, 4)]).to.deep.equal([
+      4,
+      undefined,
+    ]);
   });
 
   it('count a previous vote for its own phase alone', () => {

@@ -115,14 +115,19 @@ describe('byzantine: statements that no honest member makes', () => {
 });
 
 describe('byzantine: what a member may take back, phase by phase', () => {
-  const at = <T>(phase: number, item: T) => [0, 1, 2, 3].map((each) => (each === phase ? item : undefined)) as [T | undefined, T | undefined, T | undefined, T | undefined];
+  const at = <T>(phase: number, item: T) =>
+    [0, 1, 2, 3].map((each) => (each === phase ? item : undefined)) as [T | undefined, T | undefined, T | undefined, T | undefined];
 
   for (const phase of [0, 1, 2, 3])
     it(`is no vote of phase ${phase + 1}, in its view or later`, () => {
       const voted = statement({ view: 2, current: at(phase, x), frozen: at(phase, vote(1, y)) });
       const later = (kept?: ReturnType<typeof vote>) => statement({ view: 5, frozen: at(phase, kept) });
 
-      expect([vote(2, x), vote(3, y), vote(2, y), vote(1, x), undefined].map((kept) => regressionOf(voted, later(kept)))).to.deep.equal([undefined, undefined, ...Array.from({ length: 3 }, () => 'a vote was lost')]);
+      expect([vote(2, x), vote(3, y), vote(2, y), vote(1, x), undefined].map((kept) => regressionOf(voted, later(kept)))).to.deep.equal([
+        undefined,
+        undefined,
+        ...Array.from({ length: 3 }, () => 'a vote was lost'),
+      ]);
       expect(regressionOf(voted, { ...voted, current: at(phase, y) })).to.equal('a vote changed');
       expect(regressionOf(voted, { ...voted, frozen: at(phase, vote(1, x)) })).to.equal('a frozen vote changed');
       expect(regressionOf(voted, inView(voted, 3))).to.equal(undefined);
@@ -131,23 +136,39 @@ describe('byzantine: what a member may take back, phase by phase', () => {
 
   for (const phase of [0, 1])
     it(`is no previous vote of phase ${phase + 1}, which only a later view may replace`, () => {
-      const said = (view: number, kept?: ReturnType<typeof vote>) => statement({ view, previous: [at(phase, kept)[0], at(phase, kept)[1]] });
+      const said = (view: number, kept?: ReturnType<typeof vote>) =>
+        statement({ view, previous: [at(phase, kept)[0], at(phase, kept)[1]] });
       const isHonest = (after: ReturnType<typeof said>): boolean => regressionOf(said(4, vote(1, x)), after) === undefined;
 
-      expect([said(4, vote(1, x)), said(5, vote(2, y)), said(4, vote(2, y)), said(5)].map(isHonest)).to.deep.equal([true, true, false, false]);
+      expect([said(4, vote(1, x)), said(5, vote(2, y)), said(4, vote(2, y)), said(5)].map(isHonest)).to.deep.equal([
+        true,
+        true,
+        false,
+        false,
+      ]);
     });
 
   it('is no previous vote of one phase, when the other gets one', () => {
     const before = statement({ view: 3, frozen: [vote(2, x), vote(2, x), undefined, undefined], previous: [vote(0, y), vote(1, y)] });
 
-    expect([0, 1].map((phase) => inView({ ...before, current: at(phase, y) }, 4).previous)).to.deep.equal([[vote(2, x), vote(1, y)], [vote(0, y), vote(2, x)]]);
+    expect([0, 1].map((phase) => inView({ ...before, current: at(phase, y) }, 4).previous)).to.deep.equal([
+      [vote(2, x), vote(1, y)],
+      [vote(0, y), vote(2, x)],
+    ]);
   });
 
   it('is no request for a view, no decision, and no proposal within its view', () => {
     const before = statement({ view: 1, viewChange: 3, proposed: x, decided: x });
     const changes = [{}, { view: 2, proposed: undefined }, { viewChange: 2 }, { view: 0 }, { decided: y }, { proposed: y }];
 
-    expect(changes.map((fields) => regressionOf(before, { ...before, ...fields }) === undefined)).to.deep.equal([true, true, false, false, false, false]);
+    expect(changes.map((fields) => regressionOf(before, { ...before, ...fields }) === undefined)).to.deep.equal([
+      true,
+      true,
+      false,
+      false,
+      false,
+      false,
+    ]);
     expect(regressionOf(statement({ view: 1 }), before)).to.equal(undefined);
   });
 });

@@ -33,7 +33,11 @@ describe("byzantine: a member's witnesses", () => {
 
     for (const choice of [0, 1]) witnesses.offer(choice + 1, byBallots(choice));
 
-    expect([witnesses.of(byBallots(1).value)?.outcome, witnesses.of(someDigest(1)), witnesses.of(undefined)]).to.deep.equal([Uint8Array.of(1), undefined, undefined]);
+    expect([witnesses.of(byBallots(1).value)?.outcome, witnesses.of(someDigest(1)), witnesses.of(undefined)]).to.deep.equal([
+      Uint8Array.of(1),
+      undefined,
+      undefined,
+    ]);
   });
 
   it('need no valid signature for a ballot or an expiry that the box has checked, but only for the same one', () => {
@@ -45,7 +49,12 @@ describe("byzantine: a member's witnesses", () => {
     const ballots = (choice: number) => [sign.forged(1, choice), sign.forged(2, choice), sign.by(3, choice)];
     const expiries = (forger: number) => byExpiries().expiries.map((each) => (each.expiry.voter === forger ? { ...each } : each));
 
-    const offers = [witnessOf(1, { ballots: ballots(1) }), witnessOf(expired, { expiries: expiries(2) }), witnessOf(0, { ballots: ballots(0) }), witnessOf(expired, { expiries: expiries(1) })];
+    const offers = [
+      witnessOf(1, { ballots: ballots(1) }),
+      witnessOf(expired, { expiries: expiries(2) }),
+      witnessOf(0, { ballots: ballots(0) }),
+      witnessOf(expired, { expiries: expiries(1) }),
+    ];
 
     expect(offers.map((witness) => witnesses.offer(3, witness).type)).to.deep.equal(['rejected', 'rejected', 'taken', 'taken']);
   });
@@ -55,7 +64,12 @@ describe("byzantine: a member's witnesses", () => {
     witnesses.offer(1, byBallots(0));
     const said = statement({ proposed: someDigest(1), decided: byBallots(0).value });
 
-    expect([witnesses.keep(statement()), witnesses.keep(said), witnesses.keep(said), witnesses.kept.length]).to.deep.equal([false, true, false, 1]);
+    expect([witnesses.keep(statement()), witnesses.keep(said), witnesses.keep(said), witnesses.kept.length]).to.deep.equal([
+      false,
+      true,
+      false,
+      1,
+    ]);
   });
 
   it('are 32 at most: the oldest goes that the statement does not name', () => {

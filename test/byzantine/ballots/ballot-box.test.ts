@@ -132,15 +132,29 @@ describe('byzantine: the ballot box', () => {
   });
 
   it('checks no signature that its caller has checked', () => {
-    expect([box().addBallot(sign.forged(1, 0), 'checked').type, box().addExpiry({ ...sign.expiryBy(1, motion, 0) }, 'checked').type]).to.deep.equal(['taken', 'taken']);
+    expect([
+      box().addBallot(sign.forged(1, 0), 'checked').type,
+      box().addExpiry({ ...sign.expiryBy(1, motion, 0) }, 'checked').type,
+    ]).to.deep.equal(['taken', 'taken']);
   });
 
   it('counts an expiry that has grown once, and a voter with two for nothing', () => {
     const bundle = { ...motion, items: 2 };
     const taken = box(bundle);
     for (const voter of [0, 1, 2]) taken.addBallot(sign.by(voter, voter === 2 ? 1 : 0, 0));
-    for (const [voter, ...items] of [[0, 0], [0, 0, 1], [3, 0], [3, 1], [1, 0]] as const) taken.addExpiry(sign.expiryBy(voter, bundle, ...items));
-    expect([taken.afterExpiry, taken.hasEvidence, taken.addExpiry(sign.expiryBy(3, bundle, 0, 1)).type]).to.deep.equal([undefined, true, 'ignored']);
+    for (const [voter, ...items] of [
+      [0, 0],
+      [0, 0, 1],
+      [3, 0],
+      [3, 1],
+      [1, 0],
+    ] as const)
+      taken.addExpiry(sign.expiryBy(voter, bundle, ...items));
+    expect([taken.afterExpiry, taken.hasEvidence, taken.addExpiry(sign.expiryBy(3, bundle, 0, 1)).type]).to.deep.equal([
+      undefined,
+      true,
+      'ignored',
+    ]);
 
     taken.addExpiry(sign.expiryBy(2, bundle, 0));
 
@@ -197,7 +211,10 @@ describe('byzantine: witnesses', () => {
     ['its outcome must have one byte per item', { ...good, outcome: Uint8Array.of(0, 0) }],
     ['it has more ballots or expiries than members', { ...good, ballots: [0, 1, 2, 3, 4].map((voter) => sign.by(voter, 0)) }],
     ['a ballot is malformed', { ...good, ballots: [...good.ballots, sign.by(4, 0)] }],
-    ['it has more ballots or expiries than members', { ...gone, expiries: [0, 1, 2, 3, 4].map((voter) => sign.expiryBy(voter, motion, 0)) }],
+    [
+      'it has more ballots or expiries than members',
+      { ...gone, expiries: [0, 1, 2, 3, 4].map((voter) => sign.expiryBy(voter, motion, 0)) },
+    ],
     ['an expiry is malformed', { ...gone, expiries: [...gone.expiries, sign.expiryBy(4, motion, 0)] }],
     ['it has two ballots from one voter', { ...good, ballots: [first, second, sign.by(1, 0)] }],
     ['its ballots do not show the outcome of item 0', { ...good, ballots: [first, second, sign.by(2, 1)] }],

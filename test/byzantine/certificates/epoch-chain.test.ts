@@ -147,18 +147,34 @@ describe('byzantine: the next epoch at the edges', () => {
     const names = Array.from({ length: 129 }, (_, i) => nodeIdOf(`n${i}`));
 
     expect([9999, 10_000].map((epoch) => sameMembersAfter(rules, { ...four, epoch })?.epoch)).to.deep.equal([10_000, undefined]);
-    expect([names.slice(1), names].map((voters) => nextConfiguration(anyKey, four, voters)?.members.length)).to.deep.equal([128, undefined]);
+    expect([names.slice(1), names].map((voters) => nextConfiguration(anyKey, four, voters)?.members.length)).to.deep.equal([
+      128,
+      undefined,
+    ]);
     expect(nextConfiguration(rules, four, [...idsOf(four), nodeIdOf('n1')])).to.equal(undefined);
-    expect([sameMembersAfter(rules, four)?.members, next(four, idsOf(four).toReversed()).members]).to.deep.equal([four.members, four.members]);
+    expect([sameMembersAfter(rules, four)?.members, next(four, idsOf(four).toReversed()).members]).to.deep.equal([
+      four.members,
+      four.members,
+    ]);
   });
 
   it('is an eviction only if one member leaves and none comes, and needs force only to give up all tolerance', () => {
     const three = next(four, idsOf(four).slice(1));
-    const changes = [[four, idsOf(three)], [four, [...idsOf(three), stranger(four)]], [four, idsOf(four)], [three, idsOf(three).slice(1)]] as const;
+    const changes = [
+      [four, idsOf(three)],
+      [four, [...idsOf(three), stranger(four)]],
+      [four, idsOf(four)],
+      [three, idsOf(three).slice(1)],
+    ] as const;
 
     const actions = changes.map(([current, voters]) => successionAction(current, next(current, voters)));
 
-    expect(actions.map(({ kind, payload }) => `${kind} ${JSON.parse(payload).force}`)).to.deep.equal(['evict true', 'membership undefined', 'membership undefined', 'evict undefined']);
+    expect(actions.map(({ kind, payload }) => `${kind} ${JSON.parse(payload).force}`)).to.deep.equal([
+      'evict true',
+      'membership undefined',
+      'membership undefined',
+      'evict undefined',
+    ]);
     expect(['evict', 'membership', 'deploy'].map(isSuccession)).to.deep.equal([true, true, false]);
   });
 
@@ -166,7 +182,12 @@ describe('byzantine: the next epoch at the edges', () => {
     const three = next(four, idsOf(four).slice(1));
     const action = successionAction(four, three);
     const payloads = ['{', 'null', '7', '{}', '{"members":"a"}', '{"members":[7]}', `${action.payload} `];
-    const others = [{ kind: 'membership' }, { subject: 'epoch:1' }, successionAction(four, next(four, idsOf(four).slice(2))), ...payloads.map((payload) => ({ payload }))];
+    const others = [
+      { kind: 'membership' },
+      { subject: 'epoch:1' },
+      successionAction(four, next(four, idsOf(four).slice(2))),
+      ...payloads.map((payload) => ({ payload })),
+    ];
 
     expect(successorBy(rules, four, action)).to.deep.equal(three);
     for (const other of others) expect(successorBy(rules, four, { ...action, ...other }), JSON.stringify(other)).to.equal(undefined);
@@ -174,7 +195,12 @@ describe('byzantine: the next epoch at the edges', () => {
 
   it('has a text of its own for each flaw', () => {
     const action = { kind: 'evict', subject: 'evict:a', payload: '' };
-    const flaws = [{ code: 'not_the_next' }, { code: 'too_many_removals', removed: 2 }, { code: 'certificate_required', action }, { code: 'malformed' }] as const;
+    const flaws = [
+      { code: 'not_the_next' },
+      { code: 'too_many_removals', removed: 2 },
+      { code: 'certificate_required', action },
+      { code: 'malformed' },
+    ] as const;
 
     expect(flaws.map((flaw) => linkFlawText(flaw, four))).to.deep.equal([
       "its members can't follow those of epoch 0",

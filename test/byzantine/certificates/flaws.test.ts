@@ -15,12 +15,32 @@ const configuration = { cluster: 'c', epoch: 0, members, previous: undefined, ki
 describe("byzantine: a certificate's content, whatever its signatures are", () => {
   const signature = { signature: new Uint8Array(64), index: 0, path: [] };
   const item = { subject: 's', payloadDigest: x };
-  const proposal: Proposal = { cluster: 'c', epoch: 0, kind: 'k', items: [item, item], options: ['no', 'yes'], minSupport: 3, proposer: 0, proposerSeq: 0, timeoutMs: 100, notAfterMs: 0 };
-  const by = (voter: number, ...choices: number[]): SignedBallot => ({ ballot: { proposal: x, voter, choices: Uint8Array.from(choices) }, signature });
+  const proposal: Proposal = {
+    cluster: 'c',
+    epoch: 0,
+    kind: 'k',
+    items: [item, item],
+    options: ['no', 'yes'],
+    minSupport: 3,
+    proposer: 0,
+    proposerSeq: 0,
+    timeoutMs: 100,
+    notAfterMs: 0,
+  };
+  const by = (voter: number, ...choices: number[]): SignedBallot => ({
+    ballot: { proposal: x, voter, choices: Uint8Array.from(choices) },
+    signature,
+  });
   const three = [0, 1, 2].map((voter) => by(voter, 1, abstain));
 
   function flawsOf(outcome: number[], fields: Partial<Certificate> = {}): string[] {
-    const attestation = { cluster: 'c', epoch: 0, configuration: configurationDigest(nodeHashes, configuration), proposal: x, outcome: Uint8Array.from(outcome) };
+    const attestation = {
+      cluster: 'c',
+      epoch: 0,
+      configuration: configurationDigest(nodeHashes, configuration),
+      proposal: x,
+      outcome: Uint8Array.from(outcome),
+    };
     const certificate = {
       attestation,
       memberCount: 4,
@@ -29,7 +49,9 @@ describe("byzantine: a certificate's content, whatever its signatures are", () =
       ballots: [],
       ...fields,
     };
-    return checkCertificate(certificate, { hashes: nodeHashes, verify: () => true, configuration }).map((flaw) => guardFlawText(flaw, configuration));
+    return checkCertificate(certificate, { hashes: nodeHashes, verify: () => true, configuration }).map((flaw) =>
+      guardFlawText(flaw, configuration),
+    );
   }
 
   const cases: [string, number[], Partial<Certificate>, string[]][] = [
@@ -40,11 +62,36 @@ describe("byzantine: a certificate's content, whatever its signatures are", () =
     ['too long an outcome', [1, 1, 1], {}, ['the proposal does not allow the outcome of item 2']],
     ['an outcome beyond the options', [2, 1], {}, ['the proposal does not allow the outcome of item 0']],
     ['another number of members', [1, 1], { memberCount: 5 }, ['its members differ from the known members']],
-    ['a ballot of a stranger', [1, split], { ballots: [...three, by(4, 0, 0)] }, ['the ballot of member 4 (not in the epoch) is invalid: the voter is not a member']],
-    ['a second ballot', [1, split], { ballots: [...three, by(2, 0, 0)] }, ['the ballot of c is invalid: the voter is duplicate or out of order']],
-    ['a ballot with one choice', [1, split], { ballots: [...three, by(3, 0)] }, ['the ballot of d is invalid: it must have one choice per item']],
-    ['a ballot beyond the options', [1, split], { ballots: [...three, by(3, 0, 2)] }, ['the ballot of d is invalid: it chooses an option that does not exist']],
-    ['a ballot of another vote', [1, split], { ballots: [...three, { signature, ballot: { ...by(3, 0, 0).ballot, proposal: y } }] }, ['the ballot of d is invalid: it is for a different proposal']],
+    [
+      'a ballot of a stranger',
+      [1, split],
+      { ballots: [...three, by(4, 0, 0)] },
+      ['the ballot of member 4 (not in the epoch) is invalid: the voter is not a member'],
+    ],
+    [
+      'a second ballot',
+      [1, split],
+      { ballots: [...three, by(2, 0, 0)] },
+      ['the ballot of c is invalid: the voter is duplicate or out of order'],
+    ],
+    [
+      'a ballot with one choice',
+      [1, split],
+      { ballots: [...three, by(3, 0)] },
+      ['the ballot of d is invalid: it must have one choice per item'],
+    ],
+    [
+      'a ballot beyond the options',
+      [1, split],
+      { ballots: [...three, by(3, 0, 2)] },
+      ['the ballot of d is invalid: it chooses an option that does not exist'],
+    ],
+    [
+      'a ballot of another vote',
+      [1, split],
+      { ballots: [...three, { signature, ballot: { ...by(3, 0, 0).ballot, proposal: y } }] },
+      ['the ballot of d is invalid: it is for a different proposal'],
+    ],
   ];
   for (const [what, outcome, fields, flaws] of cases)
     it(`is ${flaws.length === 0 ? 'valid' : 'invalid'} with ${what}`, () => {

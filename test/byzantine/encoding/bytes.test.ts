@@ -53,7 +53,9 @@ describe('byzantine: fields of bytes', () => {
   });
 
   it('hold from 0 to 255 bytes after a length of one byte', () => {
-    expect([0, 255].map((length) => new ByteReader(new ByteWriter().bytes8(new Uint8Array(length)).finish()).bytes8().length)).to.deep.equal([0, 255]);
+    expect(
+      [0, 255].map((length) => new ByteReader(new ByteWriter().bytes8(new Uint8Array(length)).finish()).bytes8().length),
+    ).to.deep.equal([0, 255]);
   });
 
   it('are strict only if the writer would write them so', () => {

@@ -7,9 +7,21 @@ import { decodeCertificate, encodeCertificate } from '../../../src/byzantine/cer
 import { decodeAccusation, encodeAccusation } from '../../../src/byzantine/channel/evidence-encoding.ts';
 import { closeFrame, decodeVoteFrame, encodeVoteFrame, type FrameHeader, isFrame, toAll } from '../../../src/byzantine/channel/frame.ts';
 import { decodeAnnouncement, encodeAnnouncement, isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
-import { decodeRecord, encodeMessage, encodeRecord, type FrameRecord, packRecords, unpackRecords } from '../../../src/byzantine/channel/records.ts';
+import {
+  decodeRecord,
+  encodeMessage,
+  encodeRecord,
+  type FrameRecord,
+  packRecords,
+  unpackRecords,
+} from '../../../src/byzantine/channel/records.ts';
 import { toHex } from '../../../src/byzantine/digest.ts';
-import { decodeConfiguration, decodeSignedProposal, encodeConfiguration, encodeSignedProposal } from '../../../src/byzantine/encoding/encoding.ts';
+import {
+  decodeConfiguration,
+  decodeSignedProposal,
+  encodeConfiguration,
+  encodeSignedProposal,
+} from '../../../src/byzantine/encoding/encoding.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
@@ -23,9 +35,22 @@ const signature = { signature: zeros(64), index: 0, path: [] };
 const ballot = (voter = 0, items = 1) => ({ ballot: { proposal: x, voter, choices: zeros(items) }, signature });
 const expiry = (voter = 0, bytes = 1) => ({ expiry: { proposal: x, voter, items: zeros(bytes) }, signature });
 const attestation = (member = 0, items = 1) => ({ proposal: x, member, outcome: zeros(items), signature });
-const witness = (ballots = 0, expiries = 0) => ({ proposal: x, value: y, outcome: zeros(1), ballots: times(ballots, ballot()), expiries: times(expiries, expiry()) });
+const witness = (ballots = 0, expiries = 0) => ({
+  proposal: x,
+  value: y,
+  outcome: zeros(1),
+  ballots: times(ballots, ballot()),
+  expiries: times(expiries, expiry()),
+});
 const says = (fields: Parameters<typeof statement>[0] = {}, bitmapBytes = 1) =>
-  ({ type: 'statement', statement: statement(fields), seen: undefined, ballots: zeros(bitmapBytes), expiries: zeros(1), asks: false }) as const;
+  ({
+    type: 'statement',
+    statement: statement(fields),
+    seen: undefined,
+    ballots: zeros(bitmapBytes),
+    expiries: zeros(1),
+    asks: false,
+  }) as const;
 
 /** Expects that a thing of size `most` is read, and one of the next size is not. */
 function expectLimit(most: number, isRead: (size: number) => boolean, step = 1): void {
@@ -68,8 +93,16 @@ describe('byzantine: the layout of records', () => {
     ["the bytes of a statement's bitmap", 16, (size) => ({ ...says({}, size), proposal: x })],
     ["a witness's ballots", 128, (size) => ({ type: 'witness', witness: witness(size) })],
     ["a witness's expiries", 128, (size) => ({ type: 'witness', witness: witness(0, size) })],
-    ['the steps of a path', 6, (size) => ({ type: 'ballot', ballot: { ...ballot(), signature: { ...signature, path: times(size, zeros(32)) } } })],
-    ['the leaf of a path of two steps', 3, (index) => ({ type: 'ballot', ballot: { ...ballot(), signature: { ...signature, index, path: times(2, zeros(32)) } } })],
+    [
+      'the steps of a path',
+      6,
+      (size) => ({ type: 'ballot', ballot: { ...ballot(), signature: { ...signature, path: times(size, zeros(32)) } } }),
+    ],
+    [
+      'the leaf of a path of two steps',
+      3,
+      (index) => ({ type: 'ballot', ballot: { ...ballot(), signature: { ...signature, index, path: times(2, zeros(32)) } } }),
+    ],
     ['the bytes of a proposal', 320 * 1024, (size) => ({ type: 'proposal', bytes: zeros(size) })],
     ['the bytes of a certificate', 640 * 1024, (size) => ({ type: 'certificate', bytes: zeros(size) })],
     ['the bytes of a payload', 64 * 1024, (size) => ({ type: 'blob', bytes: zeros(size) })],
@@ -85,9 +118,13 @@ describe('byzantine: the layout of records', () => {
     const isRead = (bytes: Uint8Array): boolean => decodeRecord(bytes) !== undefined;
 
     it('has each value once, and refers to it by its place', () => {
-      const hex = toHex(encodeRecord(recordOf({ view: 2, frozen: [vote(1, y), undefined, undefined, undefined], current: [z, y, undefined, undefined] })));
+      const hex = toHex(
+        encodeRecord(recordOf({ view: 2, frozen: [vote(1, y), undefined, undefined, undefined], current: [z, y, undefined, undefined] })),
+      );
 
-      expect(hex.slice(2 * 39)).to.equal(['01000000', '01000000', '02000000', '02000000', '02', y, z, '0001000000', 'ff'.repeat(5), '0100ffff', 'ffff'].join(''));
+      expect(hex.slice(2 * 39)).to.equal(
+        ['01000000', '01000000', '02000000', '02000000', '02', y, z, '0001000000', 'ff'.repeat(5), '0100ffff', 'ffff'].join(''),
+      );
     });
 
     it('holds twelve different values', () => {
@@ -107,7 +144,14 @@ describe('byzantine: the layout of records', () => {
       const bytes = encodeRecord(recordOf({ current: [x, y, x, y] }));
       const withPlaces = (...places: number[]): Uint8Array => Uint8Array.of(...bytes.subarray(0, -6), ...places, 255, 255);
 
-      expect([[0, 1, 0, 1], [0, 0, 0, 0], [1, 0, 1, 0], [0, 1, 2, 0]].map((places) => isRead(withPlaces(...places)))).to.deep.equal([true, false, false, false]);
+      expect(
+        [
+          [0, 1, 0, 1],
+          [0, 0, 0, 0],
+          [1, 0, 1, 0],
+          [0, 1, 2, 0],
+        ].map((places) => isRead(withPlaces(...places))),
+      ).to.deep.equal([true, false, false, false]);
       expect(isRead(bytes.map((byte) => (byte === 0xbb ? 0xaa : byte)))).to.equal(false);
     });
   });
@@ -119,7 +163,11 @@ describe('byzantine: the layout of a payload', () => {
 
   it('has 512 records, or 8 KiB less than 1 MiB, with four bytes for each length', () => {
     expect(lengthsOf(...times(1025, 1))).to.deep.equal([512 * 5, 512 * 5, 5]);
-    expect([lengthsOf(maxBytes - 4), lengthsOf(1, maxBytes - 9), lengthsOf(1, maxBytes - 8, 0)]).to.deep.equal([[maxBytes], [maxBytes], [5, maxBytes]]);
+    expect([lengthsOf(maxBytes - 4), lengthsOf(1, maxBytes - 9), lengthsOf(1, maxBytes - 8, 0)]).to.deep.equal([
+      [maxBytes],
+      [maxBytes],
+      [5, maxBytes],
+    ]);
     expect(() => lengthsOf(maxBytes - 3)).to.throw('a record fits a frame');
   });
 
@@ -143,7 +191,21 @@ describe('byzantine: the layout of a frame', () => {
   const isRead = (bytes: Uint8Array): boolean => decodeVoteFrame(bytes, 4) !== undefined;
 
   it('is this, field after field', () => {
-    const fields = ['4251', '01', '01', '07'.repeat(8), '01000000', '0200', '0300', '04000000', '05000000', '06000000', '0800000000000000', '01000000', '09'];
+    const fields = [
+      '4251',
+      '01',
+      '01',
+      '07'.repeat(8),
+      '01000000',
+      '0200',
+      '0300',
+      '04000000',
+      '05000000',
+      '06000000',
+      '0800000000000000',
+      '01000000',
+      '09',
+    ];
 
     expect(toHex(frameOf({}, 0))).to.equal(fields.join(''));
     expect(decodeVoteFrame(frameOf(), 4)?.header).to.deep.equal(header);
@@ -167,7 +229,9 @@ describe('byzantine: the layout of an announcement', () => {
   const bytesOf = (fields: Partial<typeof words> = {}): Uint8Array => encodeAnnouncement({ ...words, ...fields }, () => zeros(64));
 
   it('is this, field after field', () => {
-    expect(toHex(bytesOf())).to.equal(['514b', '01', '010063', '01006e', '01000000', '02000000', '03'.repeat(32), '00'.repeat(64)].join(''));
+    expect(toHex(bytesOf())).to.equal(
+      ['514b', '01', '010063', '01006e', '01000000', '02000000', '03'.repeat(32), '00'.repeat(64)].join(''),
+    );
     expect([bytesOf(), bytesOf().with(0, 9), bytesOf().with(1, 9)].map(isAnnouncement)).to.deep.equal([true, false, false]);
   });
 
@@ -198,7 +262,18 @@ describe('byzantine: the layout of evidence', () => {
 
 describe('byzantine: the layouts of proposals, configurations and certificates', () => {
   const item = { subject: 's', payloadDigest: x };
-  const least: Proposal = { cluster: 'c', epoch: 0, kind: 'k', items: [item], options: ['a', 'b'], minSupport: 1, proposer: 0, proposerSeq: 0, timeoutMs: 100, notAfterMs: 0 };
+  const least: Proposal = {
+    cluster: 'c',
+    epoch: 0,
+    kind: 'k',
+    items: [item],
+    options: ['a', 'b'],
+    minSupport: 1,
+    proposer: 0,
+    proposerSeq: 0,
+    timeoutMs: 100,
+    notAfterMs: 0,
+  };
   const signedOf = (fields: Partial<Proposal> = {}) => ({ id: x, proposal: { ...least, ...fields }, signature: zeros(64) });
 
   const limits: [string, number, (size: number) => Partial<Proposal>][] = [
@@ -224,7 +299,9 @@ describe('byzantine: the layouts of proposals, configurations and certificates',
   it('give a configuration from 1 to 128 members, each with the name of a node', () => {
     const isRead = (count: number, name = 'n'): boolean => {
       const members = times(count, { nodeId: name as NodeId, ed25519PublicKey: zeros(32) });
-      return decodeConfiguration(encodeConfiguration({ cluster: 'c', epoch: 0, members, previous: undefined, kindsVersion: 1 })) !== undefined;
+      return (
+        decodeConfiguration(encodeConfiguration({ cluster: 'c', epoch: 0, members, previous: undefined, kindsVersion: 1 })) !== undefined
+      );
     };
 
     expect([isRead(0), isRead(1), isRead(128), isRead(129)]).to.deep.equal([false, true, true, false]);
@@ -241,15 +318,25 @@ describe('byzantine: the layouts of proposals, configurations and certificates',
         ballots: [],
       });
 
-    expect([0, 1, 8, 128, 129].map((count) => decodeCertificate(nodeHashes, bytesOf(count))?.memberCount)).to.deep.equal([undefined, 1, 8, 128, undefined]);
+    expect([0, 1, 8, 128, 129].map((count) => decodeCertificate(nodeHashes, bytesOf(count))?.memberCount)).to.deep.equal([
+      undefined,
+      1,
+      8,
+      128,
+      undefined,
+    ]);
     for (const signers of [[4], [1, 1], [0, 2, 1]]) expect(() => bytesOf(4, ...signers)).to.throw('in their order');
   });
 
   it('begin a certificate with QCRT, and enclose a proposal that can be read', () => {
-    const attestation = { cluster: 'c', epoch: 0, configuration: x, proposal: x, outcome: zeros(1) };
-    const bytesOf = (kind: string): Uint8Array => encodeCertificate({ attestation, memberCount: 1, attesters: [], proposal: signedOf({ kind }), ballots: [] });
+    const attested = { cluster: 'c', epoch: 0, configuration: x, proposal: x, outcome: zeros(1) };
+    const bytesOf = (kind: string): Uint8Array =>
+      encodeCertificate({ attestation: attested, memberCount: 1, attesters: [], proposal: signedOf({ kind }), ballots: [] });
 
-    expect([bytesOf('k').with(0, 0), bytesOf('')].map((bytes) => decodeCertificate(nodeHashes, bytes))).to.deep.equal([undefined, undefined]);
+    expect([bytesOf('k').with(0, 0), bytesOf('')].map((bytes) => decodeCertificate(nodeHashes, bytes))).to.deep.equal([
+      undefined,
+      undefined,
+    ]);
   });
 
   it('give these bytes for a whole certificate, whose signatures cover trees of this shape', () => {
