@@ -22,7 +22,8 @@ const becoming: Readonly<Record<Role, string>> = {
 /**
  * Writes a run as steps of a Raft specification, one line of JSON each, in the form of the traces that etcd-io/raft
  * validates against its TLA+ specification. Each step has the message received, the role, the end of the log and the
- * commit index. Sent messages are left out: each is either received or lost.
+ * commit index. Sent messages are left out: each is either received or lost. No specification in this project reads
+ * these lines.
  */
 export class TlaTrace implements Invariant {
   readonly name = 'tla-trace';

@@ -1,7 +1,9 @@
 import type { RaftOptions } from '../../src/raft/config.ts';
-import type { Configuration, Entry, HardState, Outgoing, SnapshotMeta } from '../../src/raft/messages.ts';
+import type { Configuration, Entry, HardState, Outgoing, Position, SnapshotMeta } from '../../src/raft/messages.ts';
 import { Raft } from '../../src/raft/raft.ts';
+import { isAsNew } from '../../src/raft/raft-log.ts';
 import type { Ready, SnapshotReceived } from '../../src/raft/ready.ts';
+import { rejoinCodeOf } from '../../src/raft/rejoin-state.ts';
 import { sayConfiguration, sayEntries, sayHardState, sayMessage } from './transcript-words.ts';
 
 /** Chunks in every snapshot here: more than one, so that their order shows. */
@@ -12,11 +14,24 @@ interface Snapshot {
   readonly commands: readonly string[];
 }
 
-interface Surroundings {
+export interface Surroundings {
   readonly nowMs: () => number;
   readonly say: (line: string) => void;
   readonly send: (outgoing: Outgoing) => void;
+  readonly onApply?: (entry: Entry) => void;
+  /** Called just before each write. */
+  readonly onSave?: () => void;
 }
+
+export interface Disk {
+  readonly hardState: HardState;
+  readonly compacted: Position;
+  readonly entries: readonly Entry[];
+}
+
+/** The losses that a node can find at its start, named as in `RejoinState`. */
+export const losses = ['lost-disk', 'lost-log', 'maybe-new', 'empty-volume'] as const;
+export type Loss = (typeof losses)[number];
 
 /**
  * A production `Raft` with a disk and a state machine in memory. Describes all events to `say`, and passes messages to
@@ -26,26 +41,51 @@ export class TranscriptNode {
   raft: Raft;
   /** The contents of the state machine. */
   commands: string[] = [];
-  readonly #options: RaftOptions;
+  /** While true, the node takes inputs but does no work, so that several inputs share a turn. */
+  isBusy = false;
+  surroundings: Surroundings;
+  readonly options: RaftOptions;
   readonly #founders: Configuration;
-  readonly #say: (line: string) => void;
-  readonly #send: (outgoing: Outgoing) => void;
-  readonly #nowMs: () => number;
   #hardState: HardState = { currentTerm: 0, votedFor: undefined, rejoining: 0, commitIndex: 0 };
   #entries: Entry[] = [];
   #compacted = { index: 0, term: 0 };
   #snapshot: Snapshot | undefined;
   #arriving: Uint8Array[] = [];
   #standing = '';
+  #losses = 0;
+  /** The power fails just before this write, counted from the next one; 0: never. */
+  #fatalSave = 0;
 
-  constructor(options: RaftOptions, founders: Configuration, { nowMs, say, send }: Surroundings) {
-    this.#options = options;
+  constructor(options: RaftOptions, founders: Configuration, surroundings: Surroundings) {
+    this.options = options;
     this.#founders = founders;
-    this.#say = say;
-    this.#send = send;
-    this.#nowMs = nowMs;
+    this.surroundings = surroundings;
     this.raft = this.#load();
     this.#standing = this.#sayStanding();
+  }
+
+  get disk(): Disk {
+    return { hardState: this.#hardState, compacted: this.#compacted, entries: this.#entries };
+  }
+
+  /** Makes the power fail just before a coming write; 1 is the next. The node then restarts. */
+  crashBefore(save: number): void {
+    this.#fatalSave = save;
+  }
+
+  /** Restarts with the store that `src/storage/opening.ts` begins after such a loss. */
+  lose(loss: Loss): void {
+    const old = this.#hardState;
+    const { index, term } = this.#entries.at(-1) ?? this.#compacted;
+    const held = old.held === undefined || isAsNew({ index, term }, old.held) ? { index, term } : old.held;
+    // A node that has not recovered from a lost disk has no vote to keep.
+    const kind = loss === 'lost-log' && old.rejoining > 0 ? 'lost-disk' : loss;
+    const kept = kind === 'lost-log' ? { ...old, held } : { currentTerm: 0, votedFor: undefined };
+    this.#hardState = { ...kept, commitIndex: 0, rejoining: rejoinCodeOf({ kind, nonce: ++this.#losses }) };
+    this.#entries = [];
+    this.#compacted = { index: 0, term: 0 };
+    this.#snapshot = undefined;
+    this.restart();
   }
 
   /** Restarts with the data on the disk only. */
@@ -70,8 +110,10 @@ export class TranscriptNode {
   /** Does the outstanding work in the order that `Ready` requires. Returns false if there was none. */
   work(): boolean {
     this.noteStanding();
+    if (this.isBusy) return false;
+    const { nowMs } = this.surroundings;
     let worked = false;
-    for (let ready = this.raft.takeReady(this.#nowMs()); ready !== undefined; ready = this.raft.takeReady(this.#nowMs())) {
+    for (let ready = this.raft.takeReady(nowMs()); ready !== undefined; ready = this.raft.takeReady(nowMs())) {
       worked = true;
       this.#handle(ready);
       this.noteStanding();
@@ -93,7 +135,7 @@ export class TranscriptNode {
 
   #load(): Raft {
     const snapshot = this.#snapshot?.meta;
-    const raft = new Raft(this.#options, {
+    const raft = new Raft(this.options, {
       hardState: this.#hardState,
       configuration: snapshot?.configuration ?? this.#founders,
       snapshot: snapshot ?? { index: 0, term: 0 },
@@ -110,7 +152,15 @@ export class TranscriptNode {
     for (const outgoing of ready.messages) this.#leave(outgoing);
     this.#sendChunks(ready);
     for (const entry of ready.committedEntries) this.#apply(entry);
-    this.#save(ready);
+    if (ready.hardState !== undefined || ready.entries.length > 0 || ready.snapshotChunk !== undefined) {
+      this.surroundings.onSave?.();
+      if (this.#fatalSave > 0 && --this.#fatalSave === 0) {
+        this.#say(`${id} crashes before it saves`);
+        this.restart();
+        return;
+      }
+      this.#save(ready);
+    }
     for (const outgoing of ready.messagesAfterSave) {
       if (outgoing.to !== id) this.#leave(outgoing);
       else this.raft.step(id, outgoing.message);
@@ -135,6 +185,7 @@ export class TranscriptNode {
 
   #apply(entry: Entry): void {
     this.#say(`${this.raft.id} applies ${sayEntries([entry])}`);
+    this.surroundings.onApply?.(entry);
     if (entry.kind === 'command') this.commands.push(new TextDecoder().decode(entry.data));
     if (entry.kind === 'configuration') this.#say(`${this.raft.id} has ${sayConfiguration(this.raft.applyConfigChange(entry))}`);
   }
@@ -164,6 +215,10 @@ export class TranscriptNode {
 
   #leave(outgoing: Outgoing): void {
     this.#say(`${this.raft.id} -> ${outgoing.to} ${sayMessage(outgoing.message)}`);
-    this.#send(outgoing);
+    this.surroundings.send(outgoing);
+  }
+
+  #say(line: string): void {
+    this.surroundings.say(line);
   }
 }

@@ -1,15 +1,24 @@
 import type { NodeId } from '../../src/core/ids.ts';
 import { decodeConfigurationChange } from '../../src/raft/configuration-change.ts';
 import type { Configuration, Entry, HardState, RaftMessage } from '../../src/raft/messages.ts';
+import { decodeRejoin } from '../../src/raft/rejoin.ts';
+import { type RejoinCode, rejoinStateOf } from '../../src/raft/rejoin-state.ts';
 import type { RaftStatus } from '../../src/raft/status.ts';
 
 const decoder = new TextDecoder();
+
+/** Nothing for a whole node, and otherwise its loss with the nonce. */
+export function sayLoss(code: RejoinCode): string {
+  const state = rejoinStateOf(code);
+  return state.kind === 'whole' ? '' : ` (${state.kind} ${state.nonce})`;
+}
 
 /** Formats an entry as `index/term` and its content. */
 export function sayEntry({ index, term, kind, data }: Entry): string {
   const place = `${index}/${term}`;
   if (kind === 'noop') return `${place} noop`;
   if (kind === 'command') return `${place} "${decoder.decode(data)}"`;
+  if (kind === 'rejoin') return `${place} rejoin ${decodeRejoin(data).node}${sayLoss(decodeRejoin(data).code)}`;
   const change = decodeConfigurationChange(data);
   if (change === undefined) return `${place} nonsense`;
   if (change.changes.length === 0) return `${place} leave-joint`;
@@ -29,8 +38,8 @@ export function sayConfiguration({ voters, outgoing, learners, learnersNext, aut
   return [...said, ...(autoLeave ? ['leaves by itself'] : [])].join(', ');
 }
 
-export const sayHardState = ({ currentTerm, votedFor, commitIndex }: HardState): string =>
-  `term ${currentTerm}, vote ${votedFor ?? 'none'}, commit ${commitIndex}`;
+export const sayHardState = ({ currentTerm, votedFor, commitIndex, rejoining }: HardState): string =>
+  `term ${currentTerm}, vote ${votedFor ?? 'none'}, commit ${commitIndex}${sayLoss(rejoining)}`;
 
 /** Formats a message on one line. */
 export function sayMessage(message: RaftMessage): string {
@@ -43,12 +52,12 @@ export function sayMessage(message: RaftMessage): string {
     case 'AppendEntries':
       return `${head} after ${message.prevLogIndex}/${message.prevLogTerm} commit ${message.leaderCommit} ${sayEntries(message.entries)}`;
     case 'AppendEntriesResponse':
-      if (message.success) return `${head} matches ${message.index}`;
-      return `${head} refuses ${message.index}, may agree at ${message.conflictIndex}/${message.conflictTerm}`;
+      if (message.success) return `${head} matches ${message.index}${sayLoss(message.rejoining)}`;
+      return `${head} refuses ${message.index}, may agree at ${message.conflictIndex}/${message.conflictTerm}${sayLoss(message.rejoining)}`;
     case 'Heartbeat':
       return `${head} commit ${message.leaderCommit}${message.context === 0 ? '' : ` round ${message.context}`}`;
     case 'HeartbeatResponse':
-      return `${head}${message.context === 0 ? '' : ` round ${message.context}`}${message.leaseMs === 0 ? '' : ` promises ${message.leaseMs} ms`}`;
+      return `${head}${message.context === 0 ? '' : ` round ${message.context}`}${message.leaseMs === 0 ? '' : ` promises ${message.leaseMs} ms`}${sayLoss(message.rejoining)}`;
     case 'InstallSnapshot':
       return `${head} ${message.snapshot.index}/${message.snapshot.term} chunk ${message.chunk + 1} of ${message.chunks}`;
     case 'InstallSnapshotResponse':

@@ -3,10 +3,10 @@ import { configurationOf } from '../../src/raft/configuration.ts';
 import { type ConfigurationChange, leaveJoint, type MemberChange } from '../../src/raft/configuration-change.ts';
 import type { Configuration, RaftMessage } from '../../src/raft/messages.ts';
 import type { ProposeResult } from '../../src/raft/status.ts';
-import { TranscriptNode } from './transcript-node.ts';
-import { sayStatus } from './transcript-words.ts';
+import { losses, TranscriptNode } from './transcript-node.ts';
+import { sayMessage, sayStatus } from './transcript-words.ts';
 
-interface Travelling {
+export interface Travelling {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: RaftMessage;
@@ -39,16 +39,31 @@ export function runTranscript(text: string): string {
   return `${blocks.flat().join('\n')}\n`;
 }
 
-class Script {
+/** The nodes of a transcript, and the network between them. */
+export class Script {
   readonly #nodes = new Map<NodeId, TranscriptNode>();
   readonly #cut = new Set<string>();
   #flags: ReadonlySet<string> = new Set();
   #founders: Configuration = configurationOf([]);
   #travelling: Travelling[] = [];
+  readonly #sent: Travelling[] = [];
   #said: string[] = [];
   #reads = 0;
   /** The time on all clocks. */
   #nowMs = 0;
+
+  get nodes(): readonly TranscriptNode[] {
+    return [...this.#nodes.values()];
+  }
+
+  get travelling(): readonly Travelling[] {
+    return this.#travelling;
+  }
+
+  /** All messages that were ever sent, oldest first. */
+  get sent(): readonly Travelling[] {
+    return this.#sent;
+  }
 
   /** Runs a command and returns its effects, one per line. */
   run(command: string): readonly string[] {
@@ -62,7 +77,7 @@ class Script {
   }
 
   readonly #commands: Readonly<Record<string, (words: readonly string[]) => void>> = {
-    // nodes <count> [pre-vote] [check-quorum] [one-inflight] [lease]: the founders, all voters.
+    // nodes <count> [pre-vote] [check-quorum] [one-inflight] [lease] [short-timers]: the founders, all voters.
     nodes: ([count, ...flags]) => {
       this.#flags = new Set(flags);
       const ids = Array.from({ length: numberOf(count) }, (_, i) => nodeId(`n${i + 1}`));
@@ -98,9 +113,31 @@ class Script {
     read: ([id]) => this.#at(id).raft.readIndex(++this.#reads),
     compact: ([id]) => this.#at(id).compact(),
     restart: ([id]) => this.#at(id).restart(),
+    // crash <id> <n>: the power will fail just before the node's nth write from now.
+    crash: ([id, save]) => this.#at(id).crashBefore(numberOf(save)),
+    // lose <id> lost-disk|lost-log|maybe-new|empty-volume: restarts the node in that state.
+    lose: ([id, word]) => {
+      const loss = losses.find((known) => known === word);
+      if (loss === undefined) throw new RangeError(`"${word}" is no loss`);
+      this.#at(id).lose(loss);
+    },
+    // busy <id>, free <id>: all inputs between the two share one turn.
+    busy: ([id]) => {
+      this.#at(id).isBusy = true;
+    },
+    free: ([id]) => {
+      this.#at(id).isBusy = false;
+    },
     unreachable: ([id, other]) => this.#at(id).raft.reportUnreachable(idOf(other)),
     // deliver <from> <to>, deliver all: delivers the messages in flight now, but not those that they cause.
     deliver: (words) => this.#deliver(this.#take(words)),
+    // copy <from> <to> <n>: delivers a copy of the nth message that was ever sent on this link.
+    copy: ([from, to, place]) => {
+      const sent = this.#sent.filter((one) => one.from === idOf(from) && one.to === idOf(to))[numberOf(place) - 1];
+      if (sent === undefined) throw new RangeError(`node ${from} has sent node ${to} no message ${place}`);
+      this.#say(`${sent.to} <- ${sent.from} ${sayMessage(sent.message)}`);
+      this.#at(to).raft.step(sent.from, sent.message);
+    },
     drop: (words) => {
       for (const { from, to, message } of this.#take(words)) this.#say(`lost: ${from} -> ${to} ${message.type}`);
     },
@@ -127,11 +164,13 @@ class Script {
 
   #start(id: NodeId): void {
     // Election timeouts grow with the node's number, so the lowest node campaigns first.
-    const random = { below: (bound: number): number => (Number(id.slice(1)) - 1) % bound };
+    // With short timers, every election timeout is two ticks, and a leader sends heartbeats at each tick.
+    const isShort = this.#flags.has('short-timers');
+    const random = { below: (bound: number): number => (isShort ? 0 : (Number(id.slice(1)) - 1) % bound) };
     const options = {
       id,
-      electionTicks,
-      heartbeatTicks: 5,
+      electionTicks: isShort ? 2 : electionTicks,
+      heartbeatTicks: isShort ? 1 : 5,
       preVote: this.#flags.has('pre-vote'),
       checkQuorum: this.#flags.has('check-quorum'),
       maxInflight: this.#flags.has('one-inflight') ? 1 : 16,
@@ -144,6 +183,7 @@ class Script {
     };
     const send = ({ to, message }: { readonly to: NodeId; readonly message: RaftMessage }): void => {
       this.#travelling.push({ from: id, to, message });
+      this.#sent.push({ from: id, to, message });
     };
     this.#nodes.set(id, new TranscriptNode(options, this.#founders, { nowMs: () => this.#nowMs, say: (line) => this.#say(line), send }));
   }
@@ -192,7 +232,7 @@ function numberOf(word: string | undefined): number {
 
 const idOf = (word: string | undefined): NodeId => nodeId(`n${numberOf(word)}`);
 
-function changeOf([transition, ...words]: readonly string[]): ConfigurationChange {
+export function changeOf([transition, ...words]: readonly string[]): ConfigurationChange {
   if (transition === 'leave') return leaveJoint;
   if (transition !== 'auto' && transition !== 'joint-implicit' && transition !== 'joint-explicit')
     throw new RangeError(`"${transition}" is no transition`);

@@ -52,7 +52,10 @@ export function addSimCommands(program: Command, context: Context): void {
     .argument(...seedArgument)
     .argument('[scenario]', 'scenario of the run', 'random')
     .description('run one seed again and print every event')
-    .option('--tla <file>', 'file for the Raft steps of every node as lines of JSON, to validate them against a TLA+ specification')
+    .option(
+      '--tla <file>',
+      'file for the Raft steps of every node as lines of JSON, for TLA+ tools; no specification in this project reads it',
+    )
     .addHelpText('after', example('quorate sim replay 42 random --svg run.svg'))
     .action((seed: number, name: string, flags: SimFlags, command: Command) =>
       runSeeds(context, name, { ...flags, seed, seeds: 1, jobs: 1, trace: true }, wantsJson(command, context)),
