@@ -9,6 +9,7 @@ import { expect } from 'chai';
 import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
 import { version } from '../../src/core/version.ts';
 import { freePorts } from './dev-cluster.ts';
+import { followsLocksGuide } from './locks-guide.ts';
 
 const execute = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -30,6 +31,8 @@ describe('end to end: the package, installed in an empty folder', function () {
     // The tests have built it already.
     const { stdout } = await execute('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder], { cwd: root });
     await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--silent', join(folder, stdout.trim()));
+    await run(process.env['PYTHON'] ?? 'python3', '-m', 'venv', 'venv');
+    await run('venv/bin/pip', 'install', '--no-index', '--no-cache-dir', './node_modules/quorate/sdk');
   });
   after(async () => {
     await quorate('dev', 'down').catch(() => {});
@@ -152,6 +155,13 @@ describe('end to end: the package, installed in an empty folder', function () {
       expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.equal('6\n');
     });
 
+    it('runs the lock of docs/guide/locks.md', async () => {
+      const [, example = ''] = /```js\n([^]*?)^```/m.exec(await readFile(join(root, 'docs/guide/locks.md'), 'utf8')) ?? [];
+
+      expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.equal('1\n');
+      await quorate('kv', 'delete', 'count');
+    });
+
     it('has complete types', async () => {
       const program = `
           import { createClient, type TaskRecord } from 'quorate-client';
@@ -168,6 +178,8 @@ describe('end to end: the package, installed in an empty folder', function () {
       expect(stdout).to.equal('');
     });
   });
+
+  describe('docs/guide/locks.md, with that cluster', () => followsLocksGuide(() => app));
 
   describe('with that cluster running', () => {
     it('gives programs a client', async () => {
@@ -204,9 +216,6 @@ describe('end to end: the package, installed in an empty folder', function () {
         'threading.Thread(target=worker.run, daemon=True).start()',
         'print(client.wait(client.submit("double", 21).id).result, quorate.__version__)',
       ];
-      await run(process.env['PYTHON'] ?? 'python3', '-m', 'venv', 'venv');
-
-      await run('venv/bin/pip', 'install', '--no-index', '--no-cache-dir', './node_modules/quorate/sdk');
 
       expect(await run('venv/bin/python', '-c', program.join('\n'))).to.equal(`42 ${version}\n`);
       expect(await run('mypy', '--strict', '--python-executable', 'venv/bin/python', '-c', program.join('\n'))).to.match(/^Success/);
