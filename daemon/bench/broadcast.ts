@@ -3,6 +3,7 @@ import { pause } from '../cli/http.ts';
 import type { ReportFigure } from './figure.ts';
 import { HttpCalls } from './http-calls.ts';
 import { type ClusterBench, lanes, withOwnCluster } from './measuring.ts';
+import { announce } from './progress.ts';
 
 const agents = 1000;
 /** Limit of broadcasts that not all agents have yet. A node keeps 100 messages for each agent. */
@@ -27,6 +28,7 @@ export async function benchBroadcast(options: ClusterBench, report: ReportFigure
       return Math.round((1000 * (delivered - before)) / (performance.now() - beganMs));
     };
     try {
+      announce('broadcasts to 1,000 workers');
       const start = async (client: QuorateClient, id: string): Promise<void> => {
         const agent = { id, capabilities: [], swarms: ['bench'], ttlMs: 60_000 };
         const worker = createWorker({ client, agent, onCommands: (commands) => void (delivered += commands.length) });

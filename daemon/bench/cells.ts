@@ -14,6 +14,7 @@ import type { Target } from './loads.ts';
 import { median } from '../cli/median.ts';
 import { type ClusterBench, type OwnCluster, withOwnCluster } from './measuring.ts';
 import { quorateTarget } from './quorate-target.ts';
+import { announce } from './progress.ts';
 
 export interface CellsBench extends Omit<ClusterBench, 'nodes'> {
   readonly cells: number;
@@ -56,6 +57,7 @@ export async function benchCells(options: CellsBench, report: (figure: Figure) =
   };
   const compare = async (single: OwnCluster, several: OwnCluster): Promise<void> => {
     const [alone, beside] = [await pinned(single), await pinned(several)];
+    announce('watching the idle daemons');
     await reportIdle(beside, options, report);
     const sides = [loaded(alone), loaded(beside)].map((side) => ({ side, rates: new Array<number>() }));
     for (const { side } of sides) await writesOf(side, warmUp, interrupt);
@@ -118,6 +120,7 @@ async function reportIdle(nodes: readonly { readonly pid: number }[], { idle, in
 
 /** Lets these loads run together. Returns the sum of their writes per second. */
 async function writesOf(loads: readonly ChildProcess[], seconds: number, interrupt: AbortSignal): Promise<number> {
+  announce(loads.length === 1 ? 'writes to one cell' : `writes to ${loads.length} cells`);
   const runs = loads.map(
     (load) =>
       new Promise<unknown>((resolve) => {

@@ -5,6 +5,7 @@ import { ChaosChecks, type Verdict } from './chaos-checks.ts';
 import { withChaosCluster } from './chaos-cluster.ts';
 import { ChaosLoad } from './chaos-load.ts';
 import { drawRound, type FaultKind, faultKinds, type LinkFault, type NodeFault, type Round } from './chaos-plan.ts';
+import { announce } from './progress.ts';
 
 export interface ChaosOptions {
   readonly executable: string;
@@ -104,6 +105,7 @@ class ChaosRun {
   }
 
   async #round(): Promise<RoundFigures> {
+    announce(`round ${this.#rounds.length + 1}`);
     const { interrupt, nodes } = this.#options;
     const [startUnixMs, before] = [Date.now(), this.#acknowledged];
     this.#load.writers.takeLongest();

@@ -4,6 +4,7 @@ import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import type { ReportFigure } from './figure.ts';
 import { type ClusterBench, Latencies, withOwnCluster } from './measuring.ts';
+import { announce } from './progress.ts';
 
 export interface FailoverBench extends Pick<ClusterBench, 'executable' | 'interrupt' | 'nodes'> {
   readonly trials: number;
@@ -41,6 +42,7 @@ export async function benchFailover({ executable, nodes, trials, interrupt }: Fa
       await Promise.all(
         turns.map(async (client, i) => {
           await pause(i * gapMs, interrupt);
+          announce(`lost agent ${i + 1} of ${trials}`);
           const { requeuedMs, seatedMs } = await loss(client, `lost-${i}`, interrupt);
           requeue.record(requeuedMs);
           seat.record(seatedMs);
@@ -59,6 +61,7 @@ export async function benchFailover({ executable, nodes, trials, interrupt }: Fa
 async function elections(turns: readonly QuorateClient[], name: string, interrupt: AbortSignal): Promise<Latencies> {
   const latencies = new Latencies();
   for (const [i, client] of turns.entries()) {
+    announce(`${name === 'first' ? 'warming up' : 'measuring'}: election ${i + 1} of ${turns.length}`);
     const group = `${name}-${i}`;
     const worker = createWorker({ client, agent: { id: group, capabilities: [], group } });
     const beganMs = unixMs();

@@ -91,7 +91,8 @@ async function carryOut(order: Order): Promise<Answers[Order['type']]> {
 
 async function meet(members: readonly Member[]): Promise<undefined> {
   const here = hosts.filter(({ id }) => members.some(({ nodeId }) => nodeId === id));
-  for (const host of here) host.meet(members);
+  // Daemons start at different times, and then share the connection that the later one dials.
+  for (const host of here) host.meet(members.map((member) => ({ ...member, listenOnly: member.nodeId > host.id })));
   const endMs = sharedMs() + linkTimeoutMs;
   while (here.some(({ links }) => links < members.length - 1)) {
     if (sharedMs() > endMs) throw new Error(`the links of ${members.length} hosts did not come up in a minute`);
@@ -152,12 +153,15 @@ function sums(): { readonly updates: number; readonly batches: number } {
   return { updates, batches };
 }
 
+/** The parent may have ended meanwhile. */
+const reply = (message: object): void => void process.send?.(message, () => {});
+
 // The hosts run their code as a node would.
 setFixedFlags();
 process.on('message', ({ id, order }: Numbered) => {
   carryOut(order).then(
-    (answer) => process.send?.({ id, answer }),
-    (error: unknown) => process.send?.({ id, error: String(error) }),
+    (answer) => reply({ id, answer }),
+    (error: unknown) => reply({ id, error: String(error) }),
   );
 });
 // Ends with the parent.

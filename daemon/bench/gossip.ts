@@ -1,10 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { build, type Histogram } from 'hdr-histogram-js';
+import { runSpread } from '../../sim/gossip/spread-run.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import type { Answers, Numbered, Order } from './gossip-hosts.ts';
+import { announce } from './progress.ts';
 
 export interface GossipBenchFlags {
   readonly nodes: number;
@@ -42,6 +44,12 @@ export interface SpreadFigures {
   readonly allMaxMs: number;
 }
 
+/** The time until 99 % of the nodes have an update, in the simulator's virtual milliseconds. */
+interface SimulatedFigures {
+  readonly simulatedMostP50Ms: number;
+  readonly simulatedMostP99Ms: number;
+}
+
 export interface LoadFigures {
   readonly writers: number;
   readonly seconds: number;
@@ -57,6 +65,9 @@ export interface LoadFigures {
 const hostsModule = fileURLToPath(new URL('./gossip-hosts.js', import.meta.url));
 const twoRoundsMs = 2 * 250 * 1.2;
 const arrivalTimeoutMs = 10_000;
+const warmUpUpdates = 20;
+/** The simulation blocks this process, and with it the answer to a signal. */
+const maxSimulatedUpdates = 100;
 
 /** A child process with some of the hosts. */
 class HostProcess {
@@ -64,8 +75,10 @@ class HostProcess {
   readonly #open = new Map<number, { readonly resolve: (answer: never) => void; readonly reject: (error: Error) => void }>();
   #orders = 0;
 
-  constructor() {
+  /** The process ends at once with `interrupt`, because it may be too busy to notice anything else. */
+  constructor(interrupt: AbortSignal) {
     this.#child = fork(hostsModule);
+    interrupt.addEventListener('abort', () => this.stop());
     this.#child.on('message', ({ id, answer, error }: { id: number; answer: never; error?: string }) => {
       const open = this.#open.get(id);
       this.#open.delete(id);
@@ -81,12 +94,12 @@ class HostProcess {
     const numbered: Numbered = { id: ++this.#orders, order };
     return new Promise((resolve, reject) => {
       this.#open.set(numbered.id, { resolve, reject });
-      this.#child.send(numbered);
+      this.#child.send(numbered, (error) => error && reject(new CliError(exitCodes.error, 'a process of hosts has ended')));
     });
   }
 
   stop(): void {
-    if (this.#child.connected) this.#child.disconnect();
+    this.#child.kill('SIGKILL');
   }
 }
 
@@ -94,10 +107,11 @@ class HostProcess {
 class Hosts {
   readonly #processes: readonly HostProcess[];
   readonly #flags: GossipBenchFlags;
+  #written = 0;
 
-  constructor(flags: GossipBenchFlags) {
+  constructor(flags: GossipBenchFlags, interrupt: AbortSignal) {
     this.#flags = flags;
-    this.#processes = Array.from({ length: Math.min(flags.processes, flags.nodes) }, () => new HostProcess());
+    this.#processes = Array.from({ length: Math.min(flags.processes, flags.nodes) }, () => new HostProcess(interrupt));
   }
 
   /** Splits `count` between the processes. */
@@ -117,11 +131,14 @@ class Hosts {
   async start({ interrupt }: Context): Promise<void> {
     const { nodes, loss, carrier } = this.#flags;
     const members = (await this.#all<'start'>((share) => ({ type: 'start', nodes: share, settings: { carrier }, loss }), nodes)).flat();
-    // Connects a few hosts at a time. With all handshakes at once, each would exceed the time limit of a dial.
-    for (let count = 4; count < nodes + 4 && !interrupt.aborted; count += 4) {
+    // One host at a time, because all share the cores. Hundreds of handshakes at once would all exceed the time limit
+    // of a dial, and begin again.
+    for (let count = 2; count <= nodes; count++) {
+      announce(`connecting ${count} of ${nodes} hosts`);
       const some = members.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1)).slice(0, count);
       await this.#all<'meet'>(() => ({ type: 'meet', members: some }), nodes);
     }
+    announce('waiting for the hosts to settle');
     // Waits until the exchange after new connections is over and gossipsub has built its meshes.
     await pause(4000, interrupt);
   }
@@ -131,8 +148,8 @@ class Hosts {
   }
 
   /** Keeps `outstanding` updates in flight, each written by another host. */
-  async spread(outstanding: number, { interrupt }: Context): Promise<SpreadFigures> {
-    const { nodes, updates, loss, valueBytes } = this.#flags;
+  async spread(outstanding: number, updates: number, { interrupt }: Context): Promise<SpreadFigures> {
+    const { nodes, loss, valueBytes } = this.#flags;
     const [one, most, all] = [histogram(), histogram(), histogram()];
     const beganAtMs = performance.now();
     let inTwoRounds = 0;
@@ -141,13 +158,15 @@ class Hosts {
       for (let update = next++; update < updates && !interrupt.aborted; update = next++) await spreadOne(update);
     };
     const spreadOne = async (update: number): Promise<void> => {
-      const key = `spread-${outstanding}-${update}`;
+      announce(`update ${update + 1} of ${updates}`);
+      const key = `spread-${this.#written++}`;
       const arrived = this.#all<'arrivals'>((count) => ({ type: 'arrivals', key, count, timeoutMs: arrivalTimeoutMs }), nodes);
       const writer = update % this.#processes.length;
       const host = Math.floor(update / this.#processes.length) % (this.#shares(nodes)[writer] ?? 1);
-      const beganMs = (await this.#processes[writer]?.ask<'write'>({ type: 'write', host, key, valueBytes })) ?? 0;
+      const written = this.#processes[writer]?.ask<'write'>({ type: 'write', host, key, valueBytes });
+      const [beganMs = 0, arrivals] = await Promise.all([written, arrived]);
       // Doesn't count the writer itself.
-      const times = (await arrived)
+      const times = arrivals
         .flat()
         .map((ms) => ms - beganMs)
         .toSorted((a, b) => a - b)
@@ -209,22 +228,30 @@ class Hosts {
 export async function benchGossip(
   flags: GossipBenchFlags,
   context: Context,
-  report: (figures: SpreadFigures & LoadFigures, text: string) => void,
+  report: (figures: SpreadFigures & LoadFigures & SimulatedFigures, text: string) => void,
 ): Promise<void> {
-  const hosts = new Hosts(flags);
+  const { nodes, loss, updates } = flags;
+  const simulated = runSpread({ seed: 1, n: nodes, loss, updates: Math.min(updates, maxSimulatedUpdates) });
+  const hosts = new Hosts(flags, context.interrupt);
+  announce(`starting ${nodes} hosts`);
   try {
     await hosts.start(context);
+    await hosts.spread(1, Math.min(updates, warmUpUpdates), context);
+    const spreads: SpreadFigures[] = [];
+    for (const outstanding of flags.outstanding) spreads.push(await hosts.spread(outstanding, updates, context));
+    // The load comes last, because hosts that share the cores may need long to work it off.
+    announce(`${flags.rate} updates a second`);
     const l = await hosts.load();
     const taken = `${l.takenPerSecond} taken in a second by all nodes together, ${l.takenPerSecondAndNode} by each`;
     let text = `${l.writtenPerSecond} updates written a second by ${l.writers} nodes, ${taken}; ${l.updatesPerBatch} in a batch\na core takes in ${l.takenPerSecondOfACore} a second\n`;
-    for (const outstanding of flags.outstanding) {
-      const s = await hosts.spread(outstanding, context);
+    for (const s of spreads) {
       text += [
         `${s.updates} updates among ${s.nodes} nodes, ${s.outstanding} at a time, ${s.lossPercent} % of frames lost`,
         `another node has it after ${s.p50Ms} ms at the median, ${s.p99Ms} ms at p99; 99 % of the nodes after ${s.mostP50Ms} ms at the median, ${s.mostP99Ms} ms at p99`,
         `all nodes have it after ${s.allMaxMs} ms at worst; ${s.inTwoRounds} of ${s.updates} within two rounds of anti-entropy`,
+        `in the simulator, on links of 1 ms, 99 % of the nodes have it after ${simulated.mostP50Ms} ms at the median, ${simulated.mostP99Ms} ms at p99`,
       ].join('\n');
-      report({ ...s, ...l }, text);
+      report({ ...s, ...l, simulatedMostP50Ms: simulated.mostP50Ms, simulatedMostP99Ms: simulated.mostP99Ms }, text);
       text = '';
     }
   } finally {

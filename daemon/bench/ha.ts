@@ -17,6 +17,7 @@ import { withChaosCluster } from './chaos-cluster.ts';
 import { ChaosLoad, type RequestFigures } from './chaos-load.ts';
 import type { ScenarioName } from './ha-names.ts';
 import { scenarios, type Stage, upAndBack } from './ha-scenarios.ts';
+import { announce } from './progress.ts';
 
 export interface HaOptions {
   readonly executable: string;
@@ -156,6 +157,7 @@ async function measure(
   await stage.settle();
   await stage.wait(calmMs);
   for (const [event, happen] of Object.entries(scenario === 'upgrade' && from !== undefined ? upAndBack(from) : scenarios[scenario])) {
+    announce(`${scenario}: ${event}`);
     load.takeFigures();
     const cores = new BusyCores(performance.now());
     const sampling = setInterval(() => cores.sample(performance.now()), sampleMs);
@@ -171,6 +173,7 @@ async function measure(
     const cost = costOf([load.takeFigures()], objective);
     events.push({ event, ...cost, fit: scenario === 'baseline' ? null : eventsThatFit(cost.downMs, objective), busyMs: cores.busyMs });
   }
+  announce(`${scenario}: checking the data`);
   const verdict = await stage.checks.judge(load);
   return { bench: 'ha', scenario, nodes: stage.nodes, objective, ...costOf(events, objective), events, notes, ...verdict };
 }

@@ -5,6 +5,7 @@ import { besideLeastUsed } from '../../sim/balance/fleets.ts';
 import { FullRegistry, poolChoices, routeDecisions, schedulerRounds, type Step } from '../../sim/balance/steps.ts';
 import { interrupted } from '../cli/errors.ts';
 import type { ReportFigure } from './figure.ts';
+import { announce } from './progress.ts';
 
 // Measurements of the production code in this process, without daemons.
 
@@ -38,6 +39,7 @@ async function choices(interrupt: AbortSignal, report: ReportFigure): Promise<vo
     ['load-aware', '200,000'],
   ] as const;
   for (const [name, target] of targets) {
+    announce(`choices of ${name}`);
     const value = await rateOf(poolChoices(1000, name));
     report({ what: `${name}, 1,000 agents`, value, unit: 'choices/s', target, note: 'only the pool and the strategy' });
     for (const tasks of [512, 1]) {
@@ -49,6 +51,7 @@ async function choices(interrupt: AbortSignal, report: ReportFigure): Promise<vo
 
 async function routes(interrupt: AbortSignal, report: ReportFigure): Promise<void> {
   for (const isCached of [true, false]) {
+    announce('decisions by rules');
     const what = `a decision by 256 rules, ${isCached ? 'cached' : 'not cached'}`;
     report({ what, value: rounded(await microsOf(routeDecisions(isCached), interrupt)), unit: 'µs', target: isCached ? '10' : '200' });
   }
@@ -60,6 +63,7 @@ async function learned(interrupt: AbortSignal, report: ReportFigure): Promise<vo
     ['alike, slower when loaded', '1.05'],
   ] as const;
   for (const [fleet, target] of targets) {
+    announce(`learning with agents ${fleet}`);
     let worst = 0;
     for (const seed of [1, 2, 3]) {
       await stopIfInterrupted(interrupt);
@@ -80,6 +84,7 @@ function heapBytes(): number {
 
 /** Measures the registry with 100,000 agents. */
 export async function benchLookups(interrupt: AbortSignal, report: ReportFigure): Promise<void> {
+  announce('lookups among 100,000 agents');
   const before = heapBytes();
   const { lookUp, query } = new FullRegistry(100_000);
   report({ what: 'memory of 100,000 agents', value: rounded((heapBytes() - before) / 1e6), unit: 'MB', target: '128' });

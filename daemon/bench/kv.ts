@@ -6,6 +6,7 @@ import { type Call, type LoadName, loads, type Target } from './loads.ts';
 import { median } from '../cli/median.ts';
 import { type ClusterBench, type ClusterFigures, Latencies, warmUpCalls, withOwnCluster } from './measuring.ts';
 import { quorateTarget } from './quorate-target.ts';
+import { announce } from './progress.ts';
 
 export interface KvBench extends ClusterBench {
   readonly env: Context['env'];
@@ -39,8 +40,10 @@ export async function benchKv(options: KvBench, report: (figures: KvFigures) => 
     for (let round = 1; round <= rounds; round++)
       for (const system of systems)
         await withTarget(system, options, async (target) => {
+          announce(`${system}, ${load}: warming up`);
           await warmUp(target, load, { ...options, seconds: options.warmUp });
           for (const outstanding of options.outstanding ?? loads[load].outstanding) {
+            announce(`${system}, ${load}: ${outstanding} in flight, round ${round} of ${rounds}`);
             const about = { bench: 'kv', system, load, nodes, outstanding, valueBytes, durability: 'sync' } as const;
             measured.push({ ...about, ...(await measure(target, load, outstanding, options)) });
             const same = measured.filter((one) => one.system === system && one.outstanding === outstanding);

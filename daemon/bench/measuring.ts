@@ -7,6 +7,7 @@ import { freeRange } from '../node/addresses.ts';
 import { readGenesis } from '../node/genesis.ts';
 import { exitCodes, interrupted } from '../cli/errors.ts';
 import { benchFolder } from './bench-folder.ts';
+import { announce } from './progress.ts';
 
 const execute = promisify(execFile);
 
@@ -51,6 +52,7 @@ export async function withOwnCluster<T>(
   try {
     const cells = flags.includes('--cells') ? Number(flags[flags.indexOf('--cells') + 1]) : 1;
     const ports = ['--http-port', String(await freeRange(cells * nodes)), '--peer-port', String(await freeRange(cells * nodes))];
+    announce(nodes === 1 ? 'starting a node' : `starting ${nodes} nodes`);
     await dev('up', '--nodes', String(nodes), ...ports, ...flags, '--detach').catch((error: unknown) => {
       const { code, signal } = Object(error);
       throw code === exitCodes.interrupted || signal === 'SIGINT' ? interrupted() : error;
@@ -61,6 +63,7 @@ export async function withOwnCluster<T>(
       { directory, dev },
     );
   } finally {
+    announce('removing the cluster');
     await once(spawn(process.execPath, devArgs('down'), apart), 'exit').catch(() => {});
     await remove();
   }

@@ -13,6 +13,7 @@ import { Http, pause } from '../cli/http.ts';
 import { freeRange } from '../node/addresses.ts';
 import { Loops } from './loops.ts';
 import { lostWrites, Writers } from './writers.ts';
+import { announce } from './progress.ts';
 
 export interface MembersBench {
   readonly executable: string;
@@ -65,6 +66,7 @@ export async function benchMembers(options: MembersBench, report: (figures: Phas
     writers.start(loops, options.everyMs, async ({ lane, key, value }) => clients[lane]?.kv.put(key, value));
     const phase = async (name: string, change: () => Promise<void>): Promise<void> => {
       const [startedMs, acknowledged, repeated] = [performance.now(), writers.acknowledged, loops.repeated];
+      announce(`nodes: ${name}`);
       await change();
       const seconds = (performance.now() - startedMs) / 1000;
       report({
@@ -92,6 +94,7 @@ export async function benchMembers(options: MembersBench, report: (figures: Phas
       await loops.stop();
       for (const client of clients) client.close();
     }
+    announce('checking the writes');
     const lost = await lostWrites(await cluster.last(), writers.written);
     return { bench: 'members', phase: 'all', acknowledged: writers.acknowledged, lost };
   } finally {

@@ -15,7 +15,8 @@ export class OrderProcess<Order extends object | string, Answer> {
   }
 
   send(order: Order): void {
-    this.#child.send(order);
+    // The end of the process is reported by `ask`.
+    this.#child.send(order, () => {});
   }
 
   /** Sends an order and resolves with the answer. */
@@ -29,7 +30,11 @@ export class OrderProcess<Order extends object | string, Answer> {
 
   /** Sends the last order, after which the process ends. */
   async stop(order: Order): Promise<void> {
-    if (this.#child.connected) this.send(order);
+    const kill = (): void => void this.#child.kill('SIGKILL');
+    if (this.#interrupt.aborted) kill();
+    else if (this.#child.connected) this.send(order);
+    this.#interrupt.addEventListener('abort', kill);
     await exitOf(this.#child);
+    this.#interrupt.removeEventListener('abort', kill);
   }
 }

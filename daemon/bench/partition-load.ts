@@ -75,10 +75,11 @@ export class PartitionLoad {
   }
 
   /** Resolves when all agents are registered and nearly all of them have a task. */
-  async start(): Promise<void> {
+  async start(interrupt: AbortSignal): Promise<void> {
     const agents = this.#agents.values();
     const register = async (): Promise<void> => {
       for (const agent of agents) {
+        interrupt.throwIfAborted();
         const { generation } = await agent.client.agents.register({ id: agent.id, capabilities: [], ttlMs: agentTtlMs });
         agent.generation = generation;
       }
@@ -87,7 +88,7 @@ export class PartitionLoad {
     this.#loops.add(this.#beat());
     this.#writers.start(this.#loops, writeEveryMs, ({ lane, key, value }) => this.#client(lane).kv.put(key, value));
     for (const [lane, agent] of this.#workers.entries()) this.#loops.add(this.#work(agent, lane));
-    while (this.#running < 0.95 * this.#workers.length) await pause(50);
+    while (this.#running < 0.95 * this.#workers.length && !interrupt.aborted) await pause(50);
   }
 
   async stop(): Promise<void> {

@@ -12,6 +12,7 @@ import { DevCluster } from '../dev/dev-cluster.ts';
 import { freeRange } from '../node/addresses.ts';
 import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
 import { type LoadFigures, type LoadSize, PartitionLoad } from './partition-load.ts';
+import { announce } from './progress.ts';
 
 export interface PartitionBench extends LoadSize {
   readonly executable: string;
@@ -72,7 +73,8 @@ export async function benchPartition(
     );
     const load = new PartitionLoad(trials.endpoints, options);
     try {
-      await load.start();
+      announce(`registering ${options.agents} agents`);
+      await load.start(options.interrupt);
       await trials.whole();
       for (let trial = 1; trial <= options.trials; trial++) report(await trials.split(trial));
       for (let trial = 1; trial <= options.kills; trial++) report(await trials.kill(trial));
@@ -80,6 +82,7 @@ export async function benchPartition(
     } finally {
       await load.stop();
     }
+    announce('checking the data');
     return { bench: 'partition', ...(await load.check(trials.http(trials.endpoints))), isEqual: await trials.areEqual() };
   } finally {
     await cluster.down();
@@ -108,6 +111,7 @@ class Trials {
   }
 
   async split(trial: number): Promise<TrialFigures> {
+    announce(`split ${trial} of ${this.#options.trials}`);
     const what = cuts[(trial - 1) % cuts.length] ?? '';
     await this.#cluster.partition(what);
     const cutMs = Date.now();
@@ -128,6 +132,7 @@ class Trials {
   }
 
   async kill(trial: number): Promise<TrialFigures> {
+    announce(`kill ${trial} of ${this.#options.kills}`);
     const killed = this.#nodes[(trial - 1) % nodes];
     if (killed === undefined) throw new Error('there are five nodes');
     const others = this.#nodes.filter((node) => node !== killed);
@@ -147,6 +152,7 @@ class Trials {
   async busy(): Promise<BusyFigures> {
     const { busySeconds, interrupt } = this.#options;
     const before = await this.#countLost();
+    announce('beside a busy process');
     const hog = new Worker('for (;;);', { eval: true });
     await pause(busySeconds * 1000, interrupt);
     await hog.terminate();

@@ -4,6 +4,7 @@ import type { IdleOrder } from './idle-agents.ts';
 import { median } from '../cli/median.ts';
 import { type ClusterBench, type ClusterFigures, type LaneFigures, lanes, withOwnCluster } from './measuring.ts';
 import { OrderProcess } from './order-process.ts';
+import { announce } from './progress.ts';
 
 export interface RegistryBench extends ClusterBench {
   readonly agents: number;
@@ -55,12 +56,14 @@ export async function benchRegistry(options: RegistryBench, report: (figures: Re
           return true;
         };
       const write = async (phase: 'idle' | 'none'): Promise<number> => {
+        announce(`writes ${phase === 'idle' ? 'with' : 'without'} idle agents`);
         await lanes(outstanding, put(performance.now() + 1000), interrupt);
         const { figures, failed } = await lanes(outstanding, put(performance.now() + seconds * 1000), interrupt);
         report({ ...about, phase, agents: phase === 'idle' ? agents : 0, ...figures, failed });
         return figures.opsPerSecond;
       };
       const writeWithAgents = async (): Promise<number> => {
+        announce(`registering ${agents} agents`);
         // Agents have processes of their own.
         const idle = new OrderProcess<IdleOrder | 'drain', LaneFigures>(new URL('./idle-agents.js', import.meta.url), interrupt);
         try {
@@ -74,6 +77,7 @@ export async function benchRegistry(options: RegistryBench, report: (figures: Re
       };
       try {
         const lossPercents: number[] = [];
+        announce('warming up');
         await lanes(outstanding, put(performance.now() + warmUpMs), interrupt);
         let before = await write('none');
         for (let round = 0; round < rounds; round++) {

@@ -7,6 +7,7 @@ import { DevCluster } from '../dev/dev-cluster.ts';
 import { ChaosChecks } from './chaos-checks.ts';
 import { type ClusterBench, type ClusterFigures, Latencies, type LatencyFigures, warmUpCalls, withOwnCluster } from './measuring.ts';
 import { type SessionCall, SessionLoad } from './session-load.ts';
+import { announce } from './progress.ts';
 
 export interface SessionBench extends ClusterBench {
   readonly outstanding: readonly number[];
@@ -58,6 +59,7 @@ export async function benchSession(options: SessionBench, report: (figures: Sess
     const cluster = new DevCluster(directory, executable, interrupt);
     const killLeaders = async (): Promise<void> => {
       for (let kill = 0; kill < kills && !interrupt.aborted; kill++) {
+        announce(`kill ${kill + 1} of ${kills}`);
         await pause(Math.max(calmMs, (1000 * seconds) / (kills + 1)), interrupt);
         const leader = await checks.leader();
         await cluster.kill(leader);
@@ -66,12 +68,15 @@ export async function benchSession(options: SessionBench, report: (figures: Sess
       }
     };
     try {
+      announce('warming up');
       // The same warm-up as in `bench kv`, so that their figures can be compared.
       await closed(warmUpCalls, 1000 * options.warmUp);
       for (const outstanding of options.outstanding) {
+        announce(`${outstanding} writes in flight`);
         if (options.warmUp > 0) await closed(outstanding, 1000);
         report(await closed(outstanding, 1000 * seconds));
       }
+      announce(`${options.rate} calls a second`);
       report(await newRun().open('steady', pause(1000 * seconds, interrupt)));
       if (kills > 0) report({ ...(await newRun().open('kills', killLeaders())), kills });
     } catch (error) {

@@ -10,6 +10,7 @@ import { freeRange } from '../node/addresses.ts';
 import { initCluster } from '../node/genesis.ts';
 import { exitOf, inParallel } from './loops.ts';
 import { type LinkSpeed, SlowLink } from './slow-link.ts';
+import { announce } from './progress.ts';
 
 export interface SnapshotBenchFlags {
   readonly megabytes: number;
@@ -34,7 +35,9 @@ export async function benchSnapshot(flags: SnapshotBenchFlags, context: Context,
   const bench = new SnapshotBench(directory, { port: await freeRange(6), speed: { roundTripMs, mbitPerSecond } }, context, report);
   try {
     await bench.begin();
+    announce(`writing ${megabytes} MB`);
     await bench.fill(megabytes, valueBytes);
+    announce('taking a snapshot');
     await bench.take();
     for (const name of ['node-2', 'node-3']) await bench.join(name);
   } finally {
@@ -62,6 +65,7 @@ class SnapshotBench {
     this.#report = report;
     this.#leader = `http://127.0.0.1:${port}`;
     this.#client = createClient({ endpoints: [this.#leader], learnVoters: false, timeoutMs: 120_000 });
+    context.interrupt.addEventListener('abort', () => this.#client.close());
   }
 
   async begin(): Promise<void> {
@@ -96,6 +100,7 @@ class SnapshotBench {
   }
 
   async join(name: string): Promise<void> {
+    announce(`sending the snapshot to ${name}`);
     const index = this.#nodes.length;
     const port = this.#port + 2 * index;
     const url = `http://127.0.0.1:${port}`;
@@ -163,6 +168,8 @@ class SnapshotBench {
         slowestWriteMs = Math.max(slowestWriteMs, Math.round(performance.now() - beganMs));
       }
     })();
+    // A failure is reported when the step ends.
+    ended.catch(() => {});
     return async () => {
       over.abort();
       await ended;

@@ -3,6 +3,7 @@ import { createClient, type QuorateClient } from '../../src/index.ts';
 import { interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { type ClusterBench, type ClusterFigures, Latencies, type LatencyFigures, withOwnCluster } from './measuring.ts';
+import { announce } from './progress.ts';
 
 export interface TasksBench extends ClusterBench {
   /** Numbers of tasks in flight to measure, each with an agent of its own. */
@@ -75,6 +76,7 @@ async function measure(
 ): Promise<TaskLoadResult & { readonly figures: ClusterFigures }> {
   const tasks = new TaskLoad({ ...load, valueBytes, interrupt });
   try {
+    announce(`tasks: ${load.outstanding} in flight`);
     await tasks.register();
     await tasks.run(1000);
     const result = await tasks.run(seconds * 1000);

@@ -10,6 +10,7 @@ import { certificateVerifier } from '../../src/verify/index.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { type ClusterFigures, Latencies, type OwnCluster, withOwnCluster } from './measuring.ts';
+import { announce } from './progress.ts';
 
 const warmUpMs = 3000;
 const flags = ['--votes-auto-approve', 'bench'];
@@ -67,6 +68,7 @@ async function measure(
   try {
     await load.ready();
     for (const [caller, lanes] of outstanding.flatMap((count) => callers.map((each) => [each, count] as const))) {
+      announce(`${caller}: ${lanes} in flight`);
       await load.run(caller, lanes, warmUpMs);
       const { latencies, tookMs, decisions, certificates, failed } = await load.run(caller, lanes, 1000 * seconds);
       if (interrupt.aborted) throw interrupted();

@@ -22,8 +22,9 @@ export interface SpreadFigures {
   /** Median time from a write until a given other node has it. */
   readonly reachedP50Ms: number;
   readonly reachedP99Ms: number;
-  /** Median time from a write until 99 % of the nodes have it. */
+  /** Time from a write until 99 % of the nodes have it. */
   readonly mostP50Ms: number;
+  readonly mostP99Ms: number;
   /** Median and maximum time from a write until all nodes have it. */
   readonly allP50Ms: number;
   readonly allMaxMs: number;
@@ -105,6 +106,7 @@ function figuresOf(n: number, spreads: readonly (readonly number[])[], messagesP
   const at = (values: readonly number[], part: number): number =>
     values.toSorted((a, b) => a - b)[Math.ceil(part * values.length) - 1] ?? Number.NaN;
   const whole = spreads.map((times) => (times.length === n - 1 ? at(times, 1) : Number.POSITIVE_INFINITY));
+  const most = spreads.map((times) => times.toSorted((a, b) => a - b)[Math.ceil(0.99 * n) - 2] ?? Number.POSITIVE_INFINITY);
   const reached = spreads.flat();
   const round = (ms: number): number => Math.round(ms * 10) / 10;
   return {
@@ -112,12 +114,8 @@ function figuresOf(n: number, spreads: readonly (readonly number[])[], messagesP
     updates: spreads.length,
     reachedP50Ms: round(at(reached, 0.5)),
     reachedP99Ms: round(at(reached, 0.99)),
-    mostP50Ms: round(
-      at(
-        spreads.map((times) => times.toSorted((a, b) => a - b)[Math.ceil(0.99 * n) - 2] ?? Number.POSITIVE_INFINITY),
-        0.5,
-      ),
-    ),
+    mostP50Ms: round(at(most, 0.5)),
+    mostP99Ms: round(at(most, 0.99)),
     allP50Ms: round(at(whole, 0.5)),
     allMaxMs: round(at(whole, 1)),
     inTwoRounds: whole.filter((ms) => ms <= twoRoundsMs).length,

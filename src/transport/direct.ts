@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
+import { connect, type SecureContext, TLSSocket } from 'node:tls';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { generateCertificate, verifyPeerCertificate } from '@libp2p/tls/utils';
 import { anySignal } from '../core/any-signal.ts';
 import type { NodeId } from '../core/ids.ts';
+import { LinkCertificates } from './certificates.ts';
 import type { Ed25519PrivateKey } from './identity.ts';
 import type { HostPort } from './member.ts';
 
@@ -45,7 +45,7 @@ interface OpenOffer {
  * certificates as in libp2p. What begins like libp2p is passed on, and what proves nothing in time is closed.
  */
 export class DirectConnections {
-  readonly #context: SecureContext;
+  readonly #certificates: LinkCertificates;
   readonly #onRefused: () => void;
   readonly #limits: typeof defaultLimits;
   /** By the secret in hexadecimal. */
@@ -56,8 +56,8 @@ export class DirectConnections {
   #handshakes = 0;
   #secondBeganMs = 0;
 
-  private constructor(context: SecureContext, onRefused: () => void, limits: typeof defaultLimits) {
-    this.#context = context;
+  private constructor(certificates: LinkCertificates, onRefused: () => void, limits: typeof defaultLimits) {
+    this.#certificates = certificates;
     this.#onRefused = onRefused;
     this.#limits = limits;
   }
@@ -68,9 +68,9 @@ export class DirectConnections {
     onRefused: () => void,
     limits: Partial<typeof defaultLimits> = {},
   ): Promise<DirectConnections> {
-    const certificate = await generateCertificate(privateKey);
-    const context = createSecureContext({ ...certificate, minVersion: 'TLSv1.3' });
-    return new DirectConnections(context, onRefused, { ...defaultLimits, ...limits });
+    const certificates = LinkCertificates.of(privateKey);
+    await certificates.context();
+    return new DirectConnections(certificates, onRefused, { ...defaultLimits, ...limits });
   }
 
   /** Offers the peer a connection, which `take` gets if the peer opens it. */
@@ -84,12 +84,12 @@ export class DirectConnections {
   /** Opens the connection that the peer has offered. */
   async connect(peer: NodeId, { host, port }: HostPort, secret: Uint8Array): Promise<TLSSocket> {
     const signal = anySignal(this.#closed.signal, AbortSignal.timeout(this.#limits.openTimeoutMs));
-    const socket = connect({ host, port, secureContext: this.#context, rejectUnauthorized: false });
+    const socket = connect({ host, port, secureContext: await this.#certificates.context(), rejectUnauthorized: false });
     // 'close' always follows.
     socket.on('error', () => {});
     try {
       await once(socket, 'secureConnect', { signal });
-      await verify(socket, peer);
+      await this.#certificates.peerAt(socket, peerIdFromString(peer));
       socket.setNoDelay(true).setKeepAlive(true).write(secret);
       await once(socket, 'data', { signal });
       return socket;
@@ -139,7 +139,15 @@ export class DirectConnections {
       socket.destroy();
       return;
     }
-    const options = { secureContext: this.#context, isServer: true, requestCert: true, rejectUnauthorized: false };
+    this.#certificates.context().then(
+      (context) => this.#handshake(socket, context, settle),
+      () => socket.destroy(),
+    );
+  }
+
+  #handshake(socket: Socket, secureContext: SecureContext, settle: () => void): void {
+    if (socket.destroyed) return;
+    const options = { secureContext, isServer: true, requestCert: true, rejectUnauthorized: false };
     const secured = new TLSSocket(socket, options);
     secured.on('error', () => socket.destroy());
     secured.once('secure', () => {
@@ -155,7 +163,7 @@ export class DirectConnections {
 
   async #admit(socket: Socket, secured: TLSSocket, name: string, settle: () => void): Promise<void> {
     const offer = this.#offers.get(name);
-    const isRight = offer !== undefined && (await isPeer(secured, offer.peer));
+    const isRight = offer !== undefined && (await this.#isPeer(secured, offer.peer));
     // The offer may have been withdrawn or used meanwhile.
     if (!isRight || socket.destroyed || !this.#offers.delete(name)) {
       socket.destroy();
@@ -165,6 +173,13 @@ export class DirectConnections {
     this.#admitted.add(socket);
     secured.write(admitted);
     offer.take(secured);
+  }
+
+  #isPeer(socket: TLSSocket, peer: NodeId): Promise<boolean> {
+    return this.#certificates.peerAt(socket, peerIdFromString(peer)).then(
+      () => true,
+      () => false,
+    );
   }
 
   #mayAnswer(): boolean {
@@ -191,14 +206,3 @@ function peek(socket: Socket, show: (start: Buffer) => void, before: Buffer = Bu
     show(start);
   });
 }
-
-/** Rejects unless the other side has proved that it is this peer. */
-async function verify(socket: TLSSocket, peer: NodeId): Promise<void> {
-  await verifyPeerCertificate(socket.getPeerCertificate().raw, peerIdFromString(peer));
-}
-
-const isPeer = (socket: TLSSocket, peer: NodeId): Promise<boolean> =>
-  verify(socket, peer).then(
-    () => true,
-    () => false,
-  );

@@ -1,13 +1,14 @@
 import { isIPv4, isIPv6, Server, type Socket } from 'node:net';
 import { tcp } from '@libp2p/tcp';
-import { tls } from '@libp2p/tls';
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux';
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import type { Libp2p, Libp2pOptions } from 'libp2p';
 import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
+import { LinkCertificates } from './certificates.ts';
 import type { Ed25519PrivateKey } from './identity.ts';
+import { tlsWith } from './libp2p-tls.ts';
 import type { HostPort } from './member.ts';
 import { maxWindowBytes, MuxerGuard } from './muxer-guard.ts';
 
@@ -70,7 +71,7 @@ export function libp2pSettings(
     privateKey,
     addresses: { listen: [toMultiaddr(listen).toString()] },
     transports: [sharedTcp(doorkeeper)],
-    connectionEncrypters: [briefTls],
+    connectionEncrypters: [brief(tlsWith(LinkCertificates.of(privateKey)))],
     streamMuxers: [
       quietYamux({
         streamOptions: {
@@ -162,18 +163,22 @@ function quietYamux(init: YamuxMuxerInit): (components: unknown) => MuxerFactory
 /** Connections that have agreed on yamux. */
 const muxed = new WeakSet<Muxed>();
 
-const briefTls: ReturnType<typeof tls> = (components) => {
-  const encrypter = tls()(components);
-  const secure = encrypter.secureInbound.bind(encrypter);
-  const secureOutbound = encrypter.secureOutbound.bind(encrypter);
-  encrypter.secureOutbound = (connection, options) => securedBriefly(connection, () => secureOutbound(connection, options));
-  encrypter.secureInbound = async (connection, options) => {
-    const secured = await securedBriefly(connection, () => secure(connection, options));
-    negotiatedBriefly(secured.connection, () => muxed.has(secured.connection));
-    return secured;
+type EncrypterFactory = ReturnType<typeof tlsWith>;
+
+const brief =
+  (create: EncrypterFactory): EncrypterFactory =>
+  (components) => {
+    const encrypter = create(components);
+    const secure = encrypter.secureInbound.bind(encrypter);
+    const secureOutbound = encrypter.secureOutbound.bind(encrypter);
+    encrypter.secureOutbound = (connection, options) => securedBriefly(connection, () => secureOutbound(connection, options));
+    encrypter.secureInbound = async (connection, options) => {
+      const secured = await securedBriefly(connection, () => secure(connection, options));
+      negotiatedBriefly(secured.connection, () => muxed.has(secured.connection));
+      return secured;
+    };
+    return encrypter;
   };
-  return encrypter;
-};
 
 /** A member sends about 1 KB, and twice that with a post-quantum key. */
 const maxHandshakeBytes = 8 * 1024;

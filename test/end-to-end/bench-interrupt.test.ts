@@ -4,9 +4,23 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { executable } from './dev-cluster.ts';
+import { executable, until } from './dev-cluster.ts';
 
 describe('end to end: an interrupted benchmark', () => {
+  it('gossip shows its progress, and answers SIGTERM with one line', async () => {
+    const bench = spawn(process.execPath, [executable, 'bench', 'gossip', '--nodes', '4', '--updates', '2', '--seconds', '600']);
+    const written = { stdout: '', stderr: '' };
+    for (const name of ['stdout', 'stderr'] as const) bench[name].on('data', (chunk: Buffer) => (written[name] += chunk.toString()));
+    await until('the load', () => /^\[\d+ s\] 2000 updates a second$/m.test(written.stderr) || undefined);
+
+    bench.kill('SIGTERM');
+
+    // The hosts' processes have the same pipes, so these close only when all have ended.
+    expect(await once(bench, 'close')).to.deep.equal([130, null]);
+    expect(written.stdout).to.equal('');
+    expect(written.stderr.replaceAll(/^\[\d+ s\] .*\n/gm, '')).to.equal('quorate: bench gossip: interrupted\n');
+  });
+
   it('leaves no daemon if Ctrl-C comes while it stops a cluster', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-interrupt-'));
     // Like a terminal, it signals the benchmark's whole process group.

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { wholeNumber } from '../../cli/arguments.ts';
 import { cellsOption } from '../../cli/cells.ts';
+import type { BenchProgress } from '../../bench/progress.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -13,9 +14,10 @@ type Flags = Omit<CellsBench, 'executable' | 'interrupt'> & { readonly load?: st
 /** `bench cells`. */
 export function addCellsBench(
   bench: Command,
-  context: Context,
+  progress: BenchProgress,
   lines: (command: Command, context: Context) => (figure: Figure) => void,
 ): void {
+  const { context } = progress;
   bench
     .command('cells')
     .description('how many times the writes of one cell several give, each pinned to a core with its load; the cost of an idle daemon')
@@ -28,9 +30,13 @@ export function addCellsBench(
     .option('--idle <n>', 'seconds for which the idle daemons are watched', wholeNumber(1, 3600), 10)
     .addOption(new Option('--load <url>').hideHelp())
     .addHelpText('after', example('quorate bench cells --rounds 5'))
-    .action(async ({ load, ...flags }: Flags, command: Command) => {
-      if (flags.cells === 1) throw usageError('one cell is what the others are compared with', 'choose --cells 2 or more');
-      const { benchCells, runLoad } = await import('../../bench/cells.ts');
-      await (load === undefined ? benchCells({ ...flags, ...context }, lines(command, context)) : runLoad(load, { ...flags, ...context }));
-    });
+    .action(
+      progress.of(async ({ load, ...flags }: Flags, command: Command) => {
+        if (flags.cells === 1) throw usageError('one cell is what the others are compared with', 'choose --cells 2 or more');
+        const { benchCells, runLoad } = await import('../../bench/cells.ts');
+        await (load === undefined
+          ? benchCells({ ...flags, ...context }, lines(command, context))
+          : runLoad(load, { ...flags, ...context }));
+      }),
+    );
 }

@@ -4,6 +4,7 @@ import { Argument, type Command, Option } from 'commander';
 import { assert } from '../../../src/core/assert.ts';
 import type { ByRegion } from '../../../src/placement/layout.ts';
 import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
+import { announce, type BenchProgress } from '../../bench/progress.ts';
 import type { Context } from '../../cli/context.ts';
 import { budgetMs, defaultObjective, objectivePercent, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
@@ -27,12 +28,13 @@ interface HaFlags {
 }
 
 /** `bench ha`. */
-export function addHaBench(bench: Command, context: Context): void {
+export function addHaBench(bench: Command, progress: BenchProgress): void {
+  const { context } = progress;
   bench
     .command('ha')
     .description("what failures, restarts and an upgrade cost: failed requests, time without writes, share of a month's error budget")
     .addArgument(new Argument('[scenario]', 'what happens to the cluster').choices(['all', ...scenarioNames]).default('all'))
-    .option('--nodes <n>', 'daemons, except for region_failure', wholeNumber(3, 9), 5)
+    .option('--nodes <n>', 'daemons, except for region_failure', wholeNumber(3, 9), 3)
     .addOption(
       new Option('--regions <counts>', 'daemons in each region, for region_failure')
         .argParser(byRegion)
@@ -41,7 +43,7 @@ export function addHaBench(bench: Command, context: Context): void {
     .addOption(
       new Option('--rtt <duration>', 'round trip between those regions').argParser(durationFrom('0ms', '300ms')).default(80, '80ms'),
     )
-    .option('--seconds <n>', 'seconds of the baseline, and of each failure', wholeNumber(1, 600, secondsIn), 5)
+    .option('--seconds <n>', 'seconds of the baseline, and of each failure', wholeNumber(1, 600, secondsIn), 3)
     .option('--rate <n>', 'maximum writes per second', wholeNumber(1, 10_000), 100)
     .option('--tasks <n>', 'maximum tasks per second', wholeNumber(1, 1000), 5)
     .addOption(
@@ -54,7 +56,7 @@ export function addHaBench(bench: Command, context: Context): void {
       'bin/quorate.js of the release with which upgrade begins (default: this one, at the previous state version)',
     )
     .addHelpText('after', example('quorate bench ha leader_failure'))
-    .action((chosen: ScenarioName | 'all', flags: HaFlags, command: Command) => run(chosen, flags, command, context));
+    .action(progress.of((chosen: ScenarioName | 'all', flags: HaFlags, command: Command) => run(chosen, flags, command, context)));
 }
 
 async function run(
@@ -75,6 +77,7 @@ async function run(
   if (isTable) printer.line(lineOf(Object.keys(columns)));
   const all: HaFigures[] = [];
   for (const name of names) {
+    announce(`${name}: starting its cluster`);
     const figures = await benchHa(name, { ...flags, ...context, from, regions, rttMs, writesPerSecond: rate, tasksPerSecond: tasks });
     all.push(figures);
     printer.event(figures, () => figures.events.map((event) => lineOf(Object.values(columns).map((cell) => cell(event, name)))).join('\n'));

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { duration, formerly, wholeNumber } from '../../cli/arguments.ts';
+import type { BenchProgress } from '../../bench/progress.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -13,7 +14,8 @@ interface MembersFlags {
   readonly electionTimeout: number;
 }
 
-export function addMembersBench(bench: Command, context: Context): void {
+export function addMembersBench(bench: Command, progress: BenchProgress): void {
+  const { context } = progress;
   const members = bench
     .command('members')
     .description('grow from 1 to 3 to 5 nodes and shrink to 1 under load: lost writes and longest pause')
@@ -23,8 +25,8 @@ export function addMembersBench(bench: Command, context: Context): void {
     .option('--seconds <n>', 'seconds between changes', wholeNumber(1, 3600), 3)
     .option('--heartbeat <duration>', "interval of the leader's heartbeats in milliseconds", duration, 100)
     .option('--election-timeout <duration>', 'time without a heartbeat until an election, in milliseconds', duration, 1000);
-  formerly(members, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action((flags: MembersFlags) =>
-    benchMembers(flags, wantsJson(members, context), context),
+  formerly(members, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action(
+    progress.of((flags: MembersFlags) => benchMembers(flags, wantsJson(members, context), context)),
   );
 }
 

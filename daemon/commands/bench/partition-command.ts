@@ -2,23 +2,25 @@ import type { Command } from 'commander';
 import { wholeNumber } from '../../cli/arguments.ts';
 import { example } from '../../cli/example.ts';
 import type { BusyFigures, PartitionBench, TrialFigures } from '../../bench/partition.ts';
+import type { BenchProgress } from '../../bench/progress.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
 
 type Flags = Pick<PartitionBench, 'trials' | 'kills' | 'agents' | 'tasks' | 'busySeconds'>;
 
-export function addPartitionBench(bench: Command, context: Context): void {
+export function addPartitionBench(bench: Command, progress: BenchProgress): void {
+  const { context } = progress;
   bench
     .command('partition')
     .description('partition, heal and kill nodes under load: time to detect, time to heal, losses')
-    .option('--trials <n>', 'number of partitions', wholeNumber(0, 1000), 20)
-    .option('--kills <n>', 'number of nodes to kill, one after the other', wholeNumber(0, 1000), 20)
+    .option('--trials <n>', 'number of partitions', wholeNumber(0, 1000), 4)
+    .option('--kills <n>', 'number of nodes to kill, one after the other', wholeNumber(0, 1000), 2)
     .option('--agents <n>', 'number of registered agents', wholeNumber(1, 100_000), 10_000)
     .option('--tasks <n>', 'number of running tasks, one for each agent', wholeNumber(1, 100_000), 1000)
     .option('--busy-seconds <n>', 'seconds beside a process that uses a whole core', wholeNumber(0, 86_400), 0)
-    .addHelpText('after', example('quorate bench partition --trials 5 --kills 2'))
-    .action((flags: Flags, command: Command) => run(flags, wantsJson(command, context), context));
+    .addHelpText('after', example('quorate bench partition --trials 6 --kills 0'))
+    .action(progress.of((flags: Flags, command: Command) => run(flags, wantsJson(command, context), context)));
 }
 
 async function run(flags: Flags, json: boolean, context: Context): Promise<void> {
