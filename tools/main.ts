@@ -5,6 +5,7 @@ import type { Context } from '../daemon/cli/context.ts';
 import { warnOfMemoryFolder } from '../daemon/bench/bench-folder.ts';
 import { loadNames } from '../daemon/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
+import { addConnectionsBench } from './connections.ts';
 import { addCountsBench } from './counts.ts';
 import { addEnginesBench } from './engines.ts';
 import { addFleetBench } from './fleet.ts';
@@ -78,6 +79,7 @@ function createTools(main: Context): Command {
     });
   addCountsBench(bench, context, isJson);
   addFootprintBench(bench, context, isJson);
+  addConnectionsBench(bench, context, isJson);
   addFleetBench(bench, context, isJson);
   addWorkbookBench(bench, context, isJson);
   addHistoryBench(bench, context, isJson);

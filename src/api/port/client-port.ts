@@ -3,6 +3,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { getHeapStatistics } from 'node:v8';
 import { addToCount } from '../../core/counts.ts';
 import { maxHostLength } from './access.ts';
 import type { Authority } from './authority.ts';
@@ -53,21 +54,32 @@ const defaults = {
   ownChunks: 65_536,
   waitingBytes: 64 * 1024 * 1024,
 };
-const maxConnections = 16_384;
 /** Connections that the system keeps until the node accepts them: thousands of agents may come together. */
 export const backlog = 4096;
 /** Share of the connections that one address may have. */
 const maxAddressShare = 15 / 16;
+/** Memory of a connection with the largest headers and small body, which no other limit counts. */
+const busyConnectionBytes = 64 * 1024;
+/** So many connections of one address are allowed however small the heap is, because it may be a load balancer. */
+const leastPerAddress = 15_360;
+/** Files for the tables that LevelDB keeps open, 1,074 in both stores, and for the sockets of many peers. */
+const maxStoreAndPeerFiles = 2048;
 /** Files reserved for links to peers, snapshots, logs, keys and short-lived files. */
 const reservedFiles = 128;
 
 /** Number of connections that leaves the process enough files. */
 export function connectionsWithin(files: number): number {
   // LevelDB keeps at most a fifth of them open (`MaxOpenFiles` of its env_posix.cc).
-  return Math.min(maxConnections, Math.max(16, Math.floor(0.8 * files) - reservedFiles));
+  return Math.max(16, files - Math.min(Math.ceil(files / 5), maxStoreAndPeerFiles) - reservedFiles);
 }
 
-/** The current or last response of each connection. */
+/** Number of connections with which one address can neither lock out the others nor fill the heap. */
+export function connectionsOfAddress(connections: number, heapBytes: number): number {
+  const fitting = Math.max(leastPerAddress, Math.floor(heapBytes / busyConnectionBytes));
+  return Math.max(1, Math.min(Math.floor(connections * maxAddressShare), fitting));
+}
+
+/** The current response of each connection. */
 const answers = new WeakMap<Duplex, ServerResponse>();
 /** The response to the newest request of each connection. It may have to wait for its turn. */
 const newest = new WeakMap<Duplex, ServerResponse>();
@@ -99,6 +111,13 @@ export const asksForWebSocket = ({ headers }: IncomingMessage): boolean => heade
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
+/** An idle connection must not keep its last response, and with it the request and all that has served it. */
+function forget(this: ServerResponse): void {
+  const { socket } = this.req;
+  if (answers.get(socket) === this) answers.delete(socket);
+  if (newest.get(socket) === this) newest.delete(socket);
+}
+
 /** Passes on the requests that are within the limits, each once its connection has answered the one before. */
 function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
   return (request, response) => {
@@ -114,6 +133,7 @@ function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
     };
     const before = newest.get(socket);
     newest.set(socket, response);
+    response.on('close', forget);
     if (before === undefined || before.closed) return serve();
     const count = waiting.get(socket) ?? 0;
     if (count === maxWaiting || excess !== undefined) return cutOff(socket);
@@ -180,7 +200,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   // One more, so that an excess shows.
   server.maxHeadersCount = maxFields + 1;
   server.maxConnections = connections;
-  boundAddresses(server, Math.max(1, Math.floor(connections * maxAddressShare)));
+  boundAddresses(server, connectionsOfAddress(connections, getHeapStatistics().heap_size_limit));
   return server;
 }
 

@@ -45,14 +45,27 @@ export function attachStream(
   });
   const room = streamRoom(backgroundTimers);
   const reads = new CostlyReads(backgroundTimers, () => sockets.clients);
+  // Outside of the upgrade, or each stream's listeners would keep its request in memory.
+  const serve = (client: WebSocket, socket: Duplex, caller: Caller, source: string): void => {
+    const connection = new ClientConnection(client, node, logger, backgroundTimers, room, caller, source);
+    drain.onStream(client);
+    answerPings(client);
+    let beganMs = 0;
+    socket.prependListener('data', (chunk: Buffer) => {
+      beganMs = systemClock.monotonicMs();
+      connection.onBytes(chunk);
+    });
+    socket.on('data', ({ length }: Buffer) => reads.charge(client, systemClock.monotonicMs() - beganMs, length));
+  };
+  const onError = (error: Error): void => logger.debug({ error: error.message }, 'protocol upgrade failed');
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     // Node would mix the answers, or never send the second one and never close it.
     if (isAnswering(socket)) return socket.destroy();
     if (!asksForWebSocket(request)) return declineUpgrade(server, request, socket, head);
     // The HTTP server has removed its own error listener. Without one, a connection reset would crash the process.
-    socket.on('error', (error) => logger.debug({ error: error.message }, 'protocol upgrade failed'));
+    socket.on('error', onError);
     // And that for silence: a client may never read its refusal. An accepted stream has pings, and `ws` ends the timer.
-    socket.on('timeout', () => socket.destroy());
+    socket.on('timeout', destroySelf);
     const refuse = (refused: Problem): unknown => {
       node.onRequest({ method: 'GET', route: '/v1/stream', code: refused.status, seconds: 0 });
       return socket.end(rawProblem(refused), () => socket.destroy());
@@ -60,23 +73,7 @@ export function attachStream(
     const refused = guard(request) ?? upgradeRefusal(request, node);
     if (refused !== undefined) return refuse(refused);
     const accept = (caller: Caller): void =>
-      sockets.handleUpgrade(request, socket, head, (client) => {
-        const connection = new ClientConnection(
-          client,
-          node,
-          logger,
-          backgroundTimers,
-          room,
-          caller,
-          sourceOf(request.socket.remoteAddress),
-        );
-        drain.onStream(client);
-        answerPings(client);
-        socket.prependListener('data', (chunk: Buffer) => connection.onBytes(chunk));
-        let beganMs = 0;
-        socket.prependListener('data', () => (beganMs = systemClock.monotonicMs()));
-        socket.on('data', ({ length }: Buffer) => reads.charge(client, systemClock.monotonicMs() - beganMs, length));
-      });
+      sockets.handleUpgrade(request, socket, head, (client) => serve(client, socket, caller, sourceOf(request.socket.remoteAddress)));
     if (!access.asksFor('token')) return accept(anyone);
     return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error, logger))));
   });
@@ -90,6 +87,10 @@ export function attachStream(
     letGo('the node is stopping');
     sockets.close();
   };
+}
+
+function destroySelf(this: Duplex): void {
+  this.destroy();
 }
 
 /**

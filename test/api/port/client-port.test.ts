@@ -5,7 +5,14 @@ import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { expect } from 'chai';
-import { clientServer, closeServer, connectionsWithin, declineUpgrade, refuseBroken } from '../../../src/api/port/client-port.ts';
+import {
+  clientServer,
+  closeServer,
+  connectionsOfAddress,
+  connectionsWithin,
+  declineUpgrade,
+  refuseBroken,
+} from '../../../src/api/port/client-port.ts';
 import { sourceOf } from '../../../src/api/port/source.ts';
 
 describe('api: clients that misbehave', () => {
@@ -352,7 +359,13 @@ describe('api: clients that misbehave', () => {
   });
 
   it('leaves the process files for its store and peers', () => {
-    expect([100, 300, 1024, 4096, Infinity].map(connectionsWithin)).to.deep.equal([16, 112, 691, 3148, 16_384]);
+    expect([100, 300, 1024, 4096].map(connectionsWithin)).to.deep.equal([16, 112, 691, 3148]);
+    expect([20_000, 65_536, Infinity].map(connectionsWithin)).to.deep.equal([17_824, 63_360, Infinity]);
+  });
+
+  it('lets one address have neither all connections, nor more than the heap holds', () => {
+    expect([1, 1600, 63_360, Infinity].map((all) => connectionsOfAddress(all, 2 ** 32))).to.deep.equal([1, 1500, 59_400, 65_536]);
+    expect(connectionsOfAddress(Infinity, 2 ** 28)).to.equal(15_360);
   });
 
   it('lets an answer out before it closes', async () => {
