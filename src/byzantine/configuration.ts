@@ -1,4 +1,5 @@
 import { isName, nodeId } from '../core/ids.ts';
+import { byText } from '../core/text-order.ts';
 import { type EpochConfiguration, maxMembers, type Member } from './epoch.ts';
 import { publicKeyOf } from './encoding/peer-id.ts';
 import { proposalLimits } from './proposal.ts';
@@ -17,7 +18,7 @@ export function genesisConfiguration(clusterId: string, nodeIds: readonly string
     throw new RangeError(`the cluster id is ${clusterBytes} bytes; it must be 1 to ${proposalLimits.clusterBytes}`);
   if (nodeIds.length < 1 || nodeIds.length > maxMembers)
     throw new RangeError(`the cluster has ${nodeIds.length} members; it must have 1 to ${maxMembers}`);
-  const members = nodeIds.map(memberOf).toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
+  const members = nodeIds.map(memberOf).toSorted((a, b) => byText(a.nodeId, b.nodeId));
   const twice = members.find((member, i) => member.nodeId === members[i + 1]?.nodeId);
   if (twice !== undefined) throw new RangeError(`duplicate member ${twice.nodeId}`);
   return { cluster: clusterId, epoch: 0, members, previous: undefined, kindsVersion: firstKindsVersion };

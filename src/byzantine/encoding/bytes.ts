@@ -54,26 +54,26 @@ export class ByteWriter {
   #length = 0;
 
   u8(value: number): this {
-    const at = this.#grow(1, value, 0xff);
+    const at = this.#growFor(1, value, 0xff);
     this.#view.setUint8(at, value);
     return this;
   }
 
   u16(value: number): this {
-    const at = this.#grow(2, value, 0xffff);
+    const at = this.#growFor(2, value, 0xffff);
     this.#view.setUint16(at, value, true);
     return this;
   }
 
   u32(value: number): this {
-    const at = this.#grow(4, value, 0xffff_ffff);
+    const at = this.#growFor(4, value, 0xffff_ffff);
     this.#view.setUint32(at, value, true);
     return this;
   }
 
   /** An integer below 2^53 in eight bytes. */
   u64(value: number): this {
-    const at = this.#grow(8, value, Number.MAX_SAFE_INTEGER);
+    const at = this.#growFor(8, value, Number.MAX_SAFE_INTEGER);
     this.#view.setUint32(at, value % 2 ** 32, true);
     this.#view.setUint32(at + 4, Math.floor(value / 2 ** 32), true);
     return this;
@@ -85,13 +85,13 @@ export class ByteWriter {
 
   /** Bytes whose length the reader knows. */
   fixed(bytes: Uint8Array): this {
-    const at = this.#grow(bytes.length, 0, 0);
+    const at = this.#grow(bytes.length);
     this.#bytes.set(bytes, at);
     return this;
   }
 
   digest(value: Digest): this {
-    const at = this.#grow(hashBytes, 0, 0);
+    const at = this.#grow(hashBytes);
     writeDigest(value, this.#bytes, at);
     return this;
   }
@@ -115,7 +115,7 @@ export class ByteWriter {
   text(text: string): this {
     if (!isAscii.test(text)) return this.bytes16(encoder.encode(text));
     this.u16(text.length);
-    const at = this.#grow(text.length, 0, 0);
+    const at = this.#grow(text.length);
     for (let i = 0; i < text.length; i++) this.#bytes[at + i] = text.charCodeAt(i);
     return this;
   }
@@ -128,9 +128,13 @@ export class ByteWriter {
     return bytes;
   }
 
-  /** Makes room. It may replace the view, so callers read the view afterwards. */
-  #grow(count: number, value: number, max: number): number {
+  #growFor(count: number, value: number, max: number): number {
     assert(Number.isInteger(value) && value >= 0 && value <= max, 'what this node encodes fits its field');
+    return this.#grow(count);
+  }
+
+  /** Makes room. It may replace the view, so callers read the view afterwards. */
+  #grow(count: number): number {
     const at = this.#length;
     this.#length += count;
     if (this.#length > this.#bytes.length) {

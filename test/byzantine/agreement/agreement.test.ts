@@ -88,6 +88,14 @@ describe('byzantine: R3, deciding', () => {
     expect(hear(agreement, none, none, statement({ viewChange: 9 })), 'says nothing new').to.equal(agreement.own);
   });
 
+  it('decides neither of two values that are decided at once', () => {
+    const agreement = member({}, {}, 7);
+
+    hear(agreement, ...[x, x, x, y, y, y].map((decided) => statement({ decided })));
+
+    expect([agreement.breach, agreement.own.decided]).to.deep.equal([[x, y], undefined]);
+  });
+
   it('goes on helping after it has decided', () => {
     const said = statement({ viewChange: 1 });
 

@@ -244,3 +244,33 @@ describe('byzantine: quorums among mixed statements', () => {
     expect(([0, 1, 2, 3] as const).map((phase) => isAccepted([s, s, s], four, 2, phase, x))).to.deep.equal([false, true, false, false]);
   });
 });
+
+describe('byzantine: the work of the rules', () => {
+  /** How often a rule goes through the statements of 100 members, if so many of them say this. */
+  function passesOf(count: number, fields: Partial<Statement>, rule: (statements: Statements, sizes: GroupSizes) => unknown): number {
+    let passes = 0;
+    const all = Array.from({ length: 100 }, (_, i) => (i < count ? statement(fields) : none));
+    const counting = new Proxy(all, {
+      get(target, key) {
+        if (key === Symbol.iterator) passes++;
+        return Reflect.get(target, key);
+      },
+    });
+    rule(counting, groupSizes(100));
+    return passes;
+  }
+
+  it('is one count for all members that say the same, with or without a quorum', () => {
+    for (const count of [30, 100]) {
+      expect(passesOf(count, { current: [x, none, none, none] }, (all, sizes) => acceptedIn(all, sizes, 0, 0))).to.equal(2);
+      for (const fields of [{ current: [none, none, none, x] }, { decided: x }] as const)
+        expect(passesOf(count, fields, decisions)).to.equal(2);
+    }
+    expect(passesOf(100, { view: 1, current: [x, x, x, none] }, (all, sizes) => acceptedAbove(all, sizes, 0))).to.equal(2);
+  });
+
+  it('is no count for members that say nothing, or what is known', () => {
+    expect(passesOf(100, {}, (all, sizes) => acceptedIn(all, sizes, 0, 0))).to.equal(1);
+    expect(passesOf(100, { current: [none, none, none, x], decided: x }, (all, sizes) => decisions(all, sizes, x))).to.equal(1);
+  });
+});

@@ -138,6 +138,15 @@ describe('byzantine: the ballot box', () => {
     ]).to.deep.equal(['taken', 'taken']);
   });
 
+  it('vouches for the very ballots and expiries that it holds, and for no copy', () => {
+    const taken = box();
+    const [first, second, expiry] = [sign.by(1, 0), sign.by(1, 1), sign.expiryBy(2, motion, 0)];
+    for (const ballot of [first, second]) taken.addBallot(ballot);
+    taken.addExpiry(expiry);
+
+    expect([first, second, expiry, { ...first }, sign.by(2, 0)].map(taken.has)).to.deep.equal([true, true, true, false, false]);
+  });
+
   it('counts an expiry that has grown once, and a voter with two for nothing', () => {
     const bundle = { ...motion, items: 2 };
     const taken = box(bundle);

@@ -1,8 +1,12 @@
 import { expect } from 'chai';
 import { abstain, type SignedBallot } from '../../../src/byzantine/ballots/ballot.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';
-import { type Certificate, checkCertificate } from '../../../src/byzantine/certificates/certificate.ts';
-import { type GuardFlaw, guardFlawText } from '../../../src/byzantine/certificates/guard.ts';
+import { verifyBatched } from '../../../src/byzantine/certificates/attestation.ts';
+import { type Certificate, checkCertificate, encodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
+import { isProven } from '../../../src/byzantine/certificates/evidence-check.ts';
+import { checkGuard, type GuardFlaw, guardFlawText, payloadDigest } from '../../../src/byzantine/certificates/guard.ts';
+import { rememberSignatures } from '../../../src/byzantine/certificates/member-notary.ts';
+import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
@@ -118,4 +122,93 @@ describe('byzantine: the text of a flaw', () => {
     it(`has the facts of ${flaw.code}`, () => {
       expect(guardFlawText(flaw, configuration)).to.include(text);
     });
+});
+
+describe('byzantine: what no valid signature makes right', () => {
+  const trust = { hashes: nodeHashes, verify: () => true, configuration };
+  const signature = { signature: new Uint8Array(64), index: 0, path: [] };
+  const ballot = { proposal: x, voter: 0, choices: Uint8Array.of(0) };
+
+  it('is a path of more than six steps, a leaf beyond its tree, or a step that is no hash', () => {
+    const isRight = (steps: number, index: number, bytes = 32): boolean => {
+      const path = Array.from({ length: steps }, () => new Uint8Array(bytes));
+      return verifyBatched(nodeHashes, () => true, new Uint8Array(32), { type: 'ballot', ballot }, { ...signature, index, path });
+    };
+
+    expect([isRight(6, 63), isRight(7, 0), isRight(2, 4), isRight(1, 0, 31)]).to.deep.equal([true, false, false, false]);
+  });
+
+  const pairs: [string, (member: number, proposal: typeof x, byte: number) => object][] = [
+    ['double_ballot', (voter, proposal, byte) => ({ ballot: { proposal, voter, choices: Uint8Array.of(byte) }, signature })],
+    ['double_expiry', (voter, proposal, byte) => ({ expiry: { proposal, voter, items: Uint8Array.of(byte) }, signature })],
+    ['double_attestation', (member, proposal, byte) => ({ proposal, member, outcome: Uint8Array.of(byte), signature })],
+  ];
+  for (const [kind, signed] of pairs)
+    it(`is a ${kind} with a part of another member or vote, or of a stranger`, () => {
+      const proves = (member: number, second: object): boolean =>
+        isProven({ kind, proposal: x, member, first: signed(member, x, 1), second } as Evidence, trust);
+
+      expect([
+        proves(0, signed(0, x, 2)),
+        proves(0, signed(1, x, 2)),
+        proves(0, signed(0, y, 2)),
+        proves(4, signed(4, x, 2)),
+      ]).to.deep.equal([true, false, false, false]);
+    });
+
+  it("is any outcome but an approval, or another subject; the refusal names the certificate's", () => {
+    const action = { kind: 'k', subject: 's', payload: '' };
+    const items = [{ subject: 's', payloadDigest: payloadDigest(nodeHashes, '') }];
+    const proposal = {
+      cluster: 'c',
+      epoch: 0,
+      kind: 'k',
+      items,
+      options: ['approve', 'reject'],
+      minSupport: 3,
+      proposer: 0,
+      proposerSeq: 0,
+      timeoutMs: 100,
+      notAfterMs: 0,
+    };
+    const flawOf = (outcome: number[], subject = 's'): unknown => {
+      const attestation = { cluster: 'c', epoch: 0, configuration: x, proposal: x, outcome: Uint8Array.from(outcome) };
+      const bytes = encodeCertificate({
+        attestation,
+        memberCount: 4,
+        attesters: [],
+        proposal: { id: x, proposal, signature: signature.signature },
+        ballots: [],
+      });
+      const verdict = checkGuard(bytes, { ...action, subject }, trust);
+      return verdict.ok || Object.values(verdict.flaw).at(-1);
+    };
+
+    expect([[1], [2], [split], [expired], []].map((outcome) => flawOf(outcome))).to.deep.equal([
+      'reject',
+      'no option',
+      'no consensus (split)',
+      'no consensus (expired)',
+      'no consensus (expired)',
+    ]);
+    expect(flawOf([0], 'other')).to.equal('s');
+  });
+});
+
+describe('byzantine: remembered signatures at the edges', () => {
+  const [key, good] = [new Uint8Array(32), new Uint8Array(64)];
+
+  it('are of messages up to 128 bytes, and are compared to their last byte', () => {
+    let checks = 0;
+    const verify = rememberSignatures((_key, _message, signature) => ++checks > 0 && signature === good, 8);
+    const checksFor = (bytes: number): number => {
+      checks = 0;
+      for (let i = 0; i < 2; i++) verify(key, new Uint8Array(bytes), good);
+      return checks;
+    };
+
+    expect([checksFor(129), checksFor(128)]).to.deep.equal([2, 1]);
+    expect([good.with(63, 1), good.subarray(1)].map((other) => verify(key, new Uint8Array(128), other))).to.deep.equal([false, false]);
+    expect(checks, 'a short signature costs no check').to.equal(2);
+  });
 });

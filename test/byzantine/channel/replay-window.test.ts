@@ -70,4 +70,12 @@ describe('byzantine: the replay window', () => {
       }),
     );
   });
+
+  it('takes a frame that is 1,023 behind but none further, and the first frame of any start', () => {
+    for (const boot of [0, 1]) {
+      const window = new ReplayWindow();
+
+      expect([0, 0, 1, 2000, 977, 976].map((seq) => window.take(boot, seq))).to.deep.equal([true, false, true, true, true, false]);
+    }
+  });
 });

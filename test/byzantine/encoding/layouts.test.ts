@@ -17,6 +17,7 @@ import {
 } from '../../../src/byzantine/channel/records.ts';
 import { toHex } from '../../../src/byzantine/digest.ts';
 import {
+  configurationDigest,
   decodeConfiguration,
   decodeSignedProposal,
   encodeConfiguration,
@@ -288,6 +289,16 @@ describe('byzantine: the layouts of proposals, configurations and certificates',
       expectLimit(most, (size) => decodeSignedProposal(nodeHashes, encodeSignedProposal(signedOf(fieldsOf(size)))) !== undefined);
     });
 
+  it('cost one hash for a configuration, however often its digest is asked for', () => {
+    let hashed = 0;
+    const hashes = { ...nodeHashes, sha256: (bytes: Uint8Array) => (hashed++, nodeHashes.sha256(bytes)) };
+    const configuration = { cluster: 'c', epoch: 0, members: [], previous: undefined, kindsVersion: 1 };
+
+    for (let i = 0; i < 2; i++) configurationDigest(hashes, configuration);
+
+    expect(hashed).to.equal(1);
+  });
+
   it('are made once for a proposal, or kept as they came', () => {
     const signed = signedOf();
     const bytes = encodeSignedProposal(signed);
@@ -325,7 +336,8 @@ describe('byzantine: the layouts of proposals, configurations and certificates',
       128,
       undefined,
     ]);
-    for (const signers of [[4], [1, 1], [0, 2, 1]]) expect(() => bytesOf(4, ...signers)).to.throw('in their order');
+    expect(decodeCertificate(nodeHashes, bytesOf(4, 0, 3))?.attesters.map(({ member }) => member)).to.deep.equal([0, 3]);
+    for (const signers of [[4], [-1], [1, 1], [0, 2, 1]]) expect(() => bytesOf(4, ...signers)).to.throw('in their order');
   });
 
   it('begin a certificate with QCRT, and enclose a proposal that can be read', () => {
