@@ -1,10 +1,11 @@
 import { expect } from 'chai';
 import { rowsLike } from '../../sim/drill/rows.ts';
 import { taskId } from '../../src/core/ids.ts';
-import { exhaustionOf } from '../../src/tasks/gates/batch-budget.ts';
+import { exhaustionOf, roomInBudget } from '../../src/tasks/gates/batch-budget.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
+import { spanText } from '../../src/tasks/gates/gate.ts';
 import { maxUnits } from '../../src/tasks/limits.ts';
-import { budgetWarnings, spentBy, sumOf } from '../../src/tasks/usage.ts';
+import { budgetWarnings, costOfRow, spentBy, sumOf } from '../../src/tasks/usage.ts';
 import { defined } from '../../src/core/assert.ts';
 import { StepLog } from './step-log.ts';
 import { settings, work, WorkLog } from './work-log.ts';
@@ -67,6 +68,16 @@ describe('state: the budget of a task, at the edges', () => {
     expect(log.apply(put('c', {}))).to.have.nested.property('failure.detail', 'task c has no budget; change that of task p');
   });
 
+  it('frees only the tasks that nothing else holds when it is raised, and counts only unfinished ones', () => {
+    const log = withChild();
+    log.must(log.spawn('t', ['done', work('asks', { approval: 'person' })]));
+    log.finish('done');
+
+    log.must(put('p', { usd: 9 }));
+
+    expect([log.stateOf('p'), log.stateOf('asks'), log.state.tasks.families.sizeOf(log.task(p))]).to.deep.equal(['running', 'blocked', 3]);
+  });
+
   it('may be given to a child of a task without one', () => {
     const log = new StepLog();
 
@@ -101,6 +112,21 @@ describe('state: the budget of a batch, at the edges', () => {
       detail: 'batch b spent 3 of 3 usd',
       next: 'quorate batch budget b usd=6',
     });
+  });
+
+  it("counts a child's usage for its row, and has room for a question when it is spent", () => {
+    const log = new StepLog();
+    log.must({ ...rowsLike(work('b'), 0, 1), budget: { usd: 3 } });
+    log.tick();
+    const row = defined([...log.state.tasks].at(-1), 'the batch has a row').id;
+    log.starts(row);
+    log.must(log.spawn('s', ['child', 'late', work('question', { requires: ['person'] })], row));
+    log.must(log.wait('j', 'join', ['s'], undefined, row));
+
+    log.finish('child', '1', 3);
+
+    expect([costOfRow(log.task(row)), log.task(taskId('child')).extras?.otherUsage]).to.deep.equal([new Map([['usd', 3e6]]), undefined]);
+    expect(['late', 'question'].map((id) => roomInBudget(log.state, log.task(taskId(id))))).to.deep.equal([0, Infinity]);
   });
 
   it('takes a new limit in any spelling, keeps the others, and has a limited number of them', () => {
@@ -138,6 +164,22 @@ describe('state: the budget of a queue, at the edges', () => {
       "the workers of queue default never report usd, only tokens, so the budget doesn't hold",
     );
     expect(warningsAfter(undefined)).to.include('so each task costs the reserve');
+  });
+
+  it('is reported as used up once, when no start fits any more, and says when its next period begins', () => {
+    const log = new WorkLog();
+    log.later(3_600_000 - (log.ts % 3_600_000));
+    log.must(settings('default', { budget: { perMs: 3_600_000, units: { usd: { limit: 3, reserve: 1 } } } }));
+    for (const id of ['a', 'b', 'c', 'd']) log.submit(id);
+    for (const id of ['a', 'b', 'c']) log.starts(id);
+
+    const reports = Object.entries({ a: 2, b: 1, c: 1 }).map(([id, usd]) => {
+      log.complete(id, { usd });
+      return log.changesOf('default').filter((change) => change === 'exhausted').length;
+    });
+
+    expect(reports).to.deep.equal([0, 1, 1]);
+    expect(reasonOf(log, 'd')).to.include(`each start reserves 1; the next period begins in ${spanText(3_600_000)} |`);
   });
 
   it('says what is spent and reserved, and offers twice the limit', () => {

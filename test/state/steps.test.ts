@@ -8,6 +8,7 @@ import { saveStep } from '../../src/state/commands/save-step.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
+import { spentBy } from '../../src/tasks/usage.ts';
 import { StepLog } from './step-log.ts';
 import { settings, work } from './work-log.ts';
 
@@ -467,6 +468,16 @@ describe('state: a retry by hand', () => {
     expect(log.parent.extras).to.include({ attemptsBefore: 0, attemptTimeoutMs: 9000 });
   });
 
+  it('begins without the usage of earlier attempts', () => {
+    const log = new StepLog();
+    log.must(log.step('a', { usage: { usd: 1 } }));
+    log.fail('p');
+
+    log.must(retry());
+
+    expect([spentBy(log.parent), log.parent.extras?.otherUsage]).to.deep.equal([undefined, undefined]);
+  });
+
   it('asks a question again that the end of its task had withdrawn, but runs no other child again', () => {
     for (const isWithdrawn of [false, true]) {
       const log = new StepLog();
@@ -493,6 +504,27 @@ describe('state: a retry by hand', () => {
     });
 
     expect(kept).to.deep.equal(['1', undefined]);
+  });
+});
+
+describe('state: a failed attempt', () => {
+  it('leaves its error with a task that was being cancelled', () => {
+    const log = new StepLog();
+    log.begin('p');
+    log.must({ op: 'CancelTask', task: taskId('p') });
+
+    log.fail('p', true);
+
+    expect(log.parent).to.include({ state: 'cancelled', error: 'broken' });
+  });
+
+  it('counts as a trial, and not as an attempt, during an outage of its queue', () => {
+    const log = new StepLog();
+    for (let k = 0; k < 100; k++) log.failNew(`t${k}`);
+
+    log.fail('p', true);
+
+    expect([log.stateOf('p'), log.parent.attempt, log.parent.extras?.trials]).to.deep.equal(['retry_wait', 0, 1]);
   });
 });
 

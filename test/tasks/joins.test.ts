@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import { stepLimits } from '../../src/core/steps.ts';
+import { auditedOf, cellNamesOf, inputRefusal, subjectOf } from '../../src/state/commands.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { afterWait, amended, emptyLogbook, type Logbook, rewound, type SavedStep, unansweredFailures } from '../../src/tasks/logbook.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
@@ -173,6 +174,25 @@ describe('tasks: a wait for children', () => {
     expect(codes).to.deep.equal(['invalid_argument', 'invalid_argument', 'step_conflict']);
   });
 
+  it('needs a name, as a sleep needs a time', () => {
+    const log = new StepLog();
+    const waits = [log.wait('w', 'join', []), log.wait('w', 'sleep', ['s']), log.wait('w', 'join', ['s']), log.wait('w', 'sleep', [], 0)];
+
+    expect(waits.map((wait) => inputRefusal(wait) === undefined)).to.deep.equal([false, false, true, true]);
+  });
+
+  it('counts as one of the 1,000 steps of its task', () => {
+    const logWith = (count: number): Logbook => amended(emptyLogbook, { steps: Array.from({ length: count }, (_, k) => step(`s${k}`)) });
+
+    const fits = [999, 1000].map((count) => {
+      const log = new StepLog();
+      log.state.tasks.move(log.task(taskId('p')), { extras: { logbook: logWith(count) } });
+      return log.apply(log.wait('w', 'sleep', [], 1)).ok;
+    });
+
+    expect(fits).to.deep.equal([true, false]);
+  });
+
   it('ends a task that is being cancelled, which may spawn no child', () => {
     const log = new StepLog();
     log.must(log.step('begun'));
@@ -217,6 +237,33 @@ describe('tasks: a spawn', () => {
     log.must(log.spawn('s', ['c1', work('c2', { correlation: 'new', swarm: 'red' })]));
 
     expect([c1, c2].map((id) => `${log.task(id).extras?.correlation} ${log.task(id).swarm}`)).to.deep.equal(['old undefined', 'new red']);
+  });
+
+  it("hands on the vendors' state of a trace only within that trace", () => {
+    const traced = (id: string, trace: string, tracestate?: string) => ({
+      ...work(id),
+      options: { traceparent: `00-${trace.repeat(32)}-${'1'.repeat(16)}-01`, tracestate },
+    });
+    const log = new StepLog(traced('p', 'a', 'vendor=1'));
+
+    log.must(log.spawn('s', [traced('c1', 'a'), traced('c2', 'b')]));
+
+    expect([c1, c2].map((id) => log.task(id).extras?.tracestate)).to.deep.equal(['vendor=1', undefined]);
+  });
+
+  it('shows its parent, its children and their swarms to the checks of tokens and cells, and to the audit', () => {
+    const log = new StepLog();
+    const spawn = log.spawn('s', ['c1', work('c2', { swarm: 'red' })]);
+
+    expect([subjectOf(spawn).swarms, cellNamesOf(spawn)]).to.deep.equal([['red'], { tasks: ['p', c1, c2] }]);
+    expect(auditedOf(spawn)).to.deep.equal({ task: 'p', taskIds: [c1, c2] });
+    expect([subjectOf(log.step('a')).held?.map(({ task }) => task), cellNamesOf(log.step('a'))]).to.deep.equal([['p'], { name: 'p' }]);
+  });
+
+  it('has no child that is a row of a batch', () => {
+    const spawn = new StepLog().spawn('s', ['c1', { ...work('c2'), options: { batch: 'b' } }]);
+
+    expect(inputRefusal(spawn)?.detail).to.include('a child is in no batch');
   });
 
   it('makes 1,000 children of one task at most', () => {
