@@ -1,9 +1,15 @@
 import { expect } from 'chai';
+import { registrationOf } from '../../sim/balance/bare-leader.ts';
+import { Bench } from '../../sim/drill/bench.ts';
 import { rowsLike } from '../../sim/drill/rows.ts';
-import { taskId } from '../../src/core/ids.ts';
+import { agentId, taskId } from '../../src/core/ids.ts';
+import { SeededRandom } from '../../src/core/random.ts';
+import { stepsCapability } from '../../src/core/steps.ts';
 import type { Command } from '../../src/state/commands.ts';
+import { progressOfRow, revivalOf } from '../../src/state/revival.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { rowOf } from '../../src/tasks/rows.ts';
+import { fenceOf } from '../../src/tasks/task.ts';
 import { Log, revival, submission } from './support.ts';
 
 const rows = (after: number, count: number, batch = 'b', closings = 0) =>
@@ -55,6 +61,23 @@ describe('state: the rows of a batch', () => {
 
     expect(commands.map((command) => codeOf(log, command))).to.deep.equal(['wrong_state', 'id_conflict', 'ok', 'version_mismatch']);
     expect(log.state.batches.get('b')).to.nested.include({ submitted: 4, 'counts.cancelled': 3, 'counts.waiting': 1 });
+  });
+
+  it('come back without the wait in which they were cancelled', () => {
+    const bench = new Bench(new SeededRandom(1), { maxTerminal: 1 });
+    const [{ state, kept }, task, agent] = [bench, taskId('b-1'), agentId('a1')];
+    bench.send({ ...registrationOf(agent), capabilities: [stepsCapability] });
+    const take = { op: 'TakeTask', task, agent, generation: state.index } as const;
+    for (const command of [rows(0, 2), take]) bench.send(command);
+    bench.send({ op: 'WaitTask', task, fence: fenceOf(state.index, 0), name: 'nap', kind: 'sleep', names: [], ms: 1000, usage: undefined });
+    for (const id of ['b-1', 'b-2']) bench.send(cancel(id));
+    const ended = kept.flatMap((record) => (record.kind === 'end' && record.id === task ? record.task : []));
+
+    const revivals = ended.map((each) => revivalOf(each, 'cancelled'));
+    bench.send({ op: 'ReviveRows', batch: taskId('b'), revivals: 0, rows: revivals, progress: ended.map(progressOfRow) });
+    bench.send(take);
+
+    expect(state.tasks.get(task)?.state).to.equal('assigned');
   });
 
   it('stop coming from a submission that began before a cancel', () => {

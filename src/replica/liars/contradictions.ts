@@ -58,8 +58,7 @@ class Contradictions {
   /** Checks a record that the state has just taken. @throws RangeError */
   check(record: SnapshotRecord): void {
     const [kind, name] = record;
-    // A backoff's factor is a fraction, and sums of usage may be huge.
-    expect(hasOnly(record, kind === 'task' || kind === 'queue' ? Number.isFinite : isCount), 'a number is out of range');
+    expect(hasOnly(record, this.#rangeOf(record)), 'a number is out of range');
     if (named.has(kind)) this.#checkName(kind, name);
     const { index, ts, tasks, registry } = this.#state;
     const task = kind === 'task' && typeof name === 'string' ? tasks.record(taskId(name)) : undefined;
@@ -75,6 +74,15 @@ class Contradictions {
       expectValid({ op: 'RegisterAgent', agent: agent.id, ...agent });
     }
     if (kind === 'end') this.#checkSmallTables();
+  }
+
+  /** The limit of a budget and the factor of a backoff may be fractions, and sums of usage may be huge. */
+  #rangeOf([kind, name]: SnapshotRecord): (number: number) => boolean {
+    if (kind === 'task' || kind === 'queue') return Number.isFinite;
+    const batch = kind === 'batch' && typeof name === 'string' ? this.#state.batches.get(name) : undefined;
+    if (batch === undefined) return isCount;
+    const amounts = [...Object.values(batch.budget?.limits ?? {}), ...batch.usage.values(), ...(batch.budget?.peak?.values() ?? [])];
+    return (number) => isCount(number) || (Number.isFinite(number) && number >= 0 && amounts.includes(number));
   }
 
   /** Records of one kind stand together, so only their names are kept. */

@@ -1,11 +1,13 @@
 import { expect } from 'chai';
+import { rowsLike } from '../../../sim/drill/rows.ts';
+import { taskId } from '../../../src/core/ids.ts';
 import { ArrivingState } from '../../../src/replica/liars/arriving-state.ts';
 import { restoreForeign } from '../../../src/replica/liars/contradictions.ts';
 import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
-import { Log } from '../../state/support.ts';
+import { Log, submission } from '../../state/support.ts';
 import { WorkLog } from '../../state/work-log.ts';
 
 type Lie = (records: readonly SnapshotRecord[]) => readonly SnapshotRecord[];
@@ -28,6 +30,18 @@ function restore(lie: Lie): ClusterState {
   const records = lie([...log.state.snapshot()].slice(0, -1));
   return restoreForeign([...records, ['end', records.length]]);
 }
+
+describe("state: an honest node's snapshot", () => {
+  it('may have a batch whose budget is a fraction, but no other fraction in that batch', () => {
+    const log = new Log();
+    log.must({ ...rowsLike(submission({ task: taskId('b') }), 0, 1), budget: { usd: 2.5 } });
+    const records = [...log.state.snapshot()];
+    const halved = records.map((record) => (record[0] === 'batch' ? record.map((value) => (value === 1 ? 0.5 : value)) : record));
+
+    expect(restoreForeign(records).batches.get('b')?.budget?.limits).to.deep.equal({ usd: 2.5 });
+    expect(() => restoreForeign(halved)).to.throw(RangeError, 'a number is out of range');
+  });
+});
 
 describe("state: a liar's snapshot", () => {
   const lies: readonly (readonly [refusal: string, Lie])[] = [
