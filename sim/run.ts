@@ -73,6 +73,8 @@ export interface RunResult {
    * In a world with tenants: the kinds of events of tasks, queues, agents and seats that happened, like `queue outage`.
    */
   readonly work: readonly string[];
+  /** After a drill: the pairs of features that have acted on one family or batch, like `joins + retries`. */
+  readonly meetings?: readonly string[];
 }
 
 /** How much happened in a run. A run that passes without doing anything proves nothing. */
@@ -154,9 +156,10 @@ export function run(options: RunOptions): RunResult {
   let invariant: string | undefined;
   let times: HealTimes | undefined;
   let held: readonly Held[] = [];
+  let meetings: readonly string[] | undefined;
   const evaluations = countEvaluations(world.observer.invariants);
   try {
-    if (plan.drillSteps !== undefined) drill(world.stream(streams.drill), plan.drillSteps);
+    if (plan.drillSteps !== undefined) meetings = drill(world.stream(streams.drill), plan.drillSteps, seed);
     world.start();
     world.workload.start(plan.clients);
     world.people?.start(plan);
@@ -205,6 +208,7 @@ export function run(options: RunOptions): RunResult {
     transitions: world.observer.transitions.names(),
     coverage: [...world.observer.transitions.names().map((name) => `raft ${name}`), ...world.observer.coverage.names()],
     work: [...world.work.seen].toSorted(),
+    ...(meetings && { meetings }),
   };
   return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;
 }

@@ -10,6 +10,9 @@ import type { Desk } from '../clients/work/office.ts';
 import { deedsIn } from '../invariants/batch-deeds.ts';
 import type { Deed } from '../invariants/invariant.ts';
 
+/** The kinds of steps, each with its share. */
+export type Shares = readonly (readonly [share: number, step: () => void])[];
+
 /** A state machine without a cluster. It applies each command at once. */
 export class Bench implements Desk {
   readonly random: Random;

@@ -1,5 +1,6 @@
 import { agentId, type TaskId, taskId } from '../../src/core/ids.ts';
 import type { CommandOf } from '../../src/state/commands.ts';
+import { drawRules, putSchedule } from '../clients/work/steering.ts';
 import { cooperate, crew, night } from '../clients/work/teamwork.ts';
 import { job, queues } from '../clients/work/tenants.ts';
 import type { Bench } from './bench.ts';
@@ -50,6 +51,15 @@ export function actAsAgent(bench: Bench): void {
   else if (bench.oneIn(3)) bench.send({ op: 'MoveSeat', group, to: agent, fence: undefined });
   else if (bench.oneIn(2)) bench.send({ op: 'NameHeirs', group, heirs: [{ agent, generation }] });
   else bench.send({ op: 'CheckpointSeat', group, fence: seat.fence, ...checkpointOf(bench) });
+}
+
+/** Sets the rules or the schedule, pauses that, or fires its next date. */
+export function plan(bench: Bench): void {
+  const [{ name = '', nextTs: atTs = Infinity } = {}] = bench.state.schedules.values();
+  if (bench.oneIn(4)) bench.send({ op: 'PutRoutes', rules: drawRules(bench), ifVersion: undefined });
+  else if (bench.oneIn(8)) bench.send({ op: 'PauseSchedule', schedule: name, paused: bench.oneIn(2) });
+  else if (atTs > bench.ts || bench.oneIn(3)) putSchedule(bench);
+  else bench.send({ op: 'FireSchedule', schedule: name, atTs, dateTs: atTs, nextTs: atTs + 1000 });
 }
 
 const checkpointOf = ({ state: { index } }: Bench) => ({ seq: index, digest: 'cd'.repeat(32), ref: `saved at ${index}` });

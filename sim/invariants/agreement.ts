@@ -1,10 +1,12 @@
 import type { TaskId } from '../../src/core/ids.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { ClusterState } from '../../src/state/state.ts';
+import { defaultLimits } from '../../src/tasks/limits.ts';
 import { isHeld, isTerminal, type TaskOptions, type TaskState } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
 import { type Deed, type Invariant, isRealState, type NodeView } from './invariant.ts';
 import type { TaskEvent } from './steps/diaries.ts';
+import { submissionsIn } from './work/book.ts';
 
 interface Runner {
   readonly race: Race;
@@ -22,20 +24,24 @@ interface Race extends TaskOptions {
 /**
  * A race with `agree` succeeds exactly when so many different agents have given equal answers, or when a person picks
  * an answer after all runners have ended. It asks no more agents than it needs (docs/guide/work.md, "Answers by
- * agreement"). The account here is kept from commands and events, for one batch of such races.
+ * agreement"). The account here is kept from commands and events.
  */
 export class AnswersAgree implements Invariant {
   readonly name = 'answers-agree';
-  readonly #batch: string;
+  readonly #batch: string | undefined;
   readonly #races = new Map<string, Race>();
   readonly #runners = new Map<string, Runner>();
 
-  constructor(batch: string) {
+  /** @param batch a batch that has all these races, and nothing else. */
+  constructor(batch?: string) {
     this.#batch = batch;
   }
 
-  onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst, isStateAhead }: Deed): void {
-    if (!isFirst || !isRealState(state)) return;
+  onCommand({ replica: { state } }: NodeView, deed: Deed): void {
+    if (deed.isFirst && isRealState(state)) this.take(deed, state);
+  }
+
+  take({ command: { command }, effects, isStateAhead }: Deed, state: ClusterState): void {
     const events = effects.filter((event) => event.kind === 'task');
     for (const event of events) this.#onEvent(event, command, state);
     if (events.length > 0 && isStateAhead !== true) this.#checkOpenRaces(state);
@@ -43,15 +49,20 @@ export class AnswersAgree implements Invariant {
 
   #onEvent(event: TaskEvent, command: Command, state: ClusterState): void {
     const { task: id } = event;
-    if (command.op === 'SubmitTask' && command.task === id && command.options?.agree !== undefined)
-      this.#races.set(id, { ...command.options, id, agree: command.options.agree, state: event.state, runners: [] });
+    const { options } = submissionsIn(command).find(({ task }) => task === id) ?? {};
+    if (options?.agree !== undefined) this.#races.set(id, { ...options, id, agree: options.agree, state: 'pending', runners: [] });
+    // A new runner may have the id of a removed one.
+    if (isTerminal(this.#runners.get(id)?.last.state ?? 'pending') && event.reason !== 'retried') this.#runners.delete(id);
     const [race, runner] = [this.#races.get(id), this.#runners.get(id)];
     if (race !== undefined) {
       this.#hold(race.state !== 'succeeded', race, 'is decided twice');
       race.state = event.state;
       if (event.reason === 'retried') race.runners = [];
-      if (event.state === 'succeeded') this.#checkSuccess(race, command, state);
-      if (event.state === 'dead') this.#hold(isExhausted(race) && answered(race).length === 0, race, 'dies, although it may get an answer');
+      if (event.state === 'succeeded' && event.reason !== 'reused') this.#checkSuccess(race, command, state);
+      // A full cluster has no room for its runners.
+      const isRefused = lacksRunner(race) && state.limits.maxTasks < defaultLimits.maxTasks;
+      if (event.state === 'dead' && !isRefused)
+        this.#hold(isExhausted(race) && answered(race).length === 0, race, 'dies, although it may get an answer');
     } else if (runner === undefined) this.#onNewTask(event, state);
     else {
       runner.last = event;
@@ -94,7 +105,9 @@ export class AnswersAgree implements Invariant {
       this.#hold(mostEqual(race) < race.agree, race, 'goes on, although its agents agree');
       this.#hold(isExhausted(race) === listed.has(race.id), race, 'is wrong about waiting for a person');
       if (isExhausted(race)) this.#hold(answered(race).length > 0, race, 'waits for a person, who has nothing to pick');
-      if (lacksRunner(race)) this.#hold(race.state === 'pending' || race.budget !== undefined, race, 'does not ask the next agent');
+      const task = tasks.get(race.id);
+      const mayBeBlocked = task !== undefined && (tasks.payerOf(task) ?? task.extras?.asked ?? task.extras?.waitsFor?.[0]) !== undefined;
+      if (lacksRunner(race)) this.#hold(race.state === 'pending' || mayBeBlocked, race, 'does not ask the next agent');
     }
     const batch = batches.get(this.#batch);
     if (batch === undefined) return;
@@ -121,7 +134,7 @@ function agentsLike({ race, result = '' }: Runner): readonly string[] {
   const own: unknown = JSON.parse(result);
   const equal = answered(race).filter(({ result: text = '' }) => {
     const other: unknown = JSON.parse(text);
-    return own !== null && (race.agreeOn?.every((name) => haveEqual(name, own, other)) ?? areEqual(own, other));
+    return own !== null && own !== '' && (race.agreeOn?.every((name) => haveEqual(name, own, other)) ?? areEqual(own, other));
   });
   return [...new Set(equal.map(({ last }) => last.agent ?? ''))].toSorted();
 }

@@ -120,7 +120,6 @@ describe('tasks: a checkpoint with stay', () => {
     expect(leader.assign().map(({ agent }) => agent)).to.deep.equal(['other']);
   });
 
-  // Drill 94823 has found this history.
   it('goes on for its last attempt during the limit, if it has failed at both agents', () => {
     const leader = new BareLeader();
     leader.register('other', { capabilities });

@@ -1,3 +1,4 @@
+import { neverMet, pairs } from '../../../sim/drill/mix/features.ts';
 import type { RunResult } from '../../../sim/run.ts';
 import { type Evaluations, sumEvaluations } from '../../../sim/violation.ts';
 
@@ -18,8 +19,19 @@ export function checkLines(results: readonly RunResult[]): string[] {
   const whole = spreadOf(results.flatMap(({ healMs }) => healMs ?? []));
   return [
     ...evaluationLines(sumEvaluations(results)),
+    ...(results.some(({ meetings }) => meetings !== undefined) ? [meetingsLine(results)] : []),
     ...(led === undefined ? [] : [`time to heal: one leader after ${led}; whole after ${whole}`]),
   ];
+}
+
+/** Pairs that a summary names. */
+const maxNamedPairs = 30;
+
+function meetingsLine(results: readonly RunResult[]): string {
+  const unmet = neverMet(results);
+  const more = unmet.length > maxNamedPairs ? `, and ${unmet.length - maxNamedPairs} more` : '';
+  const named = unmet.length === 0 ? '' : `; never met: ${unmet.slice(0, maxNamedPairs).join(', ')}${more}`;
+  return `pairs of features that met: ${pairs.length - unmet.length} of ${pairs.length}${named}`;
 }
 
 function spreadOf(timesMs: readonly number[]): string | undefined {

@@ -59,6 +59,8 @@ export class Diary {
   /** Those of its children that the cluster has made for its race. They stay after its success. */
   runners: readonly Diary[] = [];
   firstEnd: { readonly state: TaskState; readonly number: number } | undefined;
+  /** Its newest end, with its budget as the history has it. */
+  lastEnd: { readonly number: number; readonly accounts: Diary['accounts'] } | undefined;
   /** Why it has to be cancelled. */
   dismissal: string | undefined;
   /** Its parent was dead and no longer needed. It is cancelled, unless that parent had left the state by then. */
@@ -165,6 +167,8 @@ export class Diaries {
 
   /** Notes an accepted command, before its events. */
   onCommand(command: Command, { ts, version }: { readonly ts: number; readonly version: number }, keptTask: KeptTask): void {
+    if (command.op === 'ReviveRows' && command.progress !== undefined)
+      for (const { task } of command.rows) this.#revive(this.of(task), command.from, version, keptTask);
     const diary = 'task' in command && command.task !== undefined ? this.of(command.task) : undefined;
     if (diary === undefined) return;
     if ('usage' in command && diary.isHeldUnder(command.fence)) charge(diary, command.usage ?? {});
@@ -193,6 +197,21 @@ export class Diaries {
     }
   }
 
+  /** A row returns as it ended. It learns how its children have ended since, as far as the state has them. */
+  #revive(row: Diary | undefined, from: string | undefined, version: number, keptTask: KeptTask): void {
+    if (row?.lastEnd === undefined) return;
+    for (const [unit, account] of row.lastEnd.accounts) row.accounts.set(unit, { ...account });
+    for (const other of this.#all.values()) if (other.payer === row && other !== row) other.payer = undefined;
+    if (row.options.race !== undefined) row.children = row.runners = [];
+    for (const child of row.children) {
+      const { state } = child.last;
+      if ((child.firstEnd?.number ?? 0) > row.lastEnd.number)
+        child.firstEnd = isTerminal(state) && keptTask(child.id) !== undefined ? { state, number: this.#ends++ } : undefined;
+    }
+    this.#retry(row, row.steps.find(({ name }) => name === from)?.name, version, keptTask);
+    this.live.add(row);
+  }
+
   /** From version 7, the questions that the task's end has dismissed are asked again. */
   #retry(diary: Diary, from: string | undefined, version: number, keptTask: KeptTask): void {
     const kept = (other: Diary): ReturnType<KeptTask> => (this.of(other.id) === other ? keptTask(other.id) : undefined);
@@ -204,7 +223,6 @@ export class Diaries {
       if (question?.requires.includes('person') !== true) continue;
       if (child.dismissal === 'parent_ended') child.dismissal = undefined;
       if (child.last.state !== 'cancelled' || question.state === 'cancelled') continue;
-      child.firstEnd = undefined;
       this.#retry(child, undefined, version, keptTask);
     }
   }
@@ -212,13 +230,15 @@ export class Diaries {
   onEvent(event: TaskEvent, command: Command): Diary {
     const known = this.of(event.task);
     // The id of a removed task may be used again.
-    const diary = known === undefined || (isTerminal(known.last.state) && event.reason !== 'retried') ? this.#add(event, command) : known;
+    const diary = known === undefined || (!this.live.has(known) && event.reason !== 'retried') ? this.#add(event, command) : known;
     diary.last = event;
     if (event.state === 'assigned') diary.used.clear();
     if (event.state === 'assigned') diary.assignedTs = event.ts;
     if (event.reason === 'woken') wake(diary);
+    // Its parent is retried, and asks it again.
+    if (event.reason === 'retried' && (command.op !== 'RetryTask' || command.task !== diary.id)) diary.firstEnd = undefined;
     if (event.reason === 'racing') beginRace(diary, this.#newRunners.splice(0));
-    if (event.reason === 'won') dismiss(diary.runners, 'race_lost');
+    if (event.reason === 'won' || (event.reason === 'no_winner' && diary.options.agree === undefined)) dismiss(diary.runners, 'race_lost');
     if (isTerminal(event.state)) this.#end(diary, event.state);
     else this.live.add(diary);
     return diary;
@@ -245,7 +265,8 @@ export class Diaries {
 
   #end(diary: Diary, state: TaskState): void {
     this.live.delete(diary);
-    diary.firstEnd ??= { state, number: this.#ends++ };
+    diary.lastEnd = { number: this.#ends++, accounts: new Map([...diary.accounts].map(([unit, account]) => [unit, { ...account }])) };
+    diary.firstEnd ??= { state, number: diary.lastEnd.number };
     if (state !== 'dead' || diary.dismissal !== undefined) dismiss(diary.children, 'parent_ended');
     else if (diary.isAbandoned) abandonBelow(diary);
     diary.wait = diary.dismissal = undefined;
@@ -293,7 +314,7 @@ function rewind(diary: Diary, from: string | undefined, version: number): void {
   const count = first === undefined ? steps.length : steps.findIndex(({ name }) => name === first);
   const discarded = from === undefined ? failed : steps.slice(count);
   const forgotten = children.filter(({ tie }) => discarded.some(({ name }) => name === tie?.spawn));
-  dismiss(forgotten, 'step_forgotten');
+  dismiss([...forgotten, ...diary.runners], 'step_forgotten');
   diary.steps = steps.filter((step) => !discarded.includes(step));
   diary.failures.clear();
   diary.children = children.filter((child) => !forgotten.includes(child) && !diary.runners.includes(child));

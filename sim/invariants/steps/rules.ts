@@ -36,7 +36,7 @@ function sameSteps(invariant: string, { id, steps }: Diary, logbook: Logbook, is
 const isRace = ({ write }: NotedStep): boolean => write.op === 'WaitTask' && write.kind === 'race';
 
 /** True for a command that comes again, as after a lost answer. */
-function isRepeat(diary: Diary, write: Write): boolean {
+export function isRepeat(diary: Diary, write: Write): boolean {
   if (!makesStep(write)) return false;
   const known = diary.steps.find(({ name }) => name === stepNameOf(write));
   if (write.op === 'WaitTask')
@@ -118,8 +118,10 @@ const waitsEndWhenDue: StepRule = {
 const childrenMatchSteps: StepRule = {
   onWrite(diary, write, { ok, index }, { tasks }) {
     if (write.op !== 'SpawnTasks') return;
-    const made = write.tasks.filter(({ task }) => tasks.get(task)?.createdIndex === index).length;
-    const due = ok && !isRepeat(diary, write) ? write.tasks.length : 0;
+    // A failed predecessor may cancel a child, and a full state remove it, in the same command.
+    const staying = write.tasks.filter(({ task, options }) => options?.afterFailure !== 'cancel' || tasks.get(task) !== undefined);
+    const made = staying.filter(({ task }) => tasks.get(task)?.createdIndex === index).length;
+    const due = ok && !isRepeat(diary, write) ? staying.length : 0;
     hold(made === due, 'children-match-steps', () => `step ${write.name} of ${diary.id} has made ${made} children, and not ${due}`);
   },
   onEvent({ id, dismissal, isAbandoned }, { reason }) {
@@ -170,8 +172,8 @@ const oneWinnerPerRace: StepRule = {
  * succeeds, or with the last that fails (docs/guide/work.md, "Races").
  */
 const racesEndRightly: StepRule = {
-  onEvent({ id, options, runners }, { state }, { tasks }) {
-    if (options.race === undefined) return;
+  onEvent({ id, options, runners }, { state, reason }, { tasks }) {
+    if (options.race === undefined || reason === 'reused') return;
     hold(state !== 'assigned', 'races-end-rightly', () => `an agent gets the race ${id} itself`);
     // `AnswersAgree` checks how such a race ends.
     if (options.agree !== undefined) return;

@@ -4,12 +4,13 @@ import type { Agent } from '../../../src/registry/agent.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { isAble, isAgentClosed, isBackup, isForOther } from '../../../src/tasks/gates/agent.ts';
 import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
+import { roomInBudget } from '../../../src/tasks/gates/batch-budget.ts';
 import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
 import { raceOf } from '../../../src/tasks/races.ts';
 import { hasRested, restAt } from '../../../src/tasks/resting.ts';
 import type { StoredTask } from '../../../src/tasks/stored-task.ts';
-import type { Task } from '../../../src/tasks/task.ts';
+import { owningBatchOf, type Task } from '../../../src/tasks/task.ts';
 import type { DemandEntry } from '../../../src/tasks/workers.ts';
 
 /** Claims of most agents: for all types or some, with slots by type, or with a limit of text. */
@@ -34,6 +35,7 @@ export class Market {
   readonly #state: ClusterState;
   /** Agents for whose slot a task has waited. They may be refused work ahead of need. */
   readonly #awaited = new Set<Agent>();
+  #starts = 0;
 
   constructor(state: ClusterState, claims: ReadonlyMap<AgentId, DemandEntry>) {
     this.#state = state;
@@ -61,12 +63,13 @@ export class Market {
   lacksSlot(task: Task, { load, concurrency }: Agent): boolean {
     const state = this.#state;
     if (load < concurrency) return false;
+    if (roomInBudget(state, task) < Infinity) return true;
     return task.extras?.key !== undefined || task.releases >= maxReturns / 2 || roomIn(state, state.queues.of(task), state.ts) < Infinity;
   }
 
   /** The same, and the scheduler has no leeway: only it knows whether another agent is between two tasks. */
   isOwed(task: StoredTask, agent: Agent): boolean {
-    if (this.#mayBeSpared(task, agent)) return false;
+    if (this.#mayBeSpared(task, agent) || this.#mayWaitForBudget(task)) return false;
     return this.suits(task, agent) && !(isDistrusted(task, agent) && this.#takersFor(task).some((other) => isBetter(task, other, agent)));
   }
 
@@ -77,11 +80,24 @@ export class Market {
 
   /** Takes the task off the agent's claim. A drawn claim has one slot for each type that it counts. */
   give(task: Task, agent: AgentId): void {
+    this.#starts++;
     const { slots = 0, types, byType, maxText } = this.claims.get(agent) ?? {};
     const textLeft = maxText === undefined ? undefined : maxText - handedLength(textsOf(task, this.#state));
     const rest = byType && new Map(byType);
     if (rest?.delete(task.type) === false) rest.delete(undefined);
     this.claims.set(agent, { slots: (textLeft ?? 1) > 0 ? slots - 1 : 0, types, byType: rest, maxText: textLeft });
+  }
+
+  /**
+   * True if the budget of its batch may end the task's lane: a round counts all starts of a batch alike, and stops at
+   * the first task that the budget holds back.
+   */
+  #mayWaitForBudget(task: StoredTask): boolean {
+    const state = this.#state;
+    const isOfBatch = (other: Task): boolean => owningBatchOf(other) === owningBatchOf(task);
+    if (roomInBudget(state, task) === Infinity) return false;
+    const isHeldBack = (other: Task): boolean => other.state === 'pending' && roomInBudget(state, other) <= this.#starts;
+    return [...state.tasks].some((other) => isOfBatch(other) && isHeldBack(other));
   }
 
   /** True if the agent could answer for another runner of a race with `agree`, and another agent for this runner. */

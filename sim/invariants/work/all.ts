@@ -65,19 +65,24 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   teamwork.oneHandleKey(),
 ];
 
-/** Commands between two comparisons of the book with the state, and with a restored copy of it. */
-const [compareEvery, restoreEvery] = [32, 128];
+/** Commands between two comparisons of the book with a restored copy of the state. */
+const restoreEvery = 128;
 
 /** Keeps the book, and checks the invariants of queues, gates and groups against it. */
 export class WorkIsInOrder implements Invariant {
   readonly name = 'work-is-in-order';
   /** The kinds of events that have happened, like `queue outage` or `task blocked`. */
   readonly seen = new Set<string>();
-  readonly #book = new Book();
+  readonly #book: Book;
   readonly #invariants: readonly WorkInvariant[];
+  readonly #byHook: Partial<Record<keyof WorkInvariant, readonly WorkInvariant[]>> = {};
+  readonly #compareEvery: number;
   #commands = 0;
 
-  constructor(invariants = workInvariants()) {
+  /** @param compareEvery the commands between two comparisons of the book with the state. */
+  constructor(invariants = workInvariants(), compareEvery = 32, book = new Book()) {
+    this.#book = book;
+    this.#compareEvery = compareEvery;
     this.#invariants = invariants;
   }
 
@@ -98,8 +103,9 @@ export class WorkIsInOrder implements Invariant {
     this.#takeCommand(command, effects, state);
     for (const event of effects) {
       // The retry of a task also retries the questions that its end has cancelled.
-      if (command.op === 'RetryTask' && event.kind === 'task' && event.reason === 'retried' && event.task !== command.task)
+      if (event.kind === 'task' && event.reason === 'retried' && (command.op !== 'RetryTask' || event.task !== command.task))
         this.#takeCommand({ op: 'RetryTask', task: event.task }, [event], state);
+      if (event.kind === 'task') book.forgetNamesake(event);
       this.#check('onEvent', (each) => each.onEvent?.(book, event, command));
       if (event.kind === 'task' && event.state === 'assigned' && event.agent !== undefined) {
         const start = { task: defined(book.tasks.get(event.task), 'an assigned task was submitted'), ts: event.ts };
@@ -107,12 +113,13 @@ export class WorkIsInOrder implements Invariant {
         this.#check('onStart', (each) => each.onStart?.(book, start, agent), `${event.task} starts at ${event.agent}, but `);
       }
       book.onEvent(event, command);
+      this.#check('afterEvent', (each) => each.afterEvent?.(book, event, command));
       for (const mark of marksOf(event, command)) this.seen.add(mark);
     }
     if (isStateAhead) return;
     book.afterCommand();
     this.#check('afterCommand', (each) => each.afterCommand?.(book, state));
-    if (++this.#commands % compareEvery === 0) this.compare(state);
+    if (++this.#commands % this.#compareEvery === 0) this.compare(state);
     // Few snapshots are taken while an end is being passed on.
     if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined) this.compareCopy(state);
   }
@@ -128,8 +135,7 @@ export class WorkIsInOrder implements Invariant {
   }
 
   #check(hook: keyof WorkInvariant, flawOf: (invariant: WorkInvariant) => string | undefined, prefix = ''): void {
-    for (const invariant of this.#invariants) {
-      if (invariant[hook] === undefined) continue;
+    for (const invariant of (this.#byHook[hook] ??= this.#invariants.filter((each) => each[hook] !== undefined))) {
       evaluated(invariant.name);
       const flaw = flawOf(invariant);
       if (flaw !== undefined) throw new Violation(invariant.name, prefix + flaw);

@@ -16,7 +16,7 @@ export function dueOnTime(): WorkInvariant {
       const { baseMs, factor, maxMs } = task.terms.backoff;
       const [fromTs, toTs] = spans.get(task) ?? [task.terms.dueTs, task.terms.dueTs];
       const waitMs = Math.min(maxMs, baseMs * factor ** (task.last.attempt - task.diary.attemptsBefore - 1));
-      if (command.op === 'RetryTask' && isTerminal(task.last.state)) spans.set(task, [ts, ts]);
+      if (isTerminal(task.last.state)) spans.set(task, [ts, ts]);
       else if (isRest(command) && isHeld(task.last.state)) spans.set(task, [fromTs, ts]);
       else if (state === 'retry_wait' && isHeld(task.last.state)) spans.set(task, [ts + Math.floor(0.75 * waitMs), ts + waitMs]);
       else if (state === 'pending' && task.last.state === 'blocked' && event.reason !== 'budget_raised')

@@ -2,9 +2,9 @@ import { defined } from '../../../src/core/assert.ts';
 import { type AgentId, type LogIndex, type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { AgentState, AgentProfile } from '../../../src/registry/agent.ts';
 import type { Heir } from '../../../src/registry/seats.ts';
-import type { Command, CommandOf } from '../../../src/state/commands.ts';
+import { type Command, type CommandOf, submissionsIn as namedIn } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
-import type { Submission } from '../../../src/state/work-fields.ts';
+import { queuedFields, type Submission } from '../../../src/state/work-fields.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { defaultSettings, type QueueSettings } from '../../../src/tasks/queues.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
@@ -27,6 +27,9 @@ export interface BookedTask {
   /** Rises with every task. */
   readonly number: number;
   readonly diary: Diary;
+  readonly submission: Submission;
+  /** The runners that its race has got since its last retry. */
+  runners: number;
   options: TaskOptions;
   terms: Terms;
   readonly waitsFor: Set<TaskId>;
@@ -189,6 +192,11 @@ export class Book {
     } else if (event.kind === 'queue' && event.change === 'dropped') this.tasks.delete(taskId(event.task ?? ''));
   }
 
+  /** A new task may have the id of a removed one, as a row has that returns from the history. */
+  forgetNamesake({ task, reason }: EventOf<'task'>): void {
+    if (reason !== 'retried' && isTerminal(this.tasks.get(task)?.last.state ?? 'pending')) this.tasks.delete(task);
+  }
+
   /** The ends of a command reach their successors after it. A gate that has opened stays open. */
   afterCommand(): void {
     for (const { waitsFor, options } of this.live) {
@@ -231,16 +239,24 @@ export class Book {
     const isNamed = (id: TaskId): boolean =>
       this.version < 6 || task.waitsFor.has(id) || kept.get(id) !== undefined || this.tasks.get(id)?.last.state === 'succeeded';
     task.options = { ...task.options, after: task.options.after?.filter(isNamed) };
+    this.#extendTimeout(task);
+    task.runners = 0;
+    [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
+  }
+
+  /** A retry gets the timeout of its queue if that is longer. */
+  #extendTimeout(task: BookedTask): void {
     const [own, usual = 0] = [task.terms.attemptTimeoutMs, this.queue(task.queue).settings.task.attemptTimeoutMs];
     task.terms = { ...task.terms, attemptTimeoutMs: own && Math.max(own, usual) };
-    [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
   }
 
   #add(event: EventOf<'task'>, command: Command, diary: Diary): BookedTask {
     const submission = defined(
       command.op === 'FireSchedule'
         ? this.#scheduled.get(command.schedule)
-        : (diary.cleanUp?.submission ?? submissionsIn(command).find(({ task }) => task === event.task)),
+        : command.op === 'Tick'
+          ? (diary.cleanUp?.submission ?? this.#nextRunner(event.task))
+          : submissionsIn(command).find(({ task }) => task === event.task),
       'the first event of a task is of its submission',
     );
     const { parent } = diary.tie ?? diary.cleanUp ?? {};
@@ -250,6 +266,8 @@ export class Book {
       queue: event.queue,
       number: this.#created++,
       diary,
+      submission,
+      runners: 0,
       options,
       terms: termsOf({ ...submission, swarm }, this.queue(event.queue).settings, event),
       waitsFor: new Set(options.after),
@@ -258,8 +276,21 @@ export class Book {
       attempt: newAttempt(),
       returns: { unbegun: 0, begun: 0 },
     };
+    if (command.op === 'ReviveRows') this.#extendTimeout(task);
     this.tasks.set(task.id, task);
     return task;
+  }
+
+  /** A runner is a copy of its race for the next capability. It names the predecessors that have ended. */
+  #nextRunner(id: TaskId): Submission | undefined {
+    const race = [...this.live].findLast((each) => each.options.race !== undefined && id.startsWith(`${each.id}.`));
+    const capability = race?.options.race?.[race.runners++];
+    if (race === undefined || capability === undefined) return undefined;
+    const { requires, attemptTimeoutMs, ...terms } = race.terms;
+    const after = race.options.after?.filter((before) => isTerminal(this.#task(before).last.state));
+    const options = { attemptTimeoutMs, after, afterFailure: 'run' } as const;
+    const start = { delayMs: 0, deadlineMs: undefined };
+    return { ...race.submission, ...terms, ...start, task: id, requires: [...requires, capability], own: queuedFields, options };
   }
 
   #onAssigned(task: BookedTask, { agent: id, ts }: EventOf<'task'>): void {
@@ -345,5 +376,9 @@ export const isAnswer = ({ op }: Command): boolean => op === 'CompleteTask' || o
 export const isRest = (command: Command): command is CommandOf<'ReleaseTask'> & { readonly rest: object } =>
   command.op === 'ReleaseTask' && command.rest !== undefined;
 
+/** The tasks that the command submits at once. */
 export const submissionsIn = (command: Command): readonly Submission[] =>
-  command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' || command.op === 'SpawnTasks' ? command.tasks : [];
+  command.op === 'Batch' || command.op === 'PutSchedule' || command.op === 'SaveCleanUp' ? [] : namedIn(command);
+
+/** True for a command whose new tasks belong to work that was admitted before. A full queue takes them too. */
+export const isReadmission = ({ op }: Command): boolean => op === 'Tick' || op === 'ReviveRows';

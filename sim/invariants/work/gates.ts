@@ -145,6 +145,9 @@ const reasons: Partial<Record<GateName, GateInvariant['onStart']>> = {
   outage: (book, start) => outagesAreWaitedOut.onStart(book, start),
 };
 
+/** See `due-on-time`, `batch-gates-match` and `races-end-rightly`. */
+const judgedElsewhere: ReadonlySet<GateName> = new Set(['time', 'batch', 'batch-budget', 'race']);
+
 /**
  * A gate of a pending task is closed only if a start would break that gate's invariant. `starts-in-time` adds that a
  * task without a closed gate starts soon.
@@ -156,7 +159,10 @@ export const closedForAReason: WorkInvariant = {
       const [stored, { ts }] = [state.tasks.get(task.id), state];
       if (stored?.state !== 'pending') return undefined;
       return firstFlaw(closedGates(state, stored, undefined, ts), (gate) =>
-        unless(gate === 'time' || reasons[gate]?.(book, { task, ts }) !== undefined, () => `the gate ${gate} of ${task.id} is closed`),
+        unless(
+          judgedElsewhere.has(gate) || reasons[gate]?.(book, { task, ts }) !== undefined,
+          () => `the gate ${gate} of ${task.id} is closed`,
+        ),
       );
     }),
 };

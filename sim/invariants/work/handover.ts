@@ -34,6 +34,7 @@ export function onlyAbleAgents(): WorkInvariant {
       return undefined;
     },
     onEvent({ diaries, tasks }, event, command) {
+      if (event.kind === 'task' && !tasks.has(event.task)) passedTo.delete(event.task);
       if (event.kind !== 'task' || event.ran === undefined) return undefined;
       const visit = `${event.task} ${event.ran.agent}`;
       const isGivenUp = isRest(command) || tasks.get(event.task)?.attempt.hasBegun === true;

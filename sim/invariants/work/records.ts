@@ -3,7 +3,7 @@ import type { Submission } from '../../../src/state/work-fields.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
 import { isBroken } from '../../../src/tasks/seating.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
-import { type Book, type BookedTask, isAnswer, submissionsIn } from './book.ts';
+import { type Book, type BookedTask, isAnswer, isReadmission, submissionsIn } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/guide/work.md that it
@@ -15,9 +15,9 @@ import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
  */
 export const withinWaiting: WorkInvariant = {
   name: 'within-waiting',
-  onEvent(book, event, { op }) {
-    if (event.kind !== 'task' || book.tasks.has(event.task) || book.diaries.owed.has(event.task)) return undefined;
-    const maxWaiting = (op === 'SpawnTasks' ? 2 : 1) * book.queue(event.queue).settings.maxWaiting;
+  onEvent(book, event, command) {
+    if (event.kind !== 'task' || book.tasks.has(event.task) || isReadmission(command)) return undefined;
+    const maxWaiting = (command.op === 'SpawnTasks' ? 2 : 1) * book.queue(event.queue).settings.maxWaiting;
     return unless(book.liveIn(event.queue, isWaiting).length < maxWaiting, () => `${event.task} joins ${maxWaiting} in ${event.queue}`);
   },
   onState: (book, { tasks }) => firstFlaw(tasks, ({ id }) => unless(book.tasks.has(id), () => `${id} exists, but was not accepted`)),
@@ -37,7 +37,7 @@ export function withinIntake(): WorkInvariant {
       const [rate, known] = [JSON.stringify(intake ?? null), taken.get(event.queue)];
       const times = known?.rate === rate && book.version >= 5 ? known.times : [];
       taken.set(event.queue, { rate, times });
-      if (event.kind === 'queue' || intake === undefined || book.diaries.owed.has(event.task)) return undefined;
+      if (event.kind === 'queue' || intake === undefined || isReadmission(command)) return undefined;
       const count = times.push(event.ts);
       const free = Math.max(intake.burst ?? 1, submissionsIn(command).length);
       return firstFlaw(times.entries(), ([at, fromTs]) =>
@@ -91,7 +91,7 @@ export const oneHolderPerSeat: WorkInvariant = {
 
 /**
  * Once all ends are passed on, a task is `blocked` exactly if `after`, `approval` or `wait` is closed, or if it would
- * be pending beyond its budget ("Gates").
+ * be pending beyond its budget ("Gates"). A race with runners has invariants of its own.
  */
 export const blockedWhileClosed: WorkInvariant = {
   name: 'blocked-while-closed',
@@ -99,6 +99,7 @@ export const blockedWhileClosed: WorkInvariant = {
   onState(book, { tasks }) {
     if (tasks.graph.due !== undefined) return undefined;
     return firstFlaw(book.live, ({ id, last: { state }, waitsFor, options, isApproved, diary }) => {
+      if (diary.runners.length > 0) return undefined;
       const failed = [...waitsFor].find((before) => isTerminal(book.tasks.get(before)?.last.state ?? 'blocked'));
       if (failed !== undefined && options.afterFailure === 'cancel') return `${id} is ${state}, although ${failed} has failed`;
       const isUnpaid = diary.isOverBudget && (state === 'pending' || state === 'blocked');
@@ -212,11 +213,12 @@ export function deadlinesHold(): WorkInvariant {
         const lateMs = ts - deadline.sinceTs - deadline.forMs;
         return unless(lateMs < (isHeld(state) ? 1000 : 0), () => `${id} is ${state} ${lateMs} ms after its deadline`);
       }),
-    onEvent({ tasks }, event, command) {
+    onEvent({ tasks, diaries }, event, command) {
       if (event.kind !== 'task') return undefined;
       const { task: id, ts, reason } = event;
       const last = tasks.get(id)?.last;
-      const forMs = last === undefined ? submissionsIn(command).find(({ task }) => task === id)?.deadlineMs : deadlines.get(id)?.forMs;
+      const submission = diaries.owed.get(id)?.submission ?? submissionsIn(command).find(({ task }) => task === id);
+      const forMs = last === undefined ? submission?.deadlineMs : deadlines.get(id)?.forMs;
       if (last === undefined) deadlines.delete(id);
       if (forMs === undefined) return undefined;
       if (last === undefined || isTerminal(last.state)) deadlines.set(id, { sinceTs: ts, forMs });
@@ -321,7 +323,7 @@ export const onlyBegunAttemptsCount: WorkInvariant = {
 };
 
 /** The tasks that an unfinished one keeps from removal: its predecessors, and the ancestor with its budget. */
-const namedBy = ({ id, options: { after = [] }, diary: { payer } }: BookedTask): readonly TaskId[] =>
+export const namedBy = ({ id, options: { after = [] }, diary: { payer } }: BookedTask): readonly TaskId[] =>
   payer === undefined || payer.id === id ? after : [...after, payer.id];
 
 /** The dead tasks of a queue that no unfinished task names. */

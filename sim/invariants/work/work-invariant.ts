@@ -18,6 +18,8 @@ export interface WorkInvariant {
   onEvent?(book: Book, event: StateEvent, command: Command): string | undefined;
   /** An assignment; the book doesn't have it yet. */
   onStart?(book: Book, start: Start, agent: BookedAgent): string | undefined;
+  /** The book has this event too. */
+  afterEvent?(book: Book, event: StateEvent, command: Command): string | undefined;
   /** The book has the command and all its events. */
   afterCommand?(book: Book, state: ClusterState): string | undefined;
   /** Compares a state with the book. Called from time to time, also with a copy that was restored from its snapshot. */

@@ -1,9 +1,7 @@
 import { expect } from 'chai';
-import { SeededRandom } from '../../../src/core/random.ts';
-import { drill } from '../../../sim/drill/drill.ts';
 import { differenceOf } from '../../../sim/invariants/difference.ts';
 import { beginRoundTrip } from '../../../sim/invariants/tables/round-trip.ts';
-import { countEvaluations, Violation } from '../../../sim/violation.ts';
+import { Violation } from '../../../sim/violation.ts';
 import { a1, Log, registration } from '../../state/support.ts';
 
 describe('invariants of tables', () => {
@@ -20,28 +18,5 @@ describe('invariants of tables', () => {
     log.state.registry.changeLoad(a1, 1);
 
     expect(beginRoundTrip(log.state)).to.throw(Violation, 'state.registry.all.0.load is 0, and not 1');
-  });
-
-  it('all run and hold in a drill @slow', () => {
-    const names = [
-      'snapshots-are-whole',
-      'runs-equal-their-tasks',
-      'batches-equal-their-rows',
-      'rows-run-once',
-      'paused-rows-wait',
-      'batch-budgets-hold',
-      'grouping-keeps-choices',
-      'batches-keep-their-source',
-      'red-bases-pause',
-      'indexes-match',
-      'choices-are-right',
-      'no-pair-is-left',
-      'queues-take-turns',
-    ];
-    const evaluations = countEvaluations([]);
-
-    drill(new SeededRandom(1), 200);
-
-    expect(evaluations()).to.include.keys(names);
   });
 });

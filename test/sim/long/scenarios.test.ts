@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import { checkLines } from '../../../daemon/commands/sim/check-lines.ts';
+import { neverMet, pairs } from '../../../sim/drill/mix/features.ts';
 import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
 import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
@@ -54,6 +56,12 @@ const otherScenarios = [...scenarios.keys()].filter((scenario) => !broadScenario
 /** Some events don't happen with every seed. A scenario gets so many seeds to show all of its own. */
 const maxSeeds = 8;
 
+/** All parts of a drill that have floors take their turn within so many seeds. */
+const drillSeeds = 4;
+
+/** The pairs of features that meet in those seeds. Below this floor a change has made the drills too tame. */
+const leastPairs = 110;
+
 /** What must happen in a scenario, and whether it did in this run. */
 function happenings(scenario: string, { steps }: Plan, { counts, work, verdict }: RunResult): readonly (readonly [string, boolean])[] {
   const counted = steps.flatMap(({ action, on }) => [marks[action.kind] ?? [], on === undefined ? [] : ('cues' as const)].flat());
@@ -95,7 +103,17 @@ describe('simulated scenarios', () => {
   const narrow: RunResult[] = [];
 
   describe('that are broad', () => {
-    for (const scenario of broadScenarios) testScenario(scenario, broad);
+    for (const scenario of broadScenarios) if (scenario !== 'drill') testScenario(scenario, broad);
+
+    it(`drill keeps every invariant, and ${leastPairs} pairs of features meet`, () => {
+      const results = Array.from({ length: drillSeeds }, (_, at) => runWell('drill', firstSeed + at).result);
+      broad.push(...results);
+
+      const met = pairs.length - neverMet(results).length;
+
+      expect(met).to.be.at.least(leastPairs);
+      expect(checkLines(results).join('\n')).to.contain(`met: ${met} of ${pairs.length}; never met: ${neverMet(results)[0]}, `);
+    });
   });
 
   describe('that are narrow', () => {

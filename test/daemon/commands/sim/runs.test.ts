@@ -5,15 +5,6 @@ import { run } from '../../run.ts';
 import { executable } from '../../../end-to-end/dev-cluster.ts';
 
 describe('daemon: sim @slow', () => {
-  // test/tasks/accounts.test.ts has the same history without a seed.
-  it('passes drill 94823, in which a last attempt is passed to an agent whose account rests', async () => {
-    expect((await run('sim', 'replay', '94823', 'drill')).out).to.contain('1 of 1 runs ok');
-  });
-
-  it('passes drill 120005, in which a retry asks a question again', async () => {
-    expect((await run('sim', 'replay', '120005', 'drill')).out).to.contain('1 of 1 runs ok');
-  });
-
   for (const [args, why] of [
     [['run', '--jobs', '0'], 'from 1 to 64'],
     [['run', '--nodes', '99'], 'from 1 to 15'],
