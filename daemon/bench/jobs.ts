@@ -123,7 +123,7 @@ async function addSlowly(add: AddJobs, count: number, isOver: () => boolean): Pr
   const beganMs = sharedMs();
   const calls: Promise<unknown>[] = [];
   for (let i = 0; i < count && !isOver(); i++) {
-    await pause(beganMs + (1000 * i) / slowRate - sharedMs());
+    await pause(Math.max(0, beganMs + (1000 * i) / slowRate - sharedMs()));
     calls.push(add(1));
   }
   await Promise.all(calls);

@@ -56,7 +56,7 @@ export class Loops {
       await this.insist(call);
       if (everyMs === 0) continue;
       dueMs = Math.max(dueMs + everyMs, performance.now() - everyMs);
-      await pause(dueMs - performance.now(), this.signal);
+      await pause(Math.max(0, dueMs - performance.now()), this.signal);
     }
   }
 }

@@ -165,7 +165,7 @@ export class PartitionLoad {
     const untilMs = performance.now() + forMs;
     const everyMs = lease / 3;
     while (performance.now() < untilMs && !this.#loops.isStopping) {
-      await pause(Math.min(everyMs, untilMs - performance.now()), this.#loops.signal);
+      await pause(Math.max(0, Math.min(everyMs, untilMs - performance.now())), this.#loops.signal);
       await client.tasks.heartbeat(taskId, fence, undefined).catch(() => {});
     }
   }
