@@ -30,19 +30,19 @@ export class FairTurns {
 
   /** `client`: the id of its token, or its address. */
   of(client: string): ClientTurns {
-    return { take: (retry) => this.#take(client, retry), charge: (price) => this.#charge(price) };
+    return new TurnsOfClient(this, client);
   }
 
-  #take(client: string, retry: () => void): boolean {
+  take(client: string, retry: () => void): boolean {
     if (this.#turn.used < this.#limit) {
-      this.#charge(1);
+      this.charge(1);
       return true;
     }
     if (this.#waiting.get(client)?.push(retry) === undefined) this.#waiting.set(client, [retry]);
     return false;
   }
 
-  #charge(price: number): void {
+  charge(price: number): void {
     if (price > 0) this.#turn.charge(price);
   }
 
@@ -58,5 +58,24 @@ export class FairTurns {
       retry?.();
     }
     this.#limit = this.#max;
+  }
+}
+
+/** A class, because each stream has four, and closures would take much more memory. */
+class TurnsOfClient implements ClientTurns {
+  readonly #all: FairTurns;
+  readonly #client: string;
+
+  constructor(all: FairTurns, client: string) {
+    this.#all = all;
+    this.#client = client;
+  }
+
+  take(retry: () => void): boolean {
+    return this.#all.take(this.#client, retry);
+  }
+
+  charge(price: number): void {
+    this.#all.charge(price);
   }
 }
