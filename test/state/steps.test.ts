@@ -10,6 +10,7 @@ import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
 import { spentBy } from '../../src/tasks/usage.ts';
 import { StepLog } from './step-log.ts';
+import { a1 } from './support.ts';
 import { settings, work } from './work-log.ts';
 
 const signal = (name: string, value = 'null') => ({ op: 'SignalTask', task: taskId('p'), name, value }) as const;
@@ -121,6 +122,17 @@ describe('state: a wait', () => {
     expect(reasonsOf(log.state, log.parent, log.ts)[0]?.detail).to.equal('step nap sleeps for 1 ms more');
     log.pass(1);
     expect([log.stateOf('p'), log.values]).to.deep.equal(['pending', { nap: null }]);
+  });
+
+  it("counts as a success for its agent's breaker", () => {
+    const log = new StepLog();
+    log.failNew('other');
+    const failures = (): number | undefined => log.state.registry.get(a1)?.breaker?.failures;
+    expect(failures()).to.equal(1);
+
+    log.must(log.wait('nap', 'sleep', [], 5000));
+
+    expect(failures()).to.equal(undefined);
   });
 
   it('lets the deadline run on', () => {
@@ -403,6 +415,12 @@ describe('state: clean-up tasks', () => {
       'invalid_argument',
     ]);
     expect(log.apply(cleanUp(log, 'x', work('x'))).ok, 'the value of a plain step is no id').to.equal(true);
+  });
+
+  it('need room, like any step', () => {
+    const log = new StepLog(work('p'), { maxTaskText: 50, maxTerminalText: 50 });
+
+    expect(log.refusal(cleanUp(log, 'car', work('car')))).to.equal('overloaded');
   });
 
   it('are 64 at most, without the withdrawn ones', () => {

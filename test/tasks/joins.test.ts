@@ -117,6 +117,16 @@ describe('tasks: a join with more results than a step holds', () => {
     ]);
   });
 
+  it("leaves half of the parent's room to its own steps", () => {
+    const log = new StepLog();
+    const children = Array.from({ length: stepLimits.length / stepLimits.valueLength / 2 }, (_, k) => `c${k}`);
+    log.must(log.spawn('s', children));
+
+    for (const id of children) log.finish(id, textOf(stepLimits.valueLength));
+
+    expect(logbookOf(log.task(taskId('p'))).ends.findIndex(({ result }) => result === undefined)).to.equal(children.length - 1);
+  });
+
   it('is filled in from the child itself if the parent had no room for a copy', () => {
     const log = new StepLog(work('p'), { maxTaskText: 1000, maxTerminalText: 3000 });
     log.must(log.spawn('s', ['c1']));
