@@ -184,9 +184,11 @@ const invalid = (code: Objection['code'], detail: string): Verdict => ({ valid: 
 
 // Duplicate fields are rejected, because people may read one and programs the other.
 
-/** Counts the fields in a JSON text: strings followed by a colon. */
-const keysIn = (json: string): number =>
-  [...json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"\s*(:?)/gs)].filter(([, colon]) => colon === ':').length;
+/** Counts the fields in a valid JSON text: each has one colon outside of strings. */
+function keysIn(json: string): number {
+  const outsideStrings = json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"/gs, '');
+  return outsideStrings.split(':').length - 1;
+}
 
 /** A certificate file has four levels. The limit keeps deeply nested input from overflowing the stack. */
 const maxDepth = 8;
@@ -203,11 +205,14 @@ function keysOf(value: unknown, depth = 0): number {
 function firstDifference(found: unknown, made: CertificateDocument): string | undefined {
   const one: Record<string, unknown> = isRecord(found) ? found : {};
   const two: Record<string, unknown> = { ...made };
-  return [...new Set([...Object.keys(two), ...Object.keys(one)])].find((field) => canonical(one[field]) !== canonical(two[field]));
+  return [...new Set([...Object.keys(two), ...Object.keys(one)])].find((field) => !isSameJson(one[field], two[field]));
 }
 
-/** JSON with sorted fields, because tools may reorder them. */
-const canonical = (value: unknown): string | undefined =>
-  JSON.stringify(value, (_key, part: unknown) =>
-    isRecord(part) ? Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => (a < b ? -1 : 1))) : part,
-  );
+/** The order of fields doesn't count, because tools may reorder them. */
+function isSameJson(found: unknown, made: unknown): boolean {
+  if (Array.isArray(made))
+    return Array.isArray(found) && found.length === made.length && made.every((part, at) => isSameJson(found[at], part));
+  if (!isRecord(made)) return found === made;
+  const fields = Object.keys(made);
+  return isRecord(found) && Object.keys(found).length === fields.length && fields.every((field) => isSameJson(found[field], made[field]));
+}

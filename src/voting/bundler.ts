@@ -6,10 +6,10 @@ import type { Opinions } from './opinions.ts';
 import { type OpenedVote, voteName, type VoteRequest } from './vote-views.ts';
 
 /**
- * The longest time that a request waits for others while an earlier bundle of this node is undecided
- * (docs/decisions/0016).
+ * The longest time that a request waits for others while so many bundles of this node are undecided
+ * (docs/decisions/0016). With a fixed time, a busy cluster would open ever more and smaller bundles, and get busier.
  */
-const gatherMs = 50;
+const gatherMs = (underWay: number): number => (underWay === 0 ? 0 : Math.min(50 * 4 ** (underWay - 1), 800));
 
 type Done = (answer: Answer<OpenedVote>) => void;
 
@@ -54,7 +54,7 @@ export class Bundler {
     this.#waiting.set(terms, waiting);
     waiting.push({ request, done });
     if (waiting.length === proposalLimits.items) return this.#close(terms);
-    if (waiting.length === 1) defer(() => this.#close(terms, waiting), this.#underWay === 0 ? 0 : gatherMs);
+    if (waiting.length === 1) defer(() => this.#close(terms, waiting), gatherMs(this.#underWay));
     return undefined;
   }
 

@@ -14,6 +14,8 @@ const maxBytes = 64 * 1024 * 1024;
 const leastBytes = maxBytes / 10_000;
 /** The most unknown votes to ask for at a time; the oldest are dropped first. */
 const maxSought = 256;
+/** Decoded certificates that are kept: those of all members that wait for their answers under load. */
+const maxDecoded = 16;
 
 export interface Certified {
   readonly certificate: Certificate;
@@ -34,8 +36,8 @@ export class Certificates {
   /** The certificates of each member's proposals, oldest first. */
   readonly #byProposer = new Map<MemberIndex, { readonly ids: Set<ProposalId>; bytes: number }>();
   #bytes = 0;
-  /** The last certificate that was decoded. Callers often ask for several items of one bundle in a row. */
-  #latest: Certificate | undefined;
+  /** The certificates that were decoded last. The callers of a bundle's items ask for it one after the other. */
+  readonly #decoded = new BoundedMap<ProposalId, Certificate>(maxDecoded);
   readonly successions = new Successions();
   /** Votes that a client asked for and that are unknown here, oldest first. */
   readonly #sought = new BoundedMap<ProposalId, true>(maxSought);
@@ -64,10 +66,10 @@ export class Certificates {
   }
 
   get(id: ProposalId): Certificate | undefined {
-    if (this.#latest?.proposal.id === id) return this.#latest;
     const bytes = this.#certificates.get(id);
-    if (bytes !== undefined) this.#latest = decodeCertificate(this.#hashes, bytes);
-    return bytes && this.#latest;
+    const certificate = bytes && (this.#decoded.get(id) ?? decodeCertificate(this.#hashes, bytes));
+    if (certificate !== undefined) this.#decoded.touch(id, certificate);
+    return certificate;
   }
 
   /**
@@ -103,7 +105,7 @@ export class Certificates {
     while (this.#bytes > maxBytes && this.#forgetOldest());
     this.#flush.afterSave(() => {
       this.#onAdded(certificate);
-      this.#latest = certificate;
+      this.#decoded.touch(id, certificate);
       const watchers = this.#watchers.get(id) ?? [];
       this.#watchers.delete(id);
       for (const watcher of watchers) watcher();

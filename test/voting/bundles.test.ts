@@ -166,6 +166,19 @@ describe('node: bundles of votes @slow', () => {
     expect(timers.map(({ ms }) => ms)).to.deep.equal([0, 50, 0]);
   });
 
+  it('gather for longer, the more of them are undecided', () => {
+    const waits: number[] = [];
+    const bundler = new Bundler({
+      opinions: { isLeftToMachines: () => true },
+      newVotes: { refusal: () => undefined, openBundle: () => {} },
+      defer: (job: () => void, ms: number) => (waits.push(ms), job()),
+    } as never);
+
+    for (let i = 0; i < 5; i++) bundler.add(request, () => {});
+
+    expect(waits).to.deep.equal([0, 50, 200, 800, 800]);
+  });
+
   it('gather who comes one by one while an earlier one is being decided', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
     const opened: OpenedVote[] = [];

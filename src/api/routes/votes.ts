@@ -176,8 +176,15 @@ async function openMany(
   return { items, certificates: [...found.values()].flatMap(({ document }) => document ?? []) };
 }
 
-const documentOf = (votes: VoteService, { certificate }: VoteView): CertificateDocument | undefined =>
-  certificate && certificateDocument(certificate, votes.configurationOf(certificate.attestation.epoch));
+/** Each caller of a bundle's items gets the same document. */
+const documents = new WeakMap<object, CertificateDocument>();
+
+function documentOf(votes: VoteService, { certificate }: VoteView): CertificateDocument | undefined {
+  if (certificate === undefined) return undefined;
+  const document = documents.get(certificate) ?? certificateDocument(certificate, votes.configurationOf(certificate.attestation.epoch));
+  documents.set(certificate, document);
+  return document;
+}
 
 function resultOf(item: DecidedItem | undefined): { readonly state: VoteState; readonly outcome?: string } {
   if (item === undefined) return { state: 'open' };
