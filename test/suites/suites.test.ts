@@ -53,6 +53,8 @@ describe('the suites', () => {
       'test:all',
       // A part of test:sim and test:cluster.
       'test:long',
+      // It measures the tests of a folder, and has no verdict.
+      'test:mutation',
       ...scriptsIn(scripts['test:all']),
     ]);
   });
