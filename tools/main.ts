@@ -26,6 +26,8 @@ import type { TracesFlags } from './traces.ts';
 
 const executable = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
 
+const floorLoads = loadNames.filter((name) => name !== 'locks');
+
 /** Benchmarks of the project itself. Those that users need are `quorate bench`. */
 function createTools(main: Context): Command {
   const context = { ...main, executable };
@@ -62,7 +64,7 @@ function createTools(main: Context): Command {
   bench
     .command('floor')
     .description('the loads of `quorate bench kv` on three bare Node processes: the most that this machine allows')
-    .option('--load <list>', `comma-separated kinds of calls: ${loadNames.join(', ')}`, someOf(loadNames), [...loadNames])
+    .option('--load <list>', `comma-separated kinds of calls: ${floorLoads.join(', ')}`, someOf(floorLoads), floorLoads)
     .option('--outstanding <list>', 'comma-separated numbers of calls in flight; by default those of the load', wholeNumbers(1, 65_536))
     .option('--seconds <n>', 'seconds for each measurement', wholeNumber(1, 3600), 3)
     .option('--value-bytes <n>', 'bytes of each value', wholeNumber(1, 65_536), 256)

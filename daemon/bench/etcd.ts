@@ -80,6 +80,9 @@ async function leaderOf(urls: readonly string[], interrupt: AbortSignal): Promis
   }
 }
 
+/** Above the leases of heartbeats. */
+const firstLockLease = 1_000_000;
+
 /** Calls to the leader, which costs etcd the least. */
 function etcdTarget(leader: string): Target {
   const grpc = new GrpcClient(leader);
@@ -88,6 +91,7 @@ function etcdTarget(leader: string): Target {
     for (const watcher of watchers.splice(0)) watcher.close();
   };
   const http = new HttpCalls(leader);
+  const lockers: GrpcClient[] = [];
   const beats: ((isOk: boolean) => void)[] = [];
   const beat = grpc.stream('etcdserverpb.Lease/LeaseKeepAlive', () => beats.shift()?.(true));
   const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -114,8 +118,21 @@ function etcdTarget(leader: string): Target {
       watch({ 1: { 1: key, 3: 1 } });
     },
     unwatch,
+    locker: async (i) => {
+      const connection = (lockers[i] ??= new GrpcClient(leader));
+      const lease = firstLockLease + i;
+      // An earlier measurement may have made the lease already.
+      await new Promise((resolve) => connection.call('etcdserverpb.Lease/LeaseGrant', { 1: 36_000, 2: lease }, resolve));
+      // The key that `Lock` answers is the lock's name and the lease.
+      const unlock = { 1: `bench/${lease.toString(16)}` };
+      return (done) =>
+        connection.call('v3lockpb.Lock/Lock', { 1: 'bench', 2: lease }, (isOk) =>
+          isOk ? connection.call('v3lockpb.Lock/Unlock', unlock, done) : done(false),
+        );
+    },
     close: () => {
       unwatch();
+      for (const connection of lockers) connection.close();
       grpc.close();
       http.close();
     },

@@ -25,6 +25,8 @@ export interface KvFigures extends ClusterFigures {
   readonly bench: 'kv';
   readonly system: 'quorate' | 'etcd';
   readonly load: LoadName;
+  /** With one write in flight: the rate of the same cluster in its first seconds, before the warm-up. */
+  readonly newOpsPerSecond?: number | undefined;
 }
 
 /**
@@ -40,14 +42,19 @@ export async function benchKv(options: KvBench, report: (figures: KvFigures) => 
     for (let round = 1; round <= rounds; round++)
       for (const system of systems)
         await withTarget(system, options, async (target) => {
+          const counts = options.outstanding ?? loads[load].outstanding;
           announce(`${system}, ${load}: warming up`);
+          // V8 compiles a node's code while it works, which a single writer feels most.
+          const first = load === 'writes' && counts.includes(1) && options.warmUp > 0 ? await measure(target, load, 1, options) : undefined;
           await warmUp(target, load, { ...options, seconds: options.warmUp });
-          for (const outstanding of options.outstanding ?? loads[load].outstanding) {
+          for (const outstanding of counts) {
             announce(`${system}, ${load}: ${outstanding} in flight, round ${round} of ${rounds}`);
+            const newOpsPerSecond = outstanding === 1 ? first?.opsPerSecond : undefined;
             const about = { bench: 'kv', system, load, nodes, outstanding, valueBytes, durability: 'sync' } as const;
-            measured.push({ ...about, ...(await measure(target, load, outstanding, options)) });
+            measured.push({ ...about, ...(await measure(target, load, outstanding, options)), newOpsPerSecond });
             const same = measured.filter((one) => one.system === system && one.outstanding === outstanding);
-            if (round === rounds) report({ ...about, ...medians(same) });
+            const firsts = same.flatMap((one) => one.newOpsPerSecond ?? []);
+            if (round === rounds) report({ ...about, ...medians(same), newOpsPerSecond: firsts.length === 0 ? undefined : median(firsts) });
           }
         });
   }
@@ -69,7 +76,7 @@ export type Figures = Pick<KvFigures, 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999
 type LoadOptions = Pick<KvBench, 'seconds' | 'valueBytes' | 'interrupt'> & { readonly warmUp?: number };
 
 export const warmUp = (target: Target, load: LoadName, options: LoadOptions): Promise<unknown> =>
-  measure(target, load, warmUpCalls, options);
+  measure(target, load, load === 'locks' ? Math.max(...loads.locks.outstanding) : warmUpCalls, options);
 
 export async function measure(
   target: Target,

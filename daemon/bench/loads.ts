@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { defined } from '../../src/core/assert.ts';
 import { inParallel } from './loops.ts';
 
 /** Called once, with whether the call succeeded. */
@@ -21,6 +22,8 @@ export interface Target {
   watch(key: string, onChange: () => void): void;
   /** Closes the connections of all watchers. */
   unwatch(): void;
+  /** Makes a client with a connection of its own. Its call takes the one lock, and releases it at once. */
+  readonly locker?: (i: number) => Promise<(done: Done) => void>;
   close(): void;
 }
 
@@ -42,7 +45,7 @@ const keyOf = (i: number): string => `bench-${i}`;
 /** A value of the same length that differs from its neighbours. A batch would have equal values only once. */
 const distinctValue = (value: string, i: number): string => `${i}${value}`.slice(0, value.length);
 
-export const loadNames = ['writes', 'reads', 'http', 'heartbeats', 'watchers'] as const;
+export const loadNames = ['writes', 'reads', 'http', 'heartbeats', 'watchers', 'locks'] as const;
 export type LoadName = (typeof loadNames)[number];
 
 export const loads: Readonly<Record<LoadName, Load>> = {
@@ -84,6 +87,19 @@ export const loads: Readonly<Record<LoadName, Load>> = {
         [missing, onLast] = [watchers, done];
         target.put(key, value, (isOk) => {
           if (!isOk) done(false);
+        });
+      };
+    },
+  },
+  locks: {
+    outstanding: [16],
+    start: async ({ locker }, _value, clients) => {
+      const idle = await Promise.all(Array.from({ length: clients }, (_, i) => defined(locker, 'the target has locks')(i)));
+      return (_, done) => {
+        const lock = defined(idle.pop(), 'each call in flight has a client');
+        lock((isOk) => {
+          idle.push(lock);
+          done(isOk);
         });
       };
     },

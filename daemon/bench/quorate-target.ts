@@ -22,6 +22,7 @@ export async function quorateTarget(endpoints: readonly string[]): Promise<Targe
   let from = status.appliedIndex;
   const http = new HttpCalls(leader?.http ?? endpoints[0] ?? '');
   const generations: number[] = [];
+  const lockers: QuorateClient[] = [];
   const request = async (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): Promise<void> => {
     let isOk = true;
     try {
@@ -51,8 +52,14 @@ export async function quorateTarget(endpoints: readonly string[]): Promise<Targe
       })();
     },
     unwatch,
+    locker: (i) => {
+      const locker = (lockers[i] ??= createClient({ endpoints }));
+      const handOver = (): Promise<boolean> => locker.lock('bench', {}, () => true).catch(() => false);
+      return Promise.resolve((end) => void handOver().then(end));
+    },
     close: () => {
       unwatch();
+      for (const locker of lockers) locker.close();
       stream.close();
       client.close();
       http.close();

@@ -57,7 +57,7 @@ export function addBenchCommands(program: Command, outer: Context): void {
     .option('--load <list>', `comma-separated kinds of calls: ${loadNames.join(', ')}`, someOf(loadNames), ['writes'])
     .option(
       '--outstanding <list>',
-      'comma-separated numbers of calls in flight, or of watchers (default 1,64,256,1024 writes, 256 other calls, 100 watchers)',
+      'comma-separated numbers of calls in flight, or of watchers (default 1,64,256,1024 writes, 100 watchers, 16 clients of one lock, 256 other calls)',
       wholeNumbers(1, 100_000),
     )
     .addOption(new Option('--beside <system>', 'also measure another system, in turn').choices(['etcd']))
@@ -80,6 +80,7 @@ export function addBenchCommands(program: Command, outer: Context): void {
           ...latency,
           'p99.9 ms': ({ p999Ms }) => p999Ms,
           failed,
+          'ops/s when new': ({ newOpsPerSecond = '-' }) => newOpsPerSecond,
         });
         await benchKv({ ...flags, ...context }, report);
       }),
