@@ -1,4 +1,5 @@
 import type { Random } from '../../src/core/random.ts';
+import { stepsCapability } from '../../src/core/steps.ts';
 import { strategyNames } from '../../src/tasks/strategies/all.ts';
 import { changeQueue, put, steerTask, usual } from '../clients/work/steering.ts';
 import { queues } from '../clients/work/tenants.ts';
@@ -46,6 +47,7 @@ const parts: readonly (readonly [period: number, part: (random: Random, steps: n
   [2, (random) => drillReviews(new Bench(random))],
   [2, (random) => drillSources(new Bench(random), 80)],
   [2, (random) => drillRevocations(new Bench(random))],
+  [2, (random) => drillWork(new Bench(random), 80, stayingShares)],
 ];
 
 /** Many tasks and agents, for the scheduler and for snapshots. */
@@ -108,6 +110,25 @@ function sleepyShares(bench: Bench, assign: () => void): Shares {
     [2, () => submit(bench, 8)],
     [2, () => passTime(bench)],
     [1, () => bench.send(drawAgent(bench, 3))],
+  ];
+}
+
+/** Tasks whose checkpoints ask for the same agent again, however their attempts end. */
+function stayingShares(bench: Bench, assign: () => void): Shares {
+  for (let left = 6; left > 0; left--) {
+    const agent = drawAgent(bench, 3);
+    bench.send({ ...agent, capabilities: [...agent.capabilities, stepsCapability] });
+  }
+  const stay = (): void => {
+    for (const { id: task, fence } of Array.from(bench.state.tasks.held()))
+      bench.send({ op: 'SaveCheckpoint', task, fence, usage: undefined, value: '1', seq: 0, stay: true });
+    work(bench, bench.oneIn(2));
+  };
+  return [
+    [3, assign],
+    [3, stay],
+    [2, () => passTime(bench)],
+    [1, () => submit(bench, 12)],
   ];
 }
 

@@ -34,7 +34,8 @@ export class RemovalsAreDue implements WorkInvariant {
     const { kept, removed, removedBatches, batches } = this.#dossiers;
     const ended = [...kept.values()].filter((task) => isTerminal(task.state));
     const free = ended.filter((task) => obstacleToRemoval(this.#dossiers, task) === undefined);
-    const needed = new Set(ended.flatMap(({ state: end, task }) => (isFailure(end) ? (task.options.after ?? []) : [])));
+    const failed = [...ended, ...removed].filter((task) => isFailure(task.state));
+    const needed = new Set(failed.flatMap(({ task }) => task.options.after ?? []));
     const unneeded = free.filter((task) => task.state !== 'succeeded' || !needed.has(task.id));
     const removable = [...new Set([...this.#free, ...free, ...removed])];
     const spared = unneeded.filter((task) => this.#unneeded.has(task));
