@@ -48,8 +48,11 @@ describe('upgrade: a learner that is not ready', () => {
 
   it('is not removed by finish before its state was compared', async () => {
     await cluster([5, 4]);
+    // Each request moves the clock. A short --timeout would also limit the requests, which a busy machine delays.
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + 2000 * node.requests.length;
 
-    const { err } = await run('upgrade', 'finish', '--timeout', '300ms', ...node.at);
+    const { err } = await run('upgrade', 'finish', ...node.at).finally(() => Reflect.deleteProperty(performance, 'now'));
 
     expect(node.requests).not.to.contain('DELETE /v1/members/b');
     expect(err).to.contain('b has not hashed its state');
