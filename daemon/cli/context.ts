@@ -14,6 +14,8 @@ export interface Context {
    * aborts, or SIGHUP; then only a moment is left.
    */
   readonly stopSlowly: (graceMs: number) => AbortSignal;
+  /** If SIGINT leads to the exit code 130, the process ends by that signal. Only then does a shell stop its script. */
+  readonly passOnCtrlC: () => void;
   /** Runs a job that blocks the event loop, so that `interrupt` can't abort: a signal ends the process immediately. */
   readonly blocking: <T>(job: () => T) => T;
   readonly stdinIsTerminal: boolean;
@@ -46,6 +48,7 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   executable: '',
   interrupt: new AbortController().signal,
   stopSlowly: () => new AbortController().signal,
+  passOnCtrlC: () => {},
   blocking: (job) => job(),
   stdinIsTerminal: false,
   stdoutIsTerminal: false,

@@ -130,6 +130,11 @@ const context: Context = {
     process.on('SIGHUP', isatty(0) || isWatched(1) || isWatched(2) ? hurry : () => {});
     return slowStop.hurry.signal;
   },
+  passOnCtrlC: () => {
+    process.once('exit', (code) => {
+      if (code === exitCodes.interrupted && interrupt.signal.reason === 'SIGINT') process.kill(process.pid, 'SIGINT');
+    });
+  },
   blocking: (job) => {
     clearTimeout(listening);
     for (const signal of signals) process.off(signal, onSignal);

@@ -106,6 +106,15 @@ describe('api: locks', () => {
     for (const args of [['--'], ['--wait', '0s'], ['--watch', '--', 'true']]) expect((await cli('lock', 'x', ...args)).code).to.equal(2);
   });
 
+  it('take no argument away from a command that lacks its --', async () => {
+    for (const command of ['true --wait 5s', 'true -o json last', 'true -- -f']) {
+      const { code, err } = await cli('lock', 'x', ...command.split(' '));
+
+      expect(code, command).to.equal(2);
+      expect(err).to.contain('after --');
+    }
+  });
+
   it('say what they need before an upgrade is finished', async () => {
     const old = await localNode({}, undefined, versionWith.locks - 1);
 

@@ -95,6 +95,27 @@ describe('end to end: `quorate lock`', () => {
       expect(await leftAtNextGrant(signal)).to.deep.equal([]);
     });
 
+  it('ends what the command of an inner lock has left behind, when the outer one is killed', async () => {
+    const script = '(setsid sleep 600 >/dev/null 2>&1 & echo $$ $! > outer.new); mv outer.new outer; sleep 600';
+    const inner = `'${process.execPath}' '${executable}' lock inner --endpoints ${cluster.endpoints.join()} -- sh -c '${script}'`;
+    const { child } = lock('outer', [], inner);
+    await until('the command to begin', () => existsSync(pathOf('outer')) || undefined);
+
+    child.kill('SIGKILL');
+
+    expect(await leftAtNextGrant('outer')).to.deep.equal([]);
+  });
+
+  it('ends by SIGINT if its command does, because a shell stops its script only then', async () => {
+    const { child, ended } = lock('loop', ['--ttl', '1h'], 'touch loop; exec sleep 600');
+    await until('the command to begin', () => existsSync(pathOf('loop')) || undefined);
+
+    child.kill('SIGINT');
+    await ended;
+
+    expect([child.signalCode, (await client.locks.get('loop')).holders]).to.deep.equal(['SIGINT', []]);
+  });
+
   it('ends the command while it is frozen, and says so when it wakes', async () => {
     const { child, ended } = await stubborn('frozen', ['--ttl', '4s']);
 

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { lockBounds } from '../../../src/state/bounds.ts';
 import { type LockAnswer, lockIn, lockPath } from '../../cli/answers/locks.ts';
@@ -19,6 +20,7 @@ interface LockFlags {
 }
 
 const { tickets, minTtlMs, defaultTtlMs, maxTtlMs } = lockBounds;
+const afterDashes = 'write the command after --, as in `quorate lock deploy -- ./deploy.sh`';
 
 export function addLockCommand(program: Command, context: Context): void {
   program
@@ -42,20 +44,21 @@ export function addLockCommand(program: Command, context: Context): void {
       const session = openSession(command, context);
       if (argv.length > 0) {
         if (watch) throw usageError('--watch runs no command', 'leave out one of them');
+        if (!isDeepStrictEqual(typedArguments(program).slice(-argv.length), argv))
+          throw usageError("the command's arguments are mixed with those of quorate", afterDashes);
         const options = { slots: flags.slots, waitMs: flags.wait, ttlMs: flags.ttl, value: flags.value };
         const code = await runUnderLock(name, options, argv, session);
         if (code !== 0) throw new CommandExit(code);
         return;
       }
       // An empty variable after `--` must not look like a command that has succeeded.
-      if (Object.keys(flags).length > 0 || endsWithDashes(program))
-        throw usageError('the command is missing', 'write it after --, as in `quorate lock deploy -- ./deploy.sh`');
+      if (Object.keys(flags).length > 0 || typedArguments(program).at(-1) === '--') throw usageError('the command is missing', afterDashes);
       await (watch ? follow(path, session) : show(path, session));
     });
 }
 
 /** Commander keeps the arguments as they were typed, but doesn't declare them. */
-const endsWithDashes = (program: Command): boolean => [Reflect.get(program, 'rawArgs')].flat().at(-1) === '--';
+const typedArguments = (program: Command): readonly unknown[] => [Reflect.get(program, 'rawArgs')].flat();
 
 async function show(path: string, { http, printer, settings: { consistency } }: Session): Promise<void> {
   const answer = await http.request('GET', path, { query: { consistency } }).catch(orMissing);

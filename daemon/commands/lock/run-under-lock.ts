@@ -11,10 +11,11 @@ import { runLocked } from '../../../src/executor/process/locked-command.ts';
 
 /** Waits for the lock, runs the command, and returns its exit code once the lock is released. */
 export async function runUnderLock(name: string, options: LockOptions, command: readonly string[], session: Session): Promise<number> {
-  const { interrupt, stopSlowly, env } = session.context;
+  const { interrupt, stopSlowly, passOnCtrlC, env } = session.context;
   const { endpoints, memory, token, tls, learnVoters, timeoutMs } = session.settings;
   // The command decides how long it takes to stop. A second signal doesn't wait for it.
   const hurry = stopSlowly(Infinity);
+  passOnCtrlC();
   const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });
   const waiting = new AbortController();
   const endWait = (): void => waiting.abort();

@@ -8,13 +8,14 @@ import { type ListedProcess, listProcesses } from './process-list.ts';
 const patienceMs = 2_000;
 /** Time between two looks at them. */
 const lookMs = 20;
+const leastMark = 2 ** 40;
 
 /**
  * A number by which the descendants of one command are recognised on Linux. It is their `RLIMIT_RSS` in KiB, which
  * Linux ignores (getrlimit(2)). Unlike a session, a parent or a variable, a limit survives `setsid`, a double fork and
  * `env -i`. Unlike a cgroup, it needs no privilege. It is at least a pebibyte, in case a program obeys it.
  */
-export const newMark = (): number => randomInt(2 ** 40, 2 ** 43);
+export const newMark = (): number => randomInt(leastMark, 2 ** 43);
 
 /**
  * A command line that runs this one with the mark, in the same process. It first waits for a line on the descriptor
@@ -26,17 +27,20 @@ export function withMark(mark: number, command: readonly string[], gate = 0): re
   return ['/bin/sh', '-c', marking + run, 'sh', ...command];
 }
 
-/** A command that leads a session, and its descendants: all that have its mark, or a session or parent among them. */
+/** A command that leads a session, and its descendants: all that have a mark, session or parent among them. */
 export class ProcessFamily {
   readonly leader: number;
   readonly mark: number;
   /** They are remembered, because the first signal may end the parent by which one was found. */
   readonly #sessions: Set<number>;
+  /** A descendant that is a worker or holds a lock gives its own commands further marks. */
+  readonly #marks: Set<number>;
 
   constructor(leader: number, mark: number) {
     this.leader = leader;
     this.mark = mark;
     this.#sessions = new Set([leader]);
+    this.#marks = new Set([mark]);
   }
 
   /** Reads what `toString` has written. */
@@ -102,11 +106,15 @@ export class ProcessFamily {
   async members(): Promise<readonly ListedProcess[] | undefined> {
     const all = await listProcesses();
     if (all === undefined) return undefined;
-    const found = new Set(all.filter((each) => each.residentLimitKiB === this.mark || this.#sessions.has(each.session)));
+    const isKnown = ({ residentLimitKiB = 0, session }: ListedProcess): boolean => this.#marks.has(residentLimitKiB) || this.#sessions.has(session);
+    // A command that has just started still has the mark of this process.
+    const inherited = all.find(({ pid }) => pid === process.pid)?.residentLimitKiB;
+    const found = new Set(all.filter(isKnown));
     // The loop also visits those that it adds.
-    for (const { pid, session } of found) {
+    for (const { pid, session, residentLimitKiB = 0 } of found) {
       this.#sessions.add(session);
-      for (const other of all) if (other.parent === pid || other.session === session) found.add(other);
+      if (residentLimitKiB >= leastMark && residentLimitKiB !== inherited) this.#marks.add(residentLimitKiB);
+      for (const other of all) if (other.parent === pid || isKnown(other)) found.add(other);
     }
     return [...found];
   }
