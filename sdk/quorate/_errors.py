@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -83,3 +84,10 @@ def _explaining_old_node(feature: str) -> Iterator[None]:
             raise
         detail = f"{feature} needs a node of release 1.3.0 or later: upgrade every node"
         raise QuorateError("upgrade_unfinished", detail, 409) from error
+
+
+def _with_upgrade_hint(detail: str) -> str:
+    """Says what to do if a node of release 1.2.0 has refused a later field."""
+    if re.fullmatch(r"(body (ifHeld|(\w+\.)*to)|query where): unknown field", str(detail)):
+        return f"{detail}; if the node's release is before 1.3.0, upgrade every node"
+    return detail

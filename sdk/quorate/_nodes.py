@@ -17,7 +17,7 @@ from typing import Any, Callable
 from urllib.parse import SplitResult
 
 from ._encoding import _json_body
-from ._errors import QuorateError
+from ._errors import QuorateError, _with_upgrade_hint
 from ._records import Record
 from ._settings import _choose_cluster, _learns_voters, _setting, _tls_of, _url_of
 from ._timing import _ANSWER
@@ -212,4 +212,4 @@ def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) ->
         return Record(answer)
     after = response.getheader("Retry-After", "")
     data = {**answer, "retryAfter": int(after)} if after.isdecimal() else answer
-    raise QuorateError(answer["code"], answer.get("detail", ""), response.status, data)
+    raise QuorateError(answer["code"], _with_upgrade_hint(answer.get("detail", "")), response.status, data)

@@ -4,6 +4,7 @@ import { isTemporary } from '../../core/retry.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { isOfEarlierRelease } from '../answers.ts';
+import { withUpgradeHint } from '../link/old-node.ts';
 import { freshnessOf, headerKey } from '../arguments.ts';
 import type { ClientCells } from '../link/cells.ts';
 import type { HttpQuery, Method } from '../link/http-options.ts';
@@ -68,7 +69,7 @@ export class Requester {
         } catch (error) {
           return reject(error);
         }
-        const error = new QuorateError(result.failure);
+        const error = new QuorateError(withUpgradeHint(result.failure));
         // The log has rejected it for another reason.
         const isKnown = 'index' in result && error.code === 'invalid_argument';
         if (earlier === undefined || isKnown || !isOfEarlierRelease(error)) return reject(error);

@@ -106,7 +106,8 @@ export class ProcessFamily {
   async members(): Promise<readonly ListedProcess[] | undefined> {
     const all = await listProcesses();
     if (all === undefined) return undefined;
-    const isKnown = ({ residentLimitKiB = 0, session }: ListedProcess): boolean => this.#marks.has(residentLimitKiB) || this.#sessions.has(session);
+    const isKnown = ({ residentLimitKiB = 0, session }: ListedProcess): boolean =>
+      this.#marks.has(residentLimitKiB) || this.#sessions.has(session);
     // A command that has just started still has the mark of this process.
     const inherited = all.find(({ pid }) => pid === process.pid)?.residentLimitKiB;
     const found = new Set(all.filter(isKnown));
