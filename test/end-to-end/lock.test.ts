@@ -95,15 +95,16 @@ describe('end to end: `quorate lock`', () => {
       expect(await leftAtNextGrant(signal)).to.deep.equal([]);
     });
 
-  it('ends what the command of an inner lock has left behind, when the outer one is killed', async () => {
+  it('ends what the command of an inner lock has left behind, and passes both locks on, when the outer one is killed', async () => {
     const script = '(setsid sleep 600 >/dev/null 2>&1 & echo $$ $! > outer.new); mv outer.new outer; sleep 600';
-    const inner = `'${process.execPath}' '${executable}' lock inner --endpoints ${cluster.endpoints.join()} -- sh -c '${script}'`;
+    const inner = `'${process.execPath}' '${executable}' lock inner --ttl 1h --endpoints ${cluster.endpoints.join()} -- sh -c '${script}'`;
     const { child } = lock('outer', [], inner);
     await until('the command to begin', () => existsSync(pathOf('outer')) || undefined);
 
     child.kill('SIGKILL');
 
     expect(await leftAtNextGrant('outer')).to.deep.equal([]);
+    expect(await client.lock('inner', { waitMs: 20_000 }, () => 'passed on')).to.equal('passed on');
   });
 
   it('ends by SIGINT if its command does, because a shell stops its script only then', async () => {

@@ -17,14 +17,19 @@ const leastMark = 2 ** 40;
  */
 export const newMark = (): number => randomInt(leastMark, 2 ** 43);
 
+/** A watchdog is in no family. If an outer command is killed with it, it still has to return a lock or report a worker. */
+export const watchdogMark = leastMark - 1;
+
+/** The start of a script that gives its shell this mark. */
+export const marking = (mark: number): string => (process.platform === 'linux' ? `ulimit -S -m ${mark} 2>/dev/null; ` : '');
+
 /**
  * A command line that runs this one with the mark, in the same process. It first waits for a line on the descriptor
  * `gate`, so that it never runs if the worker dies before the watchdog knows of it.
  */
 export function withMark(mark: number, command: readonly string[], gate = 0): readonly string[] {
-  const marking = process.platform === 'linux' ? `ulimit -S -m ${mark} 2>/dev/null; ` : '';
   const run = gate === 0 ? 'read -r quorate_go && exec "$@"' : `read -r quorate_go <&${gate} && exec "$@" ${gate}<&-`;
-  return ['/bin/sh', '-c', marking + run, 'sh', ...command];
+  return ['/bin/sh', '-c', marking(mark) + run, 'sh', ...command];
 }
 
 /** A command that leads a session, and its descendants: all that have a mark, session or parent among them. */
@@ -104,17 +109,16 @@ export class ProcessFamily {
 
   /** Undefined if the processes of this machine can't be read. */
   async members(): Promise<readonly ListedProcess[] | undefined> {
-    const all = await listProcesses();
+    const all = (await listProcesses())?.filter(({ residentLimitKiB }) => residentLimitKiB !== watchdogMark);
     if (all === undefined) return undefined;
     const isKnown = ({ residentLimitKiB = 0, session }: ListedProcess): boolean =>
       this.#marks.has(residentLimitKiB) || this.#sessions.has(session);
-    // A command that has just started still has the mark of this process.
-    const inherited = all.find(({ pid }) => pid === process.pid)?.residentLimitKiB;
     const found = new Set(all.filter(isKnown));
     // The loop also visits those that it adds.
     for (const { pid, session, residentLimitKiB = 0 } of found) {
       this.#sessions.add(session);
-      if (residentLimitKiB >= leastMark && residentLimitKiB !== inherited) this.#marks.add(residentLimitKiB);
+      // A leader that has just started still has the mark of its parent.
+      if (residentLimitKiB >= leastMark && pid !== this.leader) this.#marks.add(residentLimitKiB);
       for (const other of all) if (other.parent === pid || isKnown(other)) found.add(other);
     }
     return [...found];

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ClientOptions } from '../../client/types.ts';
-import type { ProcessFamily } from './process-family.ts';
+import { marking, type ProcessFamily, watchdogMark } from './process-family.ts';
 
 /** All that the reaper needs to tell the cluster that a worker, or the holder of a ticket, has died. */
 export type CrashNotice = { readonly client: Pick<ClientOptions, 'endpoints' | 'context' | 'token' | 'tls' | 'learnVoters'> } & (
@@ -14,7 +14,7 @@ export type CrashNotice = { readonly client: Pick<ClientOptions, 'endpoints' | '
  * the last of each to the reaper. The notice has a token, so it goes only through pipes. If an upgrade has removed the
  * reaper, the script kills at least the leaders' groups.
  */
-const script = `left= notice=
+const script = `${marking(watchdogMark)}left= notice=
 while read -r line; do case $line in !*) notice=\${line#?};; *) left=$line;; esac; done
 [ -z "$left$notice" ] || printf %s "$notice" | "$NODE" "$REAPER" $left || for each in $left; do kill -9 "-\${each%:*}"; done`;
 
