@@ -17,7 +17,7 @@ const leastMark = 2 ** 40;
  */
 export const newMark = (): number => randomInt(leastMark, 2 ** 43);
 
-/** A watchdog is in no family. If an outer command is killed with it, it still has to return a lock or report a worker. */
+/** A watchdog is in no family. If an outer command is killed, it must still return a lock or report a worker. */
 export const watchdogMark = leastMark - 1;
 
 /** The start of a script that gives its shell this mark. */
