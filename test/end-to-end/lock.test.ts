@@ -108,7 +108,9 @@ describe('end to end: `quorate lock`', () => {
   });
 
   it('ends by SIGINT if its command does, because a shell stops its script only then', async () => {
-    const { child, ended } = lock('loop', ['--ttl', '1h'], 'touch loop; exec sleep 600');
+    // A shell may miss a SIGINT that arrives while it starts a program.
+    const program = `fs.writeFileSync("loop", ""); setInterval(() => {}, 1000)`;
+    const { child, ended } = lock('loop', ['--ttl', '1h'], `exec '${process.execPath}' -e '${program}'`);
     await until('the command to begin', () => existsSync(pathOf('loop')) || undefined);
 
     child.kill('SIGINT');
