@@ -189,7 +189,9 @@ export class Dossiers implements WorkInvariant {
   #onEnd(task: Dossier, { state, reason }: TaskEvent): void {
     const results = [task, ...task.diary.runners.map((runner) => this.of(runner))].map(({ result }) => result);
     const error = state === 'succeeded' ? undefined : ((state === 'dead' ? task.error : undefined) ?? reason);
-    task.end = { state, results, error, dismissal: this.#dismissal, cost: new Map(task.cost) };
+    // The diary of an abandoned child has no dismissal: whether one reaches it depends on what was removed.
+    const dismissal = this.#dismissal ?? (reason === 'parent_ended' ? reason : undefined);
+    task.end = { state, results, error, dismissal, cost: new Map(task.cost) };
     this.#noteFirstEnd(task);
   }
 

@@ -127,7 +127,8 @@ function obstacleToWrite(dossiers: Dossiers, write: Write, state: ClusterState):
 function obstacleToChildren(dossiers: Dossiers, parent: Dossier, spawn: CommandOf<'SpawnTasks'>, state: ClusterState): Obstacle {
   const waiting = spawn.detached ? [] : parent.line;
   const obstacleOf = ({ task, options: { budget, after = [], key, inOrder } = {} }: Submission): Obstacle =>
-    when(dossiers.kept.has(task), `the id ${task} is taken`) ??
+    when(dossiers.kept.has(task) || parent.diary.children.some(({ id }) => id === task), `the id ${task} is taken`) ??
+    when(dossiers.named(task) !== undefined && state.tasks.purged(task) !== undefined, `the id ${task} is remembered`) ??
     when(budget !== undefined && parent.diary.payer !== undefined, 'a budget would be within another') ??
     firstFlaw(waiting, ({ id, task: { options } }) =>
       when(after.includes(id) || (inOrder === true && key === options.key), `${task} and ${id} would wait for each other`),

@@ -114,6 +114,10 @@ describe('simulated scenarios', () => {
       expect(met).to.be.at.least(leastPairs);
       expect(checkLines(results).join('\n')).to.contain(`met: ${met} of ${pairs.length}; never met: ${neverMet(results)[0]}, `);
     });
+
+    it('drill accepts a refused id of a removed child, and a question that is asked again after its abandonment', () => {
+      for (const seed of [1239, 1259]) runWell('drill', seed);
+    });
   });
 
   describe('that are narrow', () => {
