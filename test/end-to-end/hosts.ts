@@ -2,12 +2,14 @@ import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:c
 import { once } from 'node:events';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
+/** All of Node.js, because some builds load libraries from beside their program. */
+const nodejs = dirname(dirname(process.execPath));
 const nobody = 65_534;
 
 /** Keeps new namespaces alive until its stdin ends. All their processes end with it. */
@@ -46,8 +48,8 @@ export class Lan {
 
   async start(): Promise<void> {
     chmodSync(this.folder, 0o755);
-    for (const name of ['package', 'bin']) mkdirSync(join(this.folder, name));
-    writeFileSync(join(this.folder, 'bin/node'), '');
+    for (const name of ['package', 'nodejs', 'bin']) mkdirSync(join(this.folder, name));
+    symlinkSync(`../nodejs/bin/${basename(process.execPath)}`, join(this.folder, 'bin/node'));
     symlinkSync('../package/bin/quorate.js', join(this.folder, 'bin/quorate'));
     this.#switch = await hold('ip link add lan up type bridge');
   }
@@ -92,7 +94,7 @@ export class Host {
   async boot(address: string): Promise<void> {
     const { folder } = this.#lan;
     // The user may have no way to the checkout, or to Node.js.
-    const mounts = [`'${checkout}' ${folder}/package`, `'${process.execPath}' ${folder}/bin/node`, `'${this.home}.hosts' /etc/hosts`];
+    const mounts = [`'${checkout}' ${folder}/package`, `'${nodejs}' ${folder}/nodejs`, `'${this.home}.hosts' /etc/hosts`];
     this.#holder = await hold([`hostname ${this.#name}`, ...mounts.map((pair) => `mount --bind ${pair}`)].join('; '));
     this.setLink = this.#lan.plug(this.#holder.pid);
     this.ip('link set lo up', 'link set eth0 up', `address add ${address}/24 dev eth0`);
