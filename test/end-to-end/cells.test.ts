@@ -126,6 +126,7 @@ describe('end to end: two cells that ask for tokens', function () {
       const listed = await everyPage('/v1/locks?limit=1');
       return [rival.body['code'], listed.length, (await fenced(`{${name}}state`)).code, (await fenced(inCell('state', 0))).code];
     });
+    await client.kv.delete(`{${name}}state`);
     client.close();
 
     expect(seen).to.deep.equal(['lock_busy', 1, 0, 2]);

@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_pro
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
@@ -19,7 +19,8 @@ const hidden = (host: string, ...args: readonly string[]): string[] => [
   '--uts',
   'sh',
   '-ec',
-  `hostname ${host}; mount -t tmpfs none /proc; ulimit -n 3000; exec "$@"`,
+  // Without `/proc`, the loader must be told where a program is that has libraries beside it.
+  `hostname ${host}; mount -t tmpfs none /proc; ulimit -n 3000; LD_ORIGIN_PATH='${dirname(process.execPath)}' exec "$@"`,
   'sh',
   process.execPath,
   ...args,
