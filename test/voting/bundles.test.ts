@@ -117,10 +117,11 @@ describe('node: bundles of votes @slow', () => {
 
   it('are listed without taking apart more of them than are shown', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
-    for (let i = 0; i < 10; i++)
+    // More bundles than a node keeps decoded.
+    for (let i = 0; i < 40; i++)
       openAll(
         network,
-        Array.from({ length: 20 }, () => ({})),
+        Array.from({ length: 5 }, () => ({})),
       );
     const hashesFor = (limit: number): number => {
       const before = network.hashed;
