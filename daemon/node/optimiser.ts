@@ -4,6 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { backgroundTimers, systemClock } from '../../src/core/system-time.ts';
 import { CompilerPace } from './compiler-pace.ts';
 import type { StartedNode } from './started.ts';
+import { limitYoungGeneration } from './young-generation.ts';
 
 /** Share of a second in which the event loop works. An idle node has half as much. */
 const busyShare = 0.2;
@@ -12,26 +13,33 @@ const busySeconds = 3;
 /** From this number of agents on, a node's memory counts for more than the time of its collector. */
 const fleetAgents = 2000;
 
-/** Later releases than Node.js 20 have other flags. */
-const knowsFlags = process.versions.v8.startsWith('11.');
+/** A flag may vanish or change in any release, so only those that were measured are tuned. */
+const release = process.versions.node.split('.')[0];
+const isTuned = release === '20' || release === '24';
 
 /** Sets the flags of V8 that stay the same for a node's whole life. */
 export function setFixedFlags(): void {
-  if (!knowsFlags) return;
+  if (!isTuned) return;
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
   // With fewer copies of functions and loops to compile, a new node reaches its speed sooner (decision 24).
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
+  if (release === '20') setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
 }
 
 /** Sets those flags, and changes others with the node's load. */
 export function tuneV8({ agents }: StartedNode): void {
-  if (!knowsFlags) return;
+  if (!isTuned) return;
   setFixedFlags();
+  collectEarlyForFleets(agents);
+  if (release === '24') limitYoungGeneration();
+  else paceCompiler(agents);
+}
+
+/** Node.js 24 has a quick compiler for warm code, and lacks these flags. */
+function paceCompiler(agents: () => number): void {
   const pace = new CompilerPace(setFlagsFromString, systemClock, backgroundTimers);
   subscribe('net.server.socket', () => pace.onConnection(agents()));
   optimiseWhenBusy(pace);
-  collectEarlyForFleets(agents);
 }
 
 /**
