@@ -192,7 +192,8 @@ class Trials {
   }
 
   async #lastSplit(node: TestedNode, fromMs: number): Promise<SplitAnswer> {
-    const split = (await this.#splits(node)).find(({ startMs }) => startMs >= fromMs - 100);
+    // By its end, because a busy node may have opened the record at an earlier suspicion.
+    const split = (await this.#splits(node)).find(({ endMs }) => (endMs ?? Infinity) >= fromMs);
     if (split === undefined) throw new CliError(exitCodes.unhealthy, `${node.name} has no record of the split`);
     return split;
   }
