@@ -46,9 +46,11 @@ export class Dedupe implements Invariant {
     if (request === undefined || !this.#areValuesUnique) return;
     // Then `keys-are-remembered` judges it.
     if (command.idempotencyKey !== undefined && doKeysExpire(replica.state.limits)) return;
-    const known = this.#requests.get(request);
+    // A holder writes its fence, and two locks may have the same one.
+    const lock = command.command.op === 'PutKey' ? (command.command.ifHeld?.name ?? '') : '';
+    const known = this.#requests.get(request + lock);
     hold(known === undefined, this.name, () => `${id} applies ${request} at ${known} and at ${index}`);
-    this.#requests.set(request, index);
+    this.#requests.set(request + lock, index);
   }
 }
 

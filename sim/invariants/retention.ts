@@ -25,7 +25,7 @@ export class EndedTasksStay implements Invariant {
     this.#nowUs = nowUs;
   }
 
-  onCommand({ id }: NodeView, { effects, isFirst }: Deed): void {
+  onCommand({ id }: NodeView, { effects, isFirst, isStateAhead = false }: Deed): void {
     const state = this.#stateOf(id);
     if (!isFirst || state === undefined) return;
     for (const event of effects) {
@@ -36,7 +36,8 @@ export class EndedTasksStay implements Invariant {
     const { retentionMs, maxTerminal } = this.#limits;
     for (const [task, { ts, hasSucceeded }] of this.#kept) {
       if (state.tasks.get(task) !== undefined) continue;
-      const isDue = state.ts >= ts + retentionMs || this.#kept.size > maxTerminal;
+      // A later command of the batch may have made room for its own task.
+      const isDue = isStateAhead || state.ts >= ts + retentionMs || this.#kept.size > maxTerminal;
       hold(isDue || !hasSucceeded, this.name, () => `${task} is gone ${state.ts - ts} ms after its end`);
       this.#kept.delete(task);
       this.purgedUs.set(task, this.#nowUs());

@@ -118,6 +118,11 @@ describe('simulated scenarios', () => {
     it('drill accepts a refused id of a removed child, and a question that is asked again after its abandonment', () => {
       for (const seed of [1239, 1259]) runWell('drill', seed);
     });
+
+    it('accept two locks with the same fence, and a batch that ends and removes two tasks', () => {
+      runWell('locks', 5162);
+      runWell('random', 7023);
+    });
   });
 
   describe('that are narrow', () => {
