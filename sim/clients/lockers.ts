@@ -109,7 +109,7 @@ export class Lockers {
     call.hasBegun = true;
     // It ignores its signal, as a paused machine would.
     await pause(below(5) === 0 ? below(2 * locker.ttlMs) : below(100));
-    await locker.client.kv.put(`fenced/${lock}`, `${held.fence}`, { ifHeld: held }).catch(refusalOf);
+    await locker.client.kv.put(`fenced/${lock}`, `${lock} ${held.fence}`, { ifHeld: held }).catch(refusalOf);
     call.held = undefined;
     if (this.#ports.isCalm) void this.#awaitNext(lock);
     return undefined;

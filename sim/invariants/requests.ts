@@ -46,11 +46,9 @@ export class Dedupe implements Invariant {
     if (request === undefined || !this.#areValuesUnique) return;
     // Then `keys-are-remembered` judges it.
     if (command.idempotencyKey !== undefined && doKeysExpire(replica.state.limits)) return;
-    // A holder writes its fence, and two locks may have the same one.
-    const lock = command.command.op === 'PutKey' ? (command.command.ifHeld?.name ?? '') : '';
-    const known = this.#requests.get(request + lock);
+    const known = this.#requests.get(request);
     hold(known === undefined, this.name, () => `${id} applies ${request} at ${known} and at ${index}`);
-    this.#requests.set(request + lock, index);
+    this.#requests.set(request, index);
   }
 }
 

@@ -33,11 +33,11 @@ export class EndedTasksStay implements Invariant {
       if (isTerminal(event.state)) this.#kept.set(event.task, { ts: event.ts, hasSucceeded: event.state === 'succeeded' });
       else this.#kept.delete(event.task);
     }
+    if (isStateAhead) return;
     const { retentionMs, maxTerminal } = this.#limits;
     for (const [task, { ts, hasSucceeded }] of this.#kept) {
       if (state.tasks.get(task) !== undefined) continue;
-      // A later command of the batch may have made room for its own task.
-      const isDue = isStateAhead || state.ts >= ts + retentionMs || this.#kept.size > maxTerminal;
+      const isDue = state.ts >= ts + retentionMs || this.#kept.size > maxTerminal;
       hold(isDue || !hasSucceeded, this.name, () => `${task} is gone ${state.ts - ts} ms after its end`);
       this.#kept.delete(task);
       this.purgedUs.set(task, this.#nowUs());

@@ -5,7 +5,7 @@ import { firstIndexOf, isFailure, isHeld, isTerminal, lastAttemptOf, logbookOf, 
 import { costOfRow, spentBy } from '../../../src/tasks/usage.ts';
 import type { TaskEvent } from '../steps/diaries.ts';
 import { type Book, isRest } from '../work/book.ts';
-import { firstFlaw, unless, type WorkInvariant } from '../work/work-invariant.ts';
+import { firstFlaw, isIdleTick, unless, type WorkInvariant } from '../work/work-invariant.ts';
 import type { Dossier } from './dossier.ts';
 import type { Dossiers } from './dossiers.ts';
 import { flawIn, sumsText } from './views.ts';
@@ -91,17 +91,17 @@ export const retriesBeginAfresh = (): WorkInvariant => ({
 
 /** A task ends only for a reason of its own. No `Tick` leaves a task in a pause that is over. */
 export function endsHaveReasons(): WorkInvariant {
-  let isIdleTick = false;
+  let isNoneDue = false;
   return {
     name: 'ends-have-reasons',
-    onCommand(_book, { op }, effects) {
-      isIdleTick = op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+    onCommand(_book, command, effects) {
+      isNoneDue = isIdleTick(command, effects);
       return undefined;
     },
     onEvent: (book, event, command) =>
       unless(event.kind !== 'task' || hasReason(book, event, command), () => `${command.op} has caused ${JSON.stringify(event)}`),
     afterCommand: ({ live }, { tasks, ts }) =>
-      firstFlaw(isIdleTick ? live : [], ({ id, last }) =>
+      firstFlaw(isNoneDue ? live : [], ({ id, last }) =>
         unless(last.state !== 'retry_wait' || ts < (tasks.get(id)?.notBeforeTs ?? 0), () => `the pause of ${id} is over`),
       ),
   };

@@ -4,7 +4,7 @@ import type { Rule } from '../../../src/tasks/rule.ts';
 import { isBroken } from '../../../src/tasks/seating.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
 import { type Book, type BookedTask, isAnswer, isReadmission, submissionsIn } from './book.ts';
-import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
+import { firstFlaw, isIdleTick, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/guide/work.md that it
 // names.
@@ -198,16 +198,15 @@ export function noDateIsSkipped(): WorkInvariant {
  */
 export function deadlinesHold(): WorkInvariant {
   const deadlines = new Map<TaskId, { readonly sinceTs: number; readonly forMs: number }>();
-  /** A Tick that moves no task has found none due. */
-  let isIdleTick = false;
+  let isNoneDue = false;
   return {
     name: 'deadlines-hold',
-    onCommand(_book, { op }, effects) {
-      isIdleTick = op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+    onCommand(_book, command, effects) {
+      isNoneDue = isIdleTick(command, effects);
       return undefined;
     },
     afterCommand: ({ live }, { ts }) =>
-      firstFlaw(isIdleTick ? live : [], ({ id, last: { state } }) => {
+      firstFlaw(isNoneDue ? live : [], ({ id, last: { state } }) => {
         const deadline = deadlines.get(id);
         if (deadline === undefined || state === 'cancelling') return undefined;
         const lateMs = ts - deadline.sinceTs - deadline.forMs;

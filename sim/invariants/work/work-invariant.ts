@@ -37,4 +37,8 @@ export function firstFlaw<T>(items: Iterable<T>, flawOf: (item: T) => string | u
   return undefined;
 }
 
+/** A `Tick` that moves no task has found none due. */
+export const isIdleTick = ({ op }: Command, effects: readonly StateEvent[]): boolean =>
+  op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+
 export const unless = (holds: boolean, flaw: () => string): string | undefined => (holds ? undefined : flaw());
