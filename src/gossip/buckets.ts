@@ -32,6 +32,8 @@ export class Buckets {
   readonly #halves = new Int32Array(2 * bucketCount);
   /** A copy of the halves; undefined after a change. */
   #hashes: BucketHashes | undefined;
+  /** The node that was hashed last. All updates of a batch have the same one. */
+  #writer = { node: '', hash: hashText('') };
 
   get hashes(): BucketHashes {
     return (this.#hashes ??= [...this.#halves]);
@@ -43,7 +45,7 @@ export class Buckets {
     part.low = part.high = 0;
     if (entry === undefined || isTombstone(entry)) return;
     for (const { dot, value } of entry.siblings) {
-      let low = mix(mix(part.ofKey, hashText(dot.node)), dot.counter | 0);
+      let low = mix(mix(part.ofKey, this.#hashOf(dot.node)), dot.counter | 0);
       low = mix(low, Math.floor(dot.counter / 2 ** 32));
       // A loop by index, because this runs for each update and an iterator is several times slower.
       if (value !== undefined) for (let i = 0; i < value.length; i++) low = mix(low, value[i] ?? 0);
@@ -52,6 +54,11 @@ export class Buckets {
       part.high ^= Math.imul(high ^ (high >>> 13), 0xc2b2ae35);
     }
     this.#toggle(part);
+  }
+
+  #hashOf(node: string): number {
+    if (node !== this.#writer.node) this.#writer = { node, hash: hashText(node) };
+    return this.#writer.hash;
   }
 
   /** Adds a part or removes it; both are the same operation. */

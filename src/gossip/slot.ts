@@ -32,7 +32,8 @@ export class Slot implements KeyHash {
   #content: Content;
 
   constructor(key: string, entry: GossipEntry) {
-    this.key = key;
+    // A copy, because a decoded key is a slice of a long text, which it would keep in memory.
+    this.key = key.split('').join('');
     this.ofKey = hashText(key);
     this.#content = { is: 'whole', entry };
   }

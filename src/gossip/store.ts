@@ -178,7 +178,7 @@ export class Store {
 
   #addSlot(key: string, entry: GossipEntry): Slot {
     const slot = new Slot(key, entry);
-    this.#entries.set(key, slot);
+    this.#entries.set(slot.key, slot);
     return slot;
   }
 }

@@ -1,6 +1,6 @@
-import { firstIndex } from '../core/first-index.ts';
 import type { NodeId } from '../core/ids.ts';
 import { type Dot, bootOf, counterOf, numberOf } from './dot.ts';
+import { KeysByCounter } from './keys-by-counter.ts';
 
 /**
  * A vector clock over streams, where a stream is the writes of one boot of one node (Scuttlebutt, van Renesse 2008).
@@ -19,62 +19,11 @@ export function countersOf(have: StreamDigest): Map<NodeId, Map<number, number>>
   return places;
 }
 
-/**
- * The low 32 bits of a counter, which are unique within a boot. As a map's key, a whole counter would be a heap object.
- */
-const shortOf = (counter: number): number => counter | 0;
-
 /** The writes of one boot of one node. */
-class Stream {
+interface Stream {
   /** All writes of the stream up to this counter have been seen. */
   have: number;
-  /** The keys of the current values, by `shortOf` their counter. */
-  readonly #keys = new Map<number, string>();
-  /** The counters of `#keys` and of some removed ones; ascending if `#isSorted`. */
-  #order: number[] = [];
-  #isSorted = true;
-
-  /** @param start the counter before the stream's first. */
-  constructor(start: number) {
-    this.have = start;
-  }
-
-  get size(): number {
-    return this.#keys.size;
-  }
-
-  add(counter: number, key: string): void {
-    const { size } = this.#keys;
-    if (this.#keys.set(shortOf(counter), key).size === size) return;
-    if (counter < (this.#order.at(-1) ?? 0)) this.#isSorted = false;
-    this.#order.push(counter);
-  }
-
-  remove(counter: number): void {
-    this.#keys.delete(shortOf(counter));
-    // Cleans up once more than half of the counters are removed ones.
-    if (this.#order.length > 64 && this.#order.length > 2 * this.#keys.size)
-      this.#order = this.#order.filter((one) => this.#keys.has(shortOf(one)));
-  }
-
-  /** False if the stream has neither seen a write nor holds a value after the counter. */
-  mayReachPast(counter: number): boolean {
-    return this.have > counter || !this.#isSorted || (this.#order.at(-1) ?? 0) > counter;
-  }
-
-  /** The keys of the values after a counter, oldest first. */
-  *after(counter: number): Iterable<readonly [counter: number, key: string]> {
-    if (!this.#isSorted) {
-      this.#order = [...new Set(this.#order)].toSorted((a, b) => a - b);
-      this.#isSorted = true;
-    }
-    const first = firstIndex(this.#order.length, (i) => (this.#order[i] ?? 0) > counter);
-    for (let i = first; i < this.#order.length; i++) {
-      const next = this.#order[i] ?? 0;
-      const key = this.#keys.get(shortOf(next));
-      if (key !== undefined) yield [next, key];
-    }
-  }
+  readonly keys: KeysByCounter;
 }
 
 /**
@@ -134,13 +83,13 @@ export class Streams {
   }
 
   add({ node, counter }: Dot, key: string): void {
-    this.#stream(node, bootOf(counter)).add(counter, key);
+    this.#stream(node, bootOf(counter)).keys.add(counter, key);
   }
 
   remove({ node, counter }: Dot): void {
     const stream = this.#nodes.get(node)?.get(bootOf(counter));
-    stream?.remove(counter);
-    if (stream?.size === 0) this.#prune(node);
+    stream?.keys.remove(counter);
+    if (stream?.keys.size === 0) this.#prune(node);
   }
 
   /** Drops the streams of all nodes but those to keep. Their values must have been removed before. */
@@ -167,9 +116,9 @@ export class Streams {
     readonly values: Iterable<readonly [counter: number, key: string]>;
   }> {
     for (const [node, boots] of this.#nodes) {
-      for (const [boot, stream] of boots) {
+      for (const [boot, { have, keys }] of boots) {
         const place = placeOf(node, boot);
-        if (place !== undefined && stream.mayReachPast(place)) yield { node, have: stream.have, values: stream.after(place) };
+        if (place !== undefined && Math.max(have, keys.bound) > place) yield { node, have, values: keys.after(place) };
       }
     }
   }
@@ -178,7 +127,7 @@ export class Streams {
     let boots = this.#nodes.get(node);
     if (boots === undefined) this.#nodes.set(node, (boots = new Map()));
     let stream = boots.get(boot);
-    if (stream === undefined) boots.set(boot, (stream = new Stream(counterOf(boot, 0))));
+    if (stream === undefined) boots.set(boot, (stream = { have: counterOf(boot, 0), keys: new KeysByCounter() }));
     return stream;
   }
 
@@ -186,7 +135,7 @@ export class Streams {
     const boots = this.#nodes.get(node);
     if (boots === undefined || (boots.size === 1 && this.#isMember(node))) return;
     const newest = this.#isMember(node) ? Math.max(...boots.keys()) : -1;
-    for (const [boot, stream] of boots) if (stream.size === 0 && boot !== newest) boots.delete(boot);
+    for (const [boot, stream] of boots) if (stream.keys.size === 0 && boot !== newest) boots.delete(boot);
     if (boots.size === 0) this.#nodes.delete(node);
   }
 }
