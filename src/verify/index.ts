@@ -186,8 +186,21 @@ const invalid = (code: Objection['code'], detail: string): Verdict => ({ valid: 
 
 /** Counts the fields in a valid JSON text: each has one colon outside of strings. */
 function keysIn(json: string): number {
-  const outsideStrings = json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"/gs, '');
-  return outsideStrings.split(':').length - 1;
+  let keys = 0;
+  for (let at = 0; at < json.length; at++) {
+    if (json[at] === ':') keys++;
+    else if (json[at] === '"') at = closingQuote(json, at);
+  }
+  return keys;
+}
+
+/** The place of the quote that ends a string: the first one after an even number of backslashes. */
+function closingQuote(json: string, opening: number): number {
+  for (let at = json.indexOf('"', opening + 1); ; at = json.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (json[at - backslashes - 1] === '\\') backslashes++;
+    if (backslashes % 2 === 0) return at;
+  }
 }
 
 /** A certificate file has four levels. The limit keeps deeply nested input from overflowing the stack. */
