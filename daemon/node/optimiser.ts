@@ -4,6 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { backgroundTimers, systemClock } from '../../src/core/system-time.ts';
 import { CompilerPace } from './compiler-pace.ts';
 import type { StartedNode } from './started.ts';
+import { delayTurboFan, tierUpEarly } from './tiers.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
 /** Share of a second in which the event loop works. An idle node has half as much. */
@@ -23,7 +24,8 @@ export function setFixedFlags(): void {
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
   // With fewer copies of functions and loops to compile, a new node reaches its speed sooner (decision 24).
-  if (release === '20') setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
+  if (release === '24') tierUpEarly();
 }
 
 /** Sets those flags, and changes others with the node's load. */
@@ -31,8 +33,11 @@ export function tuneV8({ agents }: StartedNode): void {
   if (!isTuned) return;
   setFixedFlags();
   collectEarlyForFleets(agents);
-  if (release === '24') limitYoungGeneration();
-  else paceCompiler(agents);
+  if (release === '20') paceCompiler(agents);
+  else {
+    limitYoungGeneration();
+    delayTurboFan();
+  }
 }
 
 /** Node.js 24 has a quick compiler for warm code, and lacks these flags. */
