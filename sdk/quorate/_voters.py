@@ -41,6 +41,10 @@ def _is_loopback(url: SplitResult) -> bool:
     return re.fullmatch(r"127\.[\d.]+|::1|localhost", url.hostname or "") is not None
 
 
+def _is_by_voter(answer: dict[str, Any]) -> bool:
+    return any(each["voter"] and each["nodeId"] == answer["by"] for each in answer["roster"]["members"])
+
+
 class _Voters:
     """Learns the voters from the cluster's signed list. It sends no token, and has no thread, so a program may fork."""
 
@@ -65,7 +69,7 @@ class _Voters:
             return None
         last = next((at for at, url in enumerate(order) if url.geturl() == self._known["answered"]), 0)
         limits = [_SILENT_ANSWER if at < last else _LIST_ANSWER for at in range(len(order))]
-        return next((url for url, limit in zip(order, limits) if self._look(url, limit)), None)
+        return self._search(dict(zip(order, limits)))
 
     def refresh(self, url: SplitResult) -> None:
         """Reads the list of a node that has just answered, if that is due. It may not know of its own removal."""
@@ -83,7 +87,7 @@ class _Voters:
 
     def stand_in(self) -> SplitResult | None:
         """Returns a voter that has just proved its key and its vote."""
-        return next((url for url in self._reserve() if self._look(url, _LIST_ANSWER)), None)
+        return self._search(dict.fromkeys(self._reserve(), _LIST_ANSWER))
 
     def is_proved(self, url: SplitResult, connection: http.client.HTTPConnection, is_used: bool = True) -> bool:
         """True if this connection may carry the token. Raises the errors of the connection.
@@ -96,7 +100,10 @@ class _Voters:
         text = connection.getresponse().read(_MAX_LIST_BYTES)
         with contextlib.suppress(*_UNUSABLE, RecursionError):
             answer = json.loads(text)
-            if _is_signed_list(answer, nonce) and (url in self.given or self._is_by_voter(answer)):
+            if _is_signed_list(answer, nonce) and (url in self.given or self._knows_signer(answer)):
+                if url not in self.given and not _is_by_voter(answer):
+                    self._learn(answer, None, self._known["answered"])
+                    return False
                 self._learn(answer, url, url.geturl() if is_used else self._known["answered"])
                 return url in self.given or url not in self._named
         return url in self._named and _base_of(url) not in self._known["nodeAt"]
@@ -116,6 +123,14 @@ class _Voters:
         after = next((at + 1 for at, url in enumerate(urls) if url.geturl() == self._known["answered"]), 0)
         return [url for url in urls[after:] + urls[:after] if url not in self.given]
 
+    def _search(self, limits: dict[SplitResult, float]) -> SplitResult | None:
+        """Returns the first node that proves itself within its time limit."""
+        found = next((url for url, limit in limits.items() if self._look(url, limit)), None)
+        if found is not None:
+            return found
+        # A node without a vote may have named a voter that is new, or has moved.
+        return next((url for url in self._reserve() if url not in limits and self._look(url, _LIST_ANSWER)), None)
+
     def _look(self, url: SplitResult, timeout: float, is_used: bool = True) -> bool:
         try:
             with contextlib.closing(_connection_to(url, self._tls, timeout)) as connection:
@@ -123,13 +138,13 @@ class _Voters:
         except (OSError, http.client.HTTPException):
             return False
 
-    def _is_by_voter(self, answer: dict[str, Any]) -> bool:
+    def _knows_signer(self, answer: dict[str, Any]) -> bool:
         known = self._known
-        lists = (known["voters"] + known["heirs"], [each for each in answer["roster"]["members"] if each["voter"]])
-        is_listed = all(any(voter["nodeId"] == answer["by"] for voter in voters) for voters in lists)
+        is_listed = any(node["nodeId"] == answer["by"] for node in known["voters"] + known["heirs"])
         return is_listed and answer["clusterId"] == known["clusterId"]
 
-    def _learn(self, answer: dict[str, Any], url: SplitResult, answered: str) -> None:
+    def _learn(self, answer: dict[str, Any], url: SplitResult | None, answered: str) -> None:
+        """`url` is where the signer has proved that it may get the token; None if it has not."""
         before, members = self._known, answer["roster"]["members"]
         located = {each["nodeId"]: {"nodeId": each["nodeId"], "url": each["http"].rstrip("/")} for each in members}
         voters = [located[each["nodeId"]] for each in members if each["voter"]]
@@ -142,7 +157,9 @@ class _Voters:
         if before["clusterId"] == answer["clusterId"]:
             known = before if before["index"] > known["index"] else known
             node_at = {**{each["url"]: each["nodeId"] for each in before["voters"]}, **before["nodeAt"]}
-        node_at.update({**{each["url"]: each["nodeId"] for each in known["voters"]}, _base_of(url): answer["by"]})
+        node_at.update({each["url"]: each["nodeId"] for each in known["voters"]})
+        if url is not None:
+            node_at[_base_of(url)] = answer["by"]
         node_at = {base: node_at[base] for base in map(_base_of, self._named) if base in node_at}
         self._known = {**known, "clusterId": answer["clusterId"], "answered": answered, "nodeAt": node_at}
         # The index alone rises with every write to the cluster.

@@ -8,8 +8,13 @@ const rows = ['1', '2', '3', '4', '5', '6'];
 /** Notes its start, and ends once a file with the number of its row is there. */
 const command = 'n=$(cat); echo $n >> started; until [ -e go-$n ]; do sleep 0.5; done; echo done-$n';
 
-const shows = (host: Host, line: string, wanted: RegExp) =>
-  until(`${line} to show ${wanted}`, async () => (wanted.test((await host.run(line)).out) ? true : await pause(500, undefined)));
+async function shows(host: Host, line: string, wanted: RegExp): Promise<void> {
+  let last = { out: '', err: '' };
+  await until(`${line} to show ${wanted}`, async () => {
+    last = await host.run(line);
+    return wanted.test(last.out) ? true : await pause(500, undefined);
+  }).catch((error: unknown) => expect.fail(`${String(error)}, but it shows:\n${last.out}\n${last.err}`));
+}
 
 describe('end to end: one pasted line for each machine', function () {
   this.timeout(240_000);

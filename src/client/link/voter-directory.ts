@@ -179,7 +179,11 @@ export class VoterDirectory {
   /** Returns the first endpoint that answers, and learns its list. A voter from the reserve becomes the stand-in. */
   async #look(order: readonly string[], headStartMs: (endpoint: string) => number): Promise<string | undefined> {
     this.#seldomLookMs = backgroundTime.now() + seldomPauseMs * (1 + Math.random());
-    const found = await firstAnswer(order, (endpoint, signal) => this.#ask(endpoint, signal), headStartMs, backgroundTimers);
+    const askInTurn = (endpoints: readonly string[]) =>
+      firstAnswer(endpoints, (endpoint, signal) => this.#ask(endpoint, signal), headStartMs, backgroundTimers);
+    const known = this.#reserve;
+    // A node without a vote may name a voter that is new, or has moved.
+    const found = (await askInTurn(order)) ?? (await askInTurn(this.#reserve.filter((url) => !known.includes(url))));
     if (found === undefined || this.#isOver) return undefined;
     const { endpoint, list } = found;
     this.#pauseMs = list?.isGrowing === true ? growingPauseMs : usualPauseMs;
@@ -204,8 +208,10 @@ export class VoterDirectory {
     // Loaded here, because it would delay the start of every command.
     const list = (await import('./signed-voters.ts')).signedVotersIn(answer, nonce);
     if (!this.#isGiven(endpoint)) {
-      if (list !== undefined && this.#isByVoter(list)) return { endpoint, list };
+      const isKnown = list !== undefined && this.#knowsSigner(list);
+      if (isKnown && list.voters.some(({ nodeId }) => nodeId === list.by)) return { endpoint, list };
       this.#dismiss(endpoint);
+      if (isKnown && !this.#isOver) this.#learn(list, undefined, this.#learned?.answered);
       return undefined;
     }
     if (list === undefined) {
@@ -218,14 +224,13 @@ export class VoterDirectory {
     return undefined;
   }
 
-  #isByVoter({ clusterId, by, voters }: SignedVoters): boolean {
+  #knowsSigner({ clusterId, by }: SignedVoters): boolean {
     const known = this.#learned;
-    return (
-      clusterId === known?.clusterId && [[...known.voters, ...known.heirs], voters].every((all) => all.some(({ nodeId }) => nodeId === by))
-    );
+    return clusterId === known?.clusterId && [...known.voters, ...known.heirs].some(({ nodeId }) => nodeId === by);
   }
 
-  #learn(list: SignedVoters, endpoint: string, answered = endpoint): void {
+  /** @param endpoint where the signer has proved that it may get the token; undefined if it has not. */
+  #learn(list: SignedVoters, endpoint: string | undefined, answered = endpoint ?? ''): void {
     const [before, givenBefore] = [this.#learned, this.given];
     const learned = { ...afterList(before, list, endpoint, this.#options.endpoints), answered };
     this.#learned = learned;

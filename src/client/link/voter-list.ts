@@ -39,7 +39,12 @@ export function hasLeft(endpoint: string, learned: LearnedVoters | undefined): b
 }
 
 /** The knowledge after `endpoint` has shown this list. An older list of the same cluster changes no member. */
-export function afterList(known: LearnedVoters | undefined, list: SignedVoters, endpoint: string, given: readonly string[]): LearnedVoters {
+export function afterList(
+  known: LearnedVoters | undefined,
+  list: SignedVoters,
+  endpoint: string | undefined,
+  given: readonly string[],
+): Omit<LearnedVoters, 'answered'> {
   const before = known?.clusterId === list.clusterId ? known : undefined;
   const { clusterId, index, voters, heirs, members } = before !== undefined && before.index > list.index ? before : list;
   const listedAt = (url: string, all: readonly KnownVoter[] = []): string | undefined => all.find((voter) => voter.url === url)?.nodeId;
@@ -47,7 +52,7 @@ export function afterList(known: LearnedVoters | undefined, list: SignedVoters, 
     const node = url === endpoint ? list.by : (listedAt(url, voters) ?? before?.nodeAt[url] ?? listedAt(url, before?.voters));
     return node === undefined ? [] : [[url, node] as const];
   });
-  return { clusterId, index, voters, heirs, members, answered: endpoint, nodeAt: Object.fromEntries(pairs) };
+  return { clusterId, index, voters, heirs, members, nodeAt: Object.fromEntries(pairs) };
 }
 
 /** Neither method throws: a client works without its memory. */

@@ -177,6 +177,21 @@ describe('client: a context and its voters @slow', () => {
 
       expect(await ask(env)).to.equal(other.url);
     });
+
+    it(`let ${name} find a voter that has moved, through a node that has lost its vote`, async () => {
+      const moved = new Lister();
+      await once(moved.server, 'listening');
+      given.members = [given.listed(), other.listed(), { ...moved.listed(), http: given.url }];
+      await ask(env);
+
+      given.state = 'broken';
+      other.members = moved.members = [other.listed(false), moved.listed()];
+      other.index = moved.index = 2;
+      const movedUrl = moved.url;
+
+      expect(await ask(env).finally(() => moved.server.close().closeAllConnections())).to.equal(movedUrl);
+      expect([...other.tokens]).to.deep.equal([]);
+    });
   }
 
   it('make a Python program ask for a proof on each new connection to a voter', async () => {
