@@ -12,7 +12,7 @@ const busyShare = 0.2;
 /** The first links and the election may keep a node busy for two. */
 const busySeconds = 3;
 /** From this number of agents on, a node's memory counts for more than the time of its collector. */
-const fleetAgents = 2000;
+const fleetAgents = 1000;
 
 /** A flag may vanish or change in any release, so only those that were measured are tuned. */
 const release = process.versions.node.split('.')[0];
