@@ -4,7 +4,6 @@ import { setFlagsFromString } from 'node:v8';
 import { backgroundTimers, systemClock } from '../../src/core/system-time.ts';
 import { CompilerPace } from './compiler-pace.ts';
 import type { StartedNode } from './started.ts';
-import { delayTurboFan, tierUpEarly } from './tiers.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
 /** Share of a second in which the event loop works. An idle node has half as much. */
@@ -25,7 +24,13 @@ export function setFixedFlags(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   // With fewer copies of functions and loops to compile, a new node reaches its speed sooner (decision 24).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
-  if (release === '24') tierUpEarly();
+  if (release === '24') compileEarly();
+}
+
+/** A node runs most of its code only once a turn. By default, V8's quick compilers wait for many more calls. */
+function compileEarly(): void {
+  setFlagsFromString('--baseline-batch-compilation-threshold=512');
+  setFlagsFromString('--invocation-count-for-maglev=100 --minimum-invocations-after-ic-update=100');
 }
 
 /** Sets those flags, and changes others with the node's load. */
@@ -33,11 +38,8 @@ export function tuneV8({ agents }: StartedNode): void {
   if (!isTuned) return;
   setFixedFlags();
   collectEarlyForFleets(agents);
-  if (release === '20') paceCompiler(agents);
-  else {
-    limitYoungGeneration();
-    delayTurboFan();
-  }
+  if (release === '24') limitYoungGeneration();
+  else paceCompiler(agents);
 }
 
 /** Node.js 24 has a quick compiler for warm code, and lacks these flags. */
