@@ -225,7 +225,7 @@ export class Gossip {
   write(key: string, value: Uint8Array | undefined, { generation, role }: { generation: number; role: WriterRole }, now: Moment): boolean {
     const isFair = key.length > 0 && key.length <= gossipLimits.keyLength && (value?.length ?? 0) <= gossipLimits.valueBytes;
     const seen = this.#store.get(key);
-    if (!isFair || (seen === undefined && this.#store.isFull(key))) return false;
+    if (!isFair || this.#store.isFull(key)) return false;
     if (seen === undefined && value === undefined) return true;
     const dot = { node: this.#self, counter: ++this.#counter };
     assert(numberOf(dot.counter) > 0, 'a boot has fewer than 2^32 writes');
