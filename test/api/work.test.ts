@@ -69,7 +69,7 @@ describe('api: queues, gates and groups', () => {
       });
       await worker.start();
       await client.tasks.submit({ id: how, type: how, requires: [how], leaseMs: 300_000, maxAttempts: 1 });
-      await until('the start of the task', async () => (await client.tasks.get(how)).state === 'running' || undefined);
+      await until('the start of the handler', () => signal);
 
       await (how === 'replaced' ? client.agents.register(agent) : client.agents.deregister(how));
 

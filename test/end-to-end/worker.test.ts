@@ -174,10 +174,10 @@ describe('end to end: clients and workers', function () {
         return task?.['state'] === state ? task : pause(slowMs, undefined);
       });
 
-    /** A command that writes its pid to this file, and never ends. It gets its input once the worker watches it. */
-    const endless = (file: string): string => `read payload; echo $$ > ${join(cluster.directory, file)}; sleep 1000`;
+    /** A command that writes its pid to this file, and then does the rest. It gets its input once the worker watches it. */
+    const announced = (file: string, rest: string): string => `read payload; echo $$ > ${join(cluster.directory, file)}; ${rest}`;
 
-    /** A task is `running` before its command has begun. */
+    /** A task is `running` before its command has begun, and a worker that is stopped in between gives it back. */
     const pidIn = (file: string): Promise<number> =>
       until('the command to begin', () => {
         const path = join(cluster.directory, file);
@@ -186,10 +186,7 @@ describe('end to end: clients and workers', function () {
 
     it('ends by itself, and warns of its result, if it is stopped while no node answers', async () => {
       const go = join(cluster.directory, 'unheard-go');
-      const child = work(
-        'unheard',
-        `read payload; echo $$ > ${join(cluster.directory, 'unheard')}; until [ -e ${go} ]; do sleep 0.05; done`,
-      );
+      const child = work('unheard', announced('unheard', `until [ -e ${go} ]; do sleep 0.05; done`));
       let said = '';
       child.stderr?.on('data', (data) => (said += String(data)));
       await submit('unheard', 'unheard', { leaseMs: 600_000 });
@@ -221,9 +218,8 @@ describe('end to end: clients and workers', function () {
     });
 
     it('kills the command of a cancelled task before it says so', async () => {
-      work('sleep', endless('sleeping'));
+      work('sleep', announced('sleeping', 'sleep 1000'));
       await submit('endless', 'sleep', { leaseMs: 6000 });
-      await inState('endless', 'running');
       const pid = await pidIn('sleeping');
 
       await served(`${cluster.endpoints[0]}/v1/tasks/endless`, { method: 'DELETE' });
@@ -233,9 +229,8 @@ describe('end to end: clients and workers', function () {
     });
 
     it('leaves no command behind when it is killed, as another agent gets the task', async () => {
-      const worker = work('victim', endless('orphan'));
+      const worker = work('victim', announced('orphan', 'sleep 1000'));
       await submit('twice', 'victim');
-      await inState('twice', 'running');
       const pid = await pidIn('orphan');
 
       worker.kill('SIGKILL');
@@ -251,9 +246,9 @@ describe('end to end: clients and workers', function () {
     });
 
     it('keeps its lease through another node when the one it uses is stopped', async () => {
-      work('slow', 'sleep 9; echo 1');
+      work('slow', announced('outlasting', 'sleep 9; echo 1'));
       await submit('outlasting', 'slow', { leaseMs: 8000 });
-      await inState('outlasting', 'running');
+      await pidIn('outlasting');
       const leader = await cluster.leader();
 
       process.kill(cluster.pid(leader), 'SIGSTOP');
@@ -280,9 +275,9 @@ describe('end to end: clients and workers', function () {
 
     it('finishes its running tasks and deregisters when it is stopped together with the reader of its log', async () => {
       const go = join(cluster.directory, 'end');
-      const child = work('last', `until [ -e ${go} ]; do sleep 0.05; done; echo 2`);
+      const child = work('last', announced('last', `until [ -e ${go} ]; do sleep 0.05; done; echo 2`));
       await submit('last', 'last');
-      await inState('last', 'running');
+      await pidIn('last');
 
       const exit = new Promise<number | null>((resolve) => child.once('exit', resolve));
       child.stderr?.destroy();

@@ -11,11 +11,13 @@ describe('the retry of a batch whose rows have steps @slow', () => {
   let isMended: boolean;
   /** The idempotency key of each run of a step. */
   let keys: string[];
+  /** Whether the row `running` has saved its step. Its state is `running` before that. */
+  let isHeld: boolean;
   let released: Promise<void>;
   let release: () => void;
 
   beforeEach(() => {
-    [isMended, keys] = [false, []];
+    [isMended, isHeld, keys] = [false, false, []];
     released = new Promise((resolve) => (release = resolve));
   });
   before(async () => {
@@ -36,7 +38,10 @@ describe('the retry of a batch whose rows have steps @slow', () => {
       });
       if (ctx.saved === undefined) await ctx.save(base);
       if (payload === 'sleeping' && base === 'old') await ctx.sleep('nap', '1h');
-      if (payload === 'running') await released;
+      if (payload === 'running') {
+        isHeld = true;
+        await released;
+      }
       if (payload === 'parent') await ctx.spawn('kids', [{ type: 'child', payload: 0 }]);
       if (payload === 'large') for (const part of 'abcde') await ctx.step(part, () => part.repeat(250_000));
       await ctx.step('pay', ({ key }) => {
@@ -84,7 +89,7 @@ describe('the retry of a batch whose rows have steps @slow', () => {
       await quorate(`task submit order --from - --id ${id} --queue ${queue}`, 'plain\nearly\nsleeping\nrunning');
       await until('a row of each kind', async () => {
         const { dead, waiting, running } = (await client.batches.get(id)).counts;
-        return (dead === 2 && waiting === 1 && running === 1) || undefined;
+        return (dead === 2 && waiting === 1 && running === 1 && isHeld) || undefined;
       });
 
       isMended = true;
