@@ -3,6 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
 import { backgroundTimers, systemClock } from '../../src/core/system-time.ts';
 import { CompilerPace } from './compiler-pace.ts';
+import { limitOldGrowth } from './old-generation.ts';
 import type { StartedNode } from './started.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
@@ -67,13 +68,13 @@ function optimiseWhenBusy(pace: CompilerPace): void {
 
 /**
  * V8 lets the heap grow to four times its content before it collects. That suits a backlog. But the heartbeats of a
- * fleet leave old garbage all day, and would take a gigabyte. With 0, V8 chooses the growth itself.
+ * fleet leave old garbage all day, and would take a gigabyte.
  */
 function collectEarlyForFleets(agents: () => number): void {
   let percent = 0;
   setInterval(() => {
     const wanted = agents() >= fleetAgents ? 25 : 0;
-    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+    if (wanted !== percent) limitOldGrowth(wanted);
     percent = wanted;
   }, 3000).unref();
 }
