@@ -55,7 +55,10 @@ export class EdgeCheck {
    * restarted, the count begins again.
    */
   onReply(nonce: number, boot: number, nowMs: number): boolean {
-    if (this.#late?.nonce === nonce) this.#limitMs = Math.min(farMs, 2 * (nowMs - this.#late.atMs));
+    if (this.#late?.nonce === nonce) {
+      this.#limitMs = Math.min(farMs, 2 * (nowMs - this.#late.atMs));
+      this.#late = undefined;
+    }
     if (this.#sent?.nonce !== nonce || nowMs - this.#sent.atMs > this.#limitMs) return false;
     if (this.#boot !== boot) this.#trips = 0;
     this.#boot = boot;

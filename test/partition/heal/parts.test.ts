@@ -92,16 +92,24 @@ describe('heal: when a link counts as restored', () => {
     expect(check.onReply(check.next(20_010, next) ?? 0, 2, 20_011)).to.equal(true);
   });
 
-  it('gives nodes that are far apart the time that their echoes take', () => {
+  /** When a link is restored, if an echo that leaves at `nowMs` takes so long. */
+  function wholeMsWith(tripMs: (nowMs: number) => number): number | undefined {
     const check = new EdgeCheck();
     check.onLost(0);
     const underWay: { readonly sent: number; readonly atMs: number }[] = [];
-    const wholeMs = Array.from({ length: 300 }, (_, i) => 10 * i).find((nowMs) => {
+    return Array.from({ length: 500 }, (_, i) => 10 * i).find((nowMs) => {
       const sent = check.next(nowMs, next);
-      if (sent !== undefined) underWay.push({ sent, atMs: nowMs + 250 });
+      if (sent !== undefined) underWay.push({ sent, atMs: nowMs + tripMs(nowMs) });
       return underWay.some((echo) => echo.atMs === nowMs && check.onReply(echo.sent, 1, nowMs));
     });
-    expect(wholeMs).to.be.within(750, 1500);
+  }
+
+  it('gives nodes that are far apart the time that their echoes take', () => {
+    expect(wholeMsWith(() => 250)).to.be.within(750, 1500);
+  });
+
+  it('gives more time again to a node that slows down, as it does while it catches up', () => {
+    expect(wholeMsWith((nowMs) => (nowMs === 0 ? 120 : 300))).to.be.within(900, 1500);
   });
 
   it('takes no answer that was not asked for', () => {
