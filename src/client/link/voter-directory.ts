@@ -31,6 +31,13 @@ interface DirectoryOptions {
   readonly signal: AbortSignal;
 }
 
+interface ListSource {
+  /** The endpoint at which the signer has proved that it may get the token. */
+  readonly provenAt?: string;
+  /** The endpoint to remember as the last one that answered. A side check leaves that as it is. */
+  readonly answered?: string;
+}
+
 /** Returns undefined for a client that must keep to its endpoints. An operator's token is for one node. */
 export const directoryFor = (options: DirectoryOptions & { readonly learnVoters: boolean; readonly token?: string | undefined }) =>
   options.learnVoters && !isOperatorToken(options.token) ? new VoterDirectory(options) : undefined;
@@ -168,7 +175,7 @@ export class VoterDirectory {
     const others = [...this.given, ...this.#reserve].filter((endpoint) => endpoint !== this.nodes.preferred);
     const endpoint = others[turn % others.length];
     const list = endpoint === undefined ? undefined : (await this.#ask(endpoint, this.#options.signal))?.list;
-    if (endpoint !== undefined && list !== undefined && !this.#isOver) this.#learn(list, endpoint, this.#learned?.answered);
+    if (endpoint !== undefined && list !== undefined && !this.#isOver) this.#learn(list, { provenAt: endpoint });
   }
 
   async #lookAgain(): Promise<void> {
@@ -187,7 +194,7 @@ export class VoterDirectory {
     if (found === undefined || this.#isOver) return undefined;
     const { endpoint, list } = found;
     this.#pauseMs = list?.isGrowing === true ? growingPauseMs : usualPauseMs;
-    if (list !== undefined) this.#learn(list, endpoint);
+    if (list !== undefined) this.#learn(list, { provenAt: endpoint, answered: endpoint });
     if (hasLeft(endpoint, this.#learned)) return undefined;
     if (!this.nodes.endpoints.includes(endpoint)) {
       this.nodes.use([...this.given, endpoint]);
@@ -211,7 +218,7 @@ export class VoterDirectory {
       const isKnown = list !== undefined && this.#knowsSigner(list);
       if (isKnown && list.voters.some(({ nodeId }) => nodeId === list.by)) return { endpoint, list };
       this.#dismiss(endpoint);
-      if (isKnown && !this.#isOver) this.#learn(list, undefined, this.#learned?.answered);
+      if (isKnown && !this.#isOver) this.#learn(list, {});
       return undefined;
     }
     if (list === undefined) {
@@ -220,7 +227,7 @@ export class VoterDirectory {
     }
     if (list.members.includes(list.by)) return { endpoint, list };
     // The node says that it was removed.
-    this.#learn(list, endpoint);
+    this.#learn(list, { provenAt: endpoint, answered: endpoint });
     return undefined;
   }
 
@@ -229,16 +236,15 @@ export class VoterDirectory {
     return clusterId === known?.clusterId && [...known.voters, ...known.heirs].some(({ nodeId }) => nodeId === by);
   }
 
-  /** @param endpoint where the signer has proved that it may get the token; undefined if it has not. */
-  #learn(list: SignedVoters, endpoint: string | undefined, answered = endpoint ?? ''): void {
+  #learn(list: SignedVoters, { provenAt, answered = this.#learned?.answered ?? provenAt ?? '' }: ListSource): void {
     const [before, givenBefore] = [this.#learned, this.given];
-    const learned = { ...afterList(before, list, endpoint, this.#options.endpoints), answered };
+    const learned = { ...afterList(before, list, provenAt, this.#options.endpoints), answered };
     this.#learned = learned;
     // The index alone rises with every write to the cluster.
     if (JSON.stringify({ ...before, index: learned.index }) !== JSON.stringify(learned)) this.#options.memory?.write(learned);
     const inUse = this.nodes.endpoints;
     const isListed = (url: string): boolean => learned.voters.some((voter) => voter.url === url);
-    const standIns = inUse.filter((url) => !givenBefore.includes(url) && (url === endpoint || isListed(url)));
+    const standIns = inUse.filter((url) => !givenBefore.includes(url) && (url === provenAt || isListed(url)));
     const next = [...new Set([...this.given, ...standIns])];
     if (next.join() !== inUse.join()) this.nodes.use(next);
     if (inUse.some((url) => !next.includes(url))) this.onDrop();
