@@ -1,31 +1,34 @@
 /** Successive round trips that make an edge whole. */
 const firstRequired = 3;
 const maxRequired = 12;
-/** The time limit for a round trip: the first one, and the longest one for nodes that are far apart. */
-const nearMs = 100;
-const farMs = 2000;
+/** How long an unanswered echo holds back the next one. */
+const pauseMs = 100;
+/** The time limit for a round trip. */
+const limitMs = 2000;
+/** Enough for the longest row of echoes, and for those that are under way behind it. */
+const keptEchoes = maxRequired + limitMs / pauseMs;
 /** An edge that is lost again this soon needs twice as many round trips. */
 const relapseMs = 60_000;
 
 interface Echo {
   readonly nonce: number;
   readonly atMs: number;
+  /** The start of the peer that has answered it. */
+  boot: number | undefined;
 }
 
 /**
  * Checks whether a restored edge is reliable (step H1 in docs/internals/network.md). It takes three successive echoes,
  * each in time and from the same start of the peer. A flapping edge takes six, then twelve, so that a bad cable doesn't
  * start a heal at every contact. Both ends check, which covers both directions.
+ *
+ * Slow echoes overlap, because a peer that is far away or catches up is no sign of a bad cable.
  */
 export class EdgeCheck {
   #required = firstRequired;
   #wholeMs = -Infinity;
-  #boot: number | undefined;
-  #trips = 0;
-  #sent: Echo | undefined;
-  /** An echo without an answer in time. If one still comes, it shows how far away the peer is. */
-  #late: Echo | undefined;
-  #limitMs = nearMs;
+  /** Oldest first. */
+  #echoes: Echo[] = [];
 
   get required(): number {
     return this.#required;
@@ -33,45 +36,35 @@ export class EdgeCheck {
 
   onLost(nowMs: number): void {
     this.#required = nowMs - this.#wholeMs < relapseMs ? Math.min(maxRequired, this.#required * 2) : firstRequired;
-    this.#late = undefined;
-    this.#limitMs = nearMs;
-    this.#restart();
+    this.#echoes = [];
   }
 
-  /** The nonce of an echo to send now, if one is due. A late answer restarts the check. */
+  /** The nonce of an echo to send now, if one is due. */
   next(nowMs: number, newNonce: () => number): number | undefined {
-    if (this.#sent !== undefined) {
-      if (nowMs - this.#sent.atMs <= this.#limitMs) return undefined;
-      if (this.#late === undefined || nowMs - this.#late.atMs > farMs) this.#late = this.#sent;
-      this.#restart();
-    }
+    const last = this.#echoes.at(-1);
+    if (last !== undefined && last.boot === undefined && nowMs - last.atMs <= pauseMs) return undefined;
     const nonce = newNonce();
-    this.#sent = { nonce, atMs: nowMs };
+    if (this.#echoes.push({ nonce, atMs: nowMs, boot: undefined }) > keptEchoes) this.#echoes.shift();
     return nonce;
   }
 
-  /**
-   * Handles an answer; true if it completes the check. Late or unexpected answers are ignored. If the peer has
-   * restarted, the count begins again.
-   */
+  /** Handles an answer; true if it completes the check. Late or unexpected answers are ignored. */
   onReply(nonce: number, boot: number, nowMs: number): boolean {
-    if (this.#late?.nonce === nonce) {
-      this.#limitMs = Math.min(farMs, 2 * (nowMs - this.#late.atMs));
-      this.#late = undefined;
-    }
-    if (this.#sent?.nonce !== nonce || nowMs - this.#sent.atMs > this.#limitMs) return false;
-    if (this.#boot !== boot) this.#trips = 0;
-    this.#boot = boot;
-    this.#sent = undefined;
-    if (++this.#trips < this.#required) return false;
+    const echo = this.#echoes.find((sent) => sent.nonce === nonce);
+    if (echo === undefined || nowMs - echo.atMs > limitMs) return false;
+    echo.boot = boot;
+    if (!this.#hasRowFrom(boot)) return false;
     this.#wholeMs = nowMs;
-    this.#restart();
+    this.#echoes = [];
     return true;
   }
 
-  #restart(): void {
-    this.#trips = 0;
-    this.#sent = undefined;
-    this.#boot = undefined;
+  #hasRowFrom(boot: number): boolean {
+    let row = 0;
+    for (const echo of this.#echoes) {
+      row = echo.boot === boot ? row + 1 : 0;
+      if (row === this.#required) return true;
+    }
+    return false;
   }
 }

@@ -84,17 +84,14 @@ describe('heal: when a link counts as restored', () => {
   it('starts from scratch when an answer is late, and when the peer restarted', () => {
     const check = new EdgeCheck();
     check.onLost(0);
-    expect(trips(check, 0, 101)).to.equal(0);
-    const [a, b] = [check.next(20_000, next) ?? 0, 0];
-    expect(check.onReply(a, 1, 20_001)).to.equal(false);
-    expect(b).to.equal(0);
-    for (let i = 0; i < 2; i++) expect(check.onReply(check.next(20_002 + i, next) ?? 0, 2, 20_002 + i)).to.equal(false);
-    expect(check.onReply(check.next(20_010, next) ?? 0, 2, 20_011)).to.equal(true);
+    expect(trips(check, 0, 2001)).to.equal(0);
+    expect(check.onReply(check.next(200_000, next) ?? 0, 1, 200_001)).to.equal(false);
+    for (let i = 0; i < 2; i++) expect(check.onReply(check.next(200_002 + i, next) ?? 0, 2, 200_002 + i)).to.equal(false);
+    expect(check.onReply(check.next(200_010, next) ?? 0, 2, 200_011)).to.equal(true);
   });
 
   /** When a link is restored, if an echo that leaves at `nowMs` takes so long. */
-  function wholeMsWith(tripMs: (nowMs: number) => number): number | undefined {
-    const check = new EdgeCheck();
+  function wholeMsWith(tripMs: (nowMs: number) => number, check = new EdgeCheck()): number | undefined {
     check.onLost(0);
     const underWay: { readonly sent: number; readonly atMs: number }[] = [];
     return Array.from({ length: 500 }, (_, i) => 10 * i).find((nowMs) => {
@@ -104,12 +101,22 @@ describe('heal: when a link counts as restored', () => {
     });
   }
 
-  it('gives nodes that are far apart the time that their echoes take', () => {
-    expect(wholeMsWith(() => 250)).to.be.within(750, 1500);
+  it('takes little more than one round trip if the nodes are far apart, or one of them slows down', () => {
+    expect(wholeMsWith(() => 250)).to.be.within(450, 500);
+    expect(wholeMsWith((nowMs) => (nowMs === 0 ? 120 : 300))).to.be.within(500, 550);
   });
 
-  it('gives more time again to a node that slows down, as it does while it catches up', () => {
-    expect(wholeMsWith((nowMs) => (nowMs === 0 ? 120 : 300))).to.be.within(900, 1500);
+  it('takes twelve echoes of the longest round trip', () => {
+    const check = new EdgeCheck();
+    for (let flaps = 0; flaps < 2; flaps++) wholeMsWith(() => 10, check);
+
+    expect(wholeMsWith(() => 2000, check)).to.be.within(3100, 3300);
+  });
+
+  it('never takes a link that loses every third echo', () => {
+    let sent = 0;
+
+    expect(wholeMsWith(() => (++sent % 3 === 0 ? Infinity : 10))).to.equal(undefined);
   });
 
   it('takes no answer that was not asked for', () => {
