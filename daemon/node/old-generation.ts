@@ -8,7 +8,7 @@ export function limitOldGrowth(percent: number): void {
   if (percent > 0) collectSoon();
 }
 
-/** Starts one full collection. It runs in small steps, where `gc()` would stop a large node long enough for an election. */
+/** Starts one full collection in small steps. `gc()` could stop a large node for long enough to cause an election. */
 function collectSoon(): void {
   setFlagsFromString('--incremental-marking-soft-trigger=1');
   new PerformanceObserver((collections, observer) => {
@@ -18,6 +18,7 @@ function collectSoon(): void {
   }).observe({ type: 'gc' });
 }
 
-function isFull({ detail }: PerformanceEntry): boolean {
+function isFull(collection: PerformanceEntry): boolean {
+  const detail = 'detail' in collection ? collection.detail : undefined;
   return typeof detail === 'object' && detail !== null && 'kind' in detail && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
