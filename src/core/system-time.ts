@@ -7,10 +7,13 @@ const { performance } = globalThis;
 /** The longest delay of `setTimeout`, 24 days. Longer ones would fire at once. */
 export const maxTimerMs = 2 ** 31 - 1;
 
+/** Node.js 24 prints a warning for a time that has passed. */
+const delayOf = (ms: number): number => Math.min(Math.max(0, ms), maxTimerMs);
+
 /** The timers of the event loop. */
 export const systemTimers: Timers = {
   after(ms, job) {
-    const timer = setTimeout(job, Math.min(ms, maxTimerMs));
+    const timer = setTimeout(job, delayOf(ms));
     return () => clearTimeout(timer);
   },
   defer: (job) => void setImmediate(job),
@@ -20,7 +23,7 @@ export const systemTimers: Timers = {
 export const backgroundTimers: Timers = {
   ...systemTimers,
   after(ms, job) {
-    const timer = setTimeout(job, Math.min(ms, maxTimerMs)).unref();
+    const timer = setTimeout(job, delayOf(ms)).unref();
     return () => clearTimeout(timer);
   },
 };
