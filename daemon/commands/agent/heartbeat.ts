@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { valuesAnswer } from '../../../src/contract/answers/agents.ts';
-import { flawOfValues, type ValueChanges } from '../../../src/core/agent-values.ts';
+import { flawOfValues } from '../../../src/core/agent-values.ts';
 import { isTemporaryCode } from '../../../src/core/retry.ts';
 import { agentSchema } from '../../cli/answers/agents.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
@@ -9,16 +9,18 @@ import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 
+type ValueChange = readonly [name: string, value: string];
+
 interface HeartbeatFlags {
   readonly generation?: number;
-  readonly set?: ValueChanges;
+  readonly set?: readonly ValueChange[];
 }
 
 /** For commander: one value, and those of the same flag before it. */
-function valueChange(text: string, earlier: ValueChanges = {}): ValueChanges {
+function valueChange(text: string, earlier: readonly ValueChange[] = []): readonly ValueChange[] {
   const at = text.indexOf('=');
-  const changes = { ...earlier, [text.slice(0, at)]: text.slice(at + 1) };
-  const flaw = at < 1 ? 'expected NAME=VALUE' : flawOfValues(changes);
+  const changes: readonly ValueChange[] = [...earlier, [text.slice(0, at), text.slice(at + 1)]];
+  const flaw = at < 1 ? 'expected NAME=VALUE' : flawOfValues(Object.fromEntries(changes));
   if (flaw !== undefined) throw new InvalidArgumentError(`${flaw.replace(/^./, (first) => first.toUpperCase())}.`);
   return changes;
 }
@@ -42,7 +44,7 @@ async function heartbeat(id: string, flags: HeartbeatFlags, { http, printer }: S
     const answer = await beat(flags.generation ?? agentSchema.parse(await http.request('GET', path)).generation);
     return printer.value(answer, () => `heartbeat of agent ${id} sent`);
   }
-  const body = { generation: flags.generation, values: flags.set };
+  const body = { generation: flags.generation, values: Object.fromEntries(flags.set) };
   const { generation, values } = valuesAnswer.parse(
     await http.request('POST', `${path}/values`, { body, isRepeatable: true }).catch(ifOld),
   );

@@ -194,6 +194,15 @@ describe('input of commands', () => {
     );
   });
 
+  it('publishes each value of a repeated --set, and notes nothing', async () => {
+    await quorate('agent register box --ttl 5m');
+
+    const { err } = await quorate('agent heartbeat box --set a=1 --set b=2');
+
+    expect(err).to.equal('');
+    expect((await quorate('agent query --where a=1 --where b=2')).out).to.contain('box');
+  });
+
   it('prints the same fields as lines as in one document', async () => {
     await quorate('task submit listed --payload 1 --after-failure Run');
 
