@@ -24,4 +24,4 @@ export function explainLock({ name, slots = 1, holders, waiters }: LockAnswer, n
 const nameOf = ({ owner = 'a client without a name', token }: Client): string =>
   `${visible(owner)}${token === undefined ? '' : ` (token ${token})`}`;
 
-const valueOf = ({ value }: Client): string => (value === undefined ? '' : `, with the value ${visible(value)}`);
+const valueOf = ({ value }: Client): string => (value === undefined || value === '' ? '' : `, with the value ${visible(value)}`);
