@@ -7,8 +7,8 @@ import type { Context } from '../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../daemon/cli/errors.ts';
 import { withCommit } from './built-commit.ts';
 
-/** The last commit with state version 4. */
-const previous = '77d4528d';
+/** Release 1.2.0. `upgrade next` skips no state version, so this must be the last release before this one. */
+const previous = '9c7602fa';
 
 const door = z.object({ requests: z.number(), failures: z.number() });
 const cost = z.object({ library: door, http: door, longestMs: z.number() });
