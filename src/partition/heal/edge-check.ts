@@ -5,7 +5,7 @@ const maxRequired = 12;
 const pauseMs = 100;
 /** The time limit for a round trip. */
 const limitMs = 2000;
-/** Enough for the longest row of echoes, and for those that are under way behind it. */
+/** Enough for the longest streak of echoes, and for those that are under way behind it. */
 const keptEchoes = maxRequired + limitMs / pauseMs;
 /** An edge that is lost again this soon needs twice as many round trips. */
 const relapseMs = 60_000;
@@ -53,17 +53,17 @@ export class EdgeCheck {
     const echo = this.#echoes.find((sent) => sent.nonce === nonce);
     if (echo === undefined || nowMs - echo.atMs > limitMs) return false;
     echo.boot = boot;
-    if (!this.#hasRowFrom(boot)) return false;
+    if (!this.#hasStreakFrom(boot)) return false;
     this.#wholeMs = nowMs;
     this.#echoes = [];
     return true;
   }
 
-  #hasRowFrom(boot: number): boolean {
-    let row = 0;
+  #hasStreakFrom(boot: number): boolean {
+    let streak = 0;
     for (const echo of this.#echoes) {
-      row = echo.boot === boot ? row + 1 : 0;
-      if (row === this.#required) return true;
+      streak = echo.boot === boot ? streak + 1 : 0;
+      if (streak === this.#required) return true;
     }
     return false;
   }
