@@ -19,7 +19,7 @@ spec:
       containers:
         - name: worker
           # Your image, with Quorate and the program that does a task.
-          image: quorate:1.3.0
+          image: quorate:1.4.0
           command: [sh, -c, 'exec quorate agent run --id "$HOSTNAME" --capabilities text --concurrency 4 --exec wc']
           env:
             - { name: QUORATE_ENDPOINTS, value: 'http://quorate:7401' }

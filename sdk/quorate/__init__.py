@@ -32,7 +32,7 @@ from ._records import Record
 from ._step_function import Step
 from ._worker import AsyncWorker, Worker
 
-__version__ = "1.3.0"
+__version__ = "1.4.0"
 
 __all__ = [
     "AsyncClient",

@@ -1,2 +1,2 @@
 /** The release, as in `package.json`. */
-export const version: string = '1.3.0';
+export const version: string = '1.4.0';

@@ -15,7 +15,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 5 | 1.0.0 | keys with a time to live, and the layout of the voters |
  * | 6 | 1.1.0 | rests of agents, timeouts of attempts, ended tasks by queue, and the history |
  * | 7 | 1.2.0 | retries of steps, and clean-up tasks |
- * | 8 | 1.3.0 | the rights of landings and of revoked machines |
+ * | 8 | 1.3.0 | locks, and the rights of landings and of revoked machines |
+ * | 9 | 1.4.0 | |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
@@ -50,7 +51,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *   `TakeTicket`, `ReturnTicket` and `ExpireTickets`, and `ifHeld` of the writes of keys.
  *   `tracestate` of tasks.
  */
-export const newestVersion = 8;
+export const newestVersion = 9;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>

@@ -136,7 +136,7 @@ describe('daemon: usage errors', () => {
   it('prints its version with --version', async () => {
     const { code, out } = await run('--version');
 
-    expect({ code, out }).to.deep.equal({ code: 0, out: '1.3.0\n' });
+    expect({ code, out }).to.deep.equal({ code: 0, out: '1.4.0\n' });
   });
 
   it('says where --consistency has no effect', async () => {

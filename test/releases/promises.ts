@@ -13,6 +13,7 @@ import { freeRange } from '../../daemon/node/addresses.ts';
 import { until } from '../end-to-end/polling.ts';
 import { Build, today } from './build.ts';
 import { missing, textOf } from './facts.ts';
+import { heldLock, lockCalls, lockCommands, pythonLocks } from './locks.ts';
 import { commands, embeddedNode, namedCalls, positionalCalls, type Program, python, type Seen, steps, worker } from './programs.ts';
 import { call, libraryTask, readAll, store, type Storing, storingTask } from './stored-data.ts';
 import { surfaceOf } from './surface.ts';
@@ -94,6 +95,15 @@ const releases: readonly Release[] = [
     programs: { worker, namedCalls, python, steps },
     data: organizedWork,
     unfinished: { machineOfUp, halfDoneLanding, halfDoneTable },
+    exempt: [ownVersion],
+  },
+  {
+    version: '1.3.0',
+    commit: '3e9b502e',
+    stateVersion: 8,
+    programs: { worker, steps, lockCommands, lockCalls, pythonLocks },
+    data: organizedWork,
+    unfinished: { heldLock },
     exempt: [ownVersion],
   },
 ];

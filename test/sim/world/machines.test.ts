@@ -89,7 +89,7 @@ describe('simulator: machines in plans', () => {
     ['limits maxTasks 0', '0 is not a number from 1 to'],
     ['work 5ms', 'with the unit us'],
     ['at 3s restore n1', 'expected from'],
-    ['at 3s install 9 on n1', '9 is not a number from 2 to'],
+    ['at 3s install 99 on n1', '99 is not a number from 2 to'],
     ['release 2\nstate 3', "release 2 doesn't know state version 3"],
     ['clients writers 1 readers 1 agents 1 deciders 0 people 1\nlimits maxTasks 2', 'leave out people or maxTasks'],
     ['clients people 1 rivals 1', 'leave out people, tenants and cells'],
