@@ -131,7 +131,8 @@ export const chunkDigest = (digest: number, record: Uint8Array): number => crc32
 export function encodeVote(key: Uint8Array, value: Uint8Array): Uint8Array {
   const record = new Uint8Array(4 + value.length);
   record.set(value, 4);
-  new DataView(record.buffer).setUint32(0, crc32(value, crc32(key, seeds.vote)));
+  // Not over `value`: for an empty array without memory, zlib returns 0 in place of the checksum so far.
+  new DataView(record.buffer).setUint32(0, crc32(record.subarray(4), crc32(key, seeds.vote)));
   return record;
 }
 

@@ -6,11 +6,13 @@ import {
   decodeHead,
   decodeIdentity,
   decodeSnapshot,
+  decodeVote,
   encodeChunk,
   encodeEntryRecord,
   encodeHead,
   encodeIdentity,
   encodeSnapshot,
+  encodeVote,
 } from '../../src/storage/records.ts';
 
 const start = { index: 0, term: 0, chain: 0 };
@@ -55,5 +57,13 @@ describe('storage: records', () => {
         else expect(readers[place](written[kind]), `${kind} in the place of ${place}`).to.equal(undefined);
       }
     }
+  });
+});
+
+describe('storage: a record of the votes', () => {
+  it('may be empty', () => {
+    const key = Uint8Array.of(1, 2);
+
+    expect(decodeVote(key, encodeVote(key, new Uint8Array(new ArrayBuffer(0))))).to.have.length(0);
   });
 });
