@@ -420,7 +420,7 @@ export interface NodeService {
     options?: SubmitOptions,
   ): Promise<LogIndex>;
   /** The epochs that this node has verified. */
-  readonly guard: Pick<Guard, 'current' | 'founding' | 'isGuarded'>;
+  readonly guard: Pick<Guard, 'current' | 'founding' | 'isGuarded' | 'trustIn'>;
   /** Entries that leaders sent without the required certificate, oldest first. */
   readonly badGuards: readonly BadGuard[];
   /** Makes this node not ready, and answers all claims with `unavailable`, until it stops. */

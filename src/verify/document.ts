@@ -5,6 +5,7 @@ import { encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
 import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
 import type { Accusation, Evidence } from '../byzantine/evidence.ts';
 import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
+import { isObject } from '../core/object-of.ts';
 
 /** The outcome of one item: the option that won, or the reason why none did. */
 type DocumentedDecision =
@@ -70,6 +71,21 @@ export function certificateDocument(certificate: Certificate, configuration: Epo
     })),
     certificate: Buffer.from(encodeCertificate(certificate)).toString('base64'),
   };
+}
+
+/** The fields that differ between a file and the document of its proof, or that only one of them has. */
+export function alteredFields(file: Readonly<Record<string, unknown>>, made: CertificateDocument): readonly string[] {
+  const fields: Record<string, unknown> = { ...made };
+  return [...new Set([...Object.keys(fields), ...Object.keys(file)])].filter((name) => !isSameJson(file[name], fields[name]));
+}
+
+/** The order of fields doesn't count, because tools may reorder them. */
+function isSameJson(found: unknown, made: unknown): boolean {
+  if (Array.isArray(made))
+    return Array.isArray(found) && found.length === made.length && made.every((part, at) => isSameJson(found[at], part));
+  if (!isObject(made)) return found === made;
+  const fields = Object.keys(made);
+  return isObject(found) && Object.keys(found).length === fields.length && fields.every((field) => isSameJson(found[field], made[field]));
 }
 
 function decisionOf(options: readonly string[], choice: number | undefined): DocumentedDecision {

@@ -19,7 +19,7 @@ import {
   parse,
   textOf,
 } from './chain.ts';
-import { certificateDocument, type CertificateDocument } from './document.ts';
+import { alteredFields, certificateDocument, type CertificateDocument } from './document.ts';
 import { type Expectation, type Objection, objectionsOf, subjects } from './expectation.ts';
 import type { Promotion } from './promotion.ts';
 
@@ -165,7 +165,7 @@ function verdictOn(file: FileText, founding: Founding, verify: VerifySignature, 
   if (flaws.length > 0)
     return { valid: false, objections: flaws.map((flaw) => ({ code: flaw.code, detail: flawText(flaw, configuration) })) };
   const rebuilt = certificateDocument(decoded, configuration);
-  const field = firstDifference(document, rebuilt);
+  const [field] = alteredFields(isRecord(document) ? document : {}, rebuilt);
   if (field !== undefined) return invalid('altered', `the field ${field} differs from the signed certificate`);
   const objections = objectionsOf(rebuilt, expected, configurations.length - 1);
   if (expected.nowMs !== undefined && isVoid(rebuilt, configuration, configurations[epoch + 1]))
@@ -212,20 +212,4 @@ function keysOf(value: unknown, depth = 0): number {
   if (depth > maxDepth) return Number.NaN;
   const parts: readonly unknown[] = Object.values(value);
   return parts.reduce<number>((sum, part) => sum + keysOf(part, depth + 1), Array.isArray(value) ? 0 : parts.length);
-}
-
-/** Returns the first field that differs, or that only one of them has. */
-function firstDifference(found: unknown, made: CertificateDocument): string | undefined {
-  const one: Record<string, unknown> = isRecord(found) ? found : {};
-  const two: Record<string, unknown> = { ...made };
-  return [...new Set([...Object.keys(two), ...Object.keys(one)])].find((field) => !isSameJson(one[field], two[field]));
-}
-
-/** The order of fields doesn't count, because tools may reorder them. */
-function isSameJson(found: unknown, made: unknown): boolean {
-  if (Array.isArray(made))
-    return Array.isArray(found) && found.length === made.length && made.every((part, at) => isSameJson(found[at], part));
-  if (!isRecord(made)) return found === made;
-  const fields = Object.keys(made);
-  return isRecord(found) && Object.keys(found).length === fields.length && fields.every((field) => isSameJson(found[field], made[field]));
 }

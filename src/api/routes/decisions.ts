@@ -4,6 +4,7 @@ import { decisionBody, decisionsQuery } from '../../contract/requests/decisions.
 import { noQuery, readQuery, viewQuery } from '../../contract/requests/general.ts';
 import type { NodeService } from '../../node/service.ts';
 import { indexHeader, route, type Route } from '../route.ts';
+import { checkedCertificate } from '../votes/checked-certificate.ts';
 
 /** Decisions that the members made by vote and the log executes. */
 export const decisionRoutes = (node: NodeService): Route[] => [
@@ -16,7 +17,8 @@ export const decisionRoutes = (node: NodeService): Route[] => [
     body: decisionBody,
     answers: { 201: indexAnswer },
     handle: async ({ body: { certificate, subject, payload }, by, signal }) => {
-      const index = await node.enact(Buffer.from(certificate, 'base64'), { subject, payload }, { by, signal });
+      const proof = await checkedCertificate(node, certificate, signal);
+      const index = await node.enact(Buffer.from(proof, 'base64'), { subject, payload }, { by, signal });
       return { status: 201, headers: indexHeader(index), body: { index } };
     },
   }),

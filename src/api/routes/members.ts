@@ -1,6 +1,7 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { joinedAnswer, leftAnswer, membersAnswer, rosterAnswer, tokenAnswer, transferAnswer } from '../../contract/answers/members.ts';
 import { upgradeAnswer } from '../../contract/answers/upgrade.ts';
+import type { CertificateFile } from '../../contract/requests/decisions.ts';
 import { noQuery, viewQuery } from '../../contract/requests/general.ts';
 import {
   exchangeBody,
@@ -24,6 +25,7 @@ import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';
 import type { MemberRecord } from '../../state/members.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
+import { checkedCertificate } from '../votes/checked-certificate.ts';
 
 /**
  * @param onLeft called when this node has left the cluster and should stop.
@@ -319,7 +321,7 @@ interface Asker {
   /** The id of the client's token. */
   readonly by?: string | undefined;
   readonly signal: Interruption;
-  readonly certificate?: string | undefined;
+  readonly certificate?: CertificateFile | undefined;
 }
 
 /** For what the leader does without a command of the token: this node may have yet to learn of a revocation. */
@@ -330,7 +332,9 @@ async function confirmToken(node: NodeService, { by, signal }: Asker, check: () 
 }
 
 /** Asks the leader for a change. */
-async function change(node: NodeService, { by, signal, certificate: context = '' }: Asker, ...changes: MemberChange[]): Promise<void> {
+async function change(node: NodeService, { by, signal, certificate }: Asker, ...changes: MemberChange[]): Promise<void> {
+  const isNone = certificate === undefined || certificate.certificate === '';
+  const context = isNone ? '' : await withNames(node, checkedCertificate(node, certificate, signal));
   for (const each of changes) await node.audit({ op: 'AskChange', ...each }, { by, signal });
   await withNames(node, node.changeMembers({ transition: 'auto', changes, context }, { signal }));
 }

@@ -7,8 +7,9 @@ const { name, count, consistency, limit } = requestParts;
 /** The certificate file of a vote, or only its field `certificate`. */
 export const certificateField = z
   .union([z.string(), z.looseObject({ certificate: z.string() })])
-  .transform((value) => (typeof value === 'string' ? value : value.certificate))
-  .pipe(z.base64());
+  .transform((value) => (typeof value === 'string' ? { certificate: value } : value))
+  .pipe(z.looseObject({ certificate: z.base64() }));
+export type CertificateFile = z.infer<typeof certificateField>;
 
 export const decisionBody = z.strictObject({
   certificate: certificateField,

@@ -12,6 +12,7 @@ import {
 } from '../../byzantine/certificates/epoch-chain.ts';
 import { encodeConfiguration, decodeConfiguration } from '../../byzantine/encoding/encoding.ts';
 import type { EpochConfiguration } from '../../byzantine/epoch.ts';
+import type { Trust } from '../../byzantine/certificates/certificate.ts';
 import { checkGuard, type GuardedAction, guardFlawText, payloadDigest } from '../../byzantine/certificates/guard.ts';
 import type { Hashes } from '../../byzantine/crypto.ts';
 import { equalBytes } from '../../core/bytes.ts';
@@ -107,6 +108,12 @@ export class Guard {
   /** The members of an epoch, if this node has verified them. */
   configurationOf(epoch: number): EpochConfiguration | undefined {
     return this.#epochs[epoch];
+  }
+
+  /** The inputs for checking a certificate of this epoch. An unknown epoch gets the newest, so its certificate fails. */
+  trustIn(epoch: number): Trust {
+    const { hashes, verify } = this.#rules;
+    return { hashes, verify, configuration: this.#epochs[epoch] ?? this.current };
   }
 
   /** The voters of each verified epoch, oldest first. */

@@ -1,4 +1,5 @@
 import { decodeCertificate } from '../../byzantine/certificates/certificate.ts';
+import { checkGuard, guardFlawText } from '../../byzantine/certificates/guard.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -13,9 +14,12 @@ type Respond = (reply: Reply) => void;
 /** Limit of proposed entries that are not applied yet; clients retry the rest. */
 const maxPending = 1024;
 
+const notPermitted = (why: string): Failure => failure('bad_certificate', `the certificate does not permit this: ${why}`);
+
 /**
  * The leader's part in carrying out the members' decisions. A client may repeat a request, also to another leader. Each
- * decision is carried out once, identified by its proposal's id. A repeat gets the index of the first time.
+ * decision is carried out once, identified by its proposal's id. A repeat gets the index of the first time. A request is
+ * a repeat only if its certificate permits its action in the decision's epoch, because scripts act on the success.
  */
 export class Enactments {
   readonly #context: Context;
@@ -41,14 +45,19 @@ export class Enactments {
     if (guard === undefined) return refuse(failure('unavailable', 'this cluster has no keys to verify certificates'));
     const id = decodeCertificate(guard.hashes, certificate)?.proposal.id;
     const known = id && state.decisions.get(id, action.subject);
-    if (known !== undefined) return respond({ kind: 'enact', index: known.index });
+    if (known !== undefined) {
+      const trust = guard.trustIn(known.epoch);
+      const verdict = checkGuard(certificate, action, trust);
+      if (!verdict.ok) return refuse(notPermitted(guardFlawText(verdict.flaw, trust.configuration)));
+      return respond({ kind: 'enact', index: known.index });
+    }
     const doubted = this.#divergence.refusal();
     if (doubted !== undefined) return refuse(doubted);
     const entry = { ts: this.#pipeline.now(), certificate, ...action };
     // The entry would follow everything in this leader's log, including membership changes that are not applied yet.
     // Such a change ends the epoch.
     const judged = guard.admit(entry, raft.changesUpTo(raft.status().lastIndex));
-    if (!judged.ok) return refuse(failure('bad_certificate', `the certificate does not permit this: ${judged.detail}`));
+    if (!judged.ok) return refuse(notPermitted(judged.detail));
     // An impossible command would be logged again with every retry, so it is rejected before it enters the log.
     const refused = state.refusalOf(judged.command);
     if (refused !== undefined) return refuse(refused);

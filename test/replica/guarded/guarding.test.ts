@@ -73,6 +73,25 @@ describe('node: guarded commands @slow', () => {
       expect([...cluster.replica(node).state.decisions.all()].map(({ subject }) => subject)).to.deep.equal(['deploy:web']);
   });
 
+  it('takes a request for a repeat only with the same payload and a certificate that is valid in its own epoch', () => {
+    const cluster = new Cluster(5, 5);
+    const certificate = cluster.membersOf(cluster.founding).approval(deployment);
+    const first = cluster.enact(0, deployment, certificate);
+    cluster.leadBy(0);
+    expect(cluster.change(0, cluster.permit(cluster.founding, [0, 1, 2, 3]), { type: 'remove', node: cluster.id(4) })?.ok).to.equal(true);
+    const falselySigned = certificate.map((byte, at) => (at === 150 ? byte ^ 1 : byte));
+
+    const refused = [
+      cluster.enact(1, { ...deployment, payload: `${deployment.payload}!` }, certificate),
+      cluster.enact(1, { ...deployment, kind: 'force' }, certificate),
+      cluster.enact(1, deployment, falselySigned),
+    ];
+
+    expect(refused.map(codeOf)).to.deep.equal(['bad_certificate', 'bad_certificate', 'bad_certificate']);
+    expect(refused[2]).to.have.nested.property('failure.detail').that.contains('signature');
+    expect(cluster.enact(1, deployment, certificate)).to.deep.equal(first);
+  });
+
   it('does not refuse the repeat of a question while it carries out the first copy', () => {
     const cluster = new Cluster(4, 4);
     const { leader: at, world } = cluster;
