@@ -53,7 +53,7 @@ function turn(engine: Engine, self: number, nowMs: number): void {
 // With the liar's ballot, member 0 counts 3 approvals, which is a quorum. Members 1 and 2 count 2 against 2.
 const liar = 3;
 for (const [self, choice] of [approve, approve, reject].entries()) {
-  honest[self]?.cast(Uint8Array.of(choice));
+  honest[self]?.cast(Uint8Array.of(choice), 0);
   const ballot = signBallot({ proposal, voter: liar, choices: Uint8Array.of(self === 0 ? approve : reject) });
   network.push({ from: liar, to: self, message: { type: 'ballot', ballot } });
 }

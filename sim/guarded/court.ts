@@ -12,6 +12,7 @@ import { simulatedKeys } from '../world/simulated-keys.ts';
 import { World, type WorldOptions } from '../world/world.ts';
 import { ForgetfulMembersAbstain } from './abstention.ts';
 import { Deciders } from './deciders.ts';
+import { BallotsInTime } from './ballots-in-time.ts';
 import { LyingGuard } from './lying-guard.ts';
 import { Minutes } from './minutes.ts';
 import { rules, Signers } from './signers.ts';
@@ -36,7 +37,7 @@ export class Court {
     const { ids, founding } = signers;
     const isAttacker = (id: NodeId): boolean => this.world.observer.attackers.has(id);
     const isLying = (id: NodeId): boolean => this.world.lying.has(id);
-    const minutes = new Minutes(isAttacker);
+    const minutes = new Minutes(isAttacker, new BallotsInTime(options.plan, () => this.world.queue.nowUs));
     this.#minutes = minutes;
     if (!options.plan.steps.some(({ action }) => action.kind === 'restore')) this.#abstention = new ForgetfulMembersAbstain();
     this.world = new World({

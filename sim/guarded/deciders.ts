@@ -2,6 +2,7 @@ import { nextConfiguration, successionAction } from '../../src/byzantine/certifi
 import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
+import { defined } from '../../src/core/assert.ts';
 import { emptyBytes } from '../../src/core/bytes.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
@@ -18,6 +19,7 @@ const patienceMs = 2000;
 /**
  * Clients that open votes, and submit the commands and membership changes that were voted on. Liars among them submit
  * others with invalid certificates: forged, for another action, rejected, with too few signatures, or of a past epoch.
+ * Any client may change the payload, the subject or one bit of a true certificate, before or after it is carried out.
  */
 export class Deciders {
   /** Commands that were acknowledged. */
@@ -46,6 +48,7 @@ export class Deciders {
         this.#holders.check(node.replica);
         this.#makeApproved(node.replica, node);
         this.#decide(node.replica, node);
+        this.#enactChanged(node.replica, this.#oneOf(this.#held));
       }
       this.#soon();
     });
@@ -80,8 +83,26 @@ export class Deciders {
     replica.requests.ask({ kind: 'enact', action, certificate: bytes }, patienceMs, ({ ok }) => {
       if (!ok) return;
       this.carriedOut++;
+      this.#enactChanged(replica, vote);
       if (action.kind === 'secret-unlock') this.#holders.handOver(replica, action.subject.slice('secret:'.length), id);
     });
+  }
+
+  /** A success means that this very certificate permits this very action (docs/guide/votes.md). */
+  #enactChanged(replica: Replica, vote: Certified | undefined): void {
+    if (vote === undefined || this.#below(3) > 0) return;
+    const { action, bytes } = vote;
+    const bit = this.#below(8 * bytes.length);
+    const changes = [
+      { what: 'another payload', action: { ...action, payload: `${action.payload} ` }, certificate: bytes },
+      { what: 'another subject', action: { ...action, subject: `${action.subject}x` }, certificate: bytes },
+      { what: 'another kind', action: { ...action, kind: 'force' }, certificate: bytes },
+      { what: `bit ${bit} changed`, action, certificate: bytes.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte)) },
+    ];
+    const { what, ...changed } = defined(this.#oneOf(changes), 'there are changes');
+    replica.requests.ask({ kind: 'enact', ...changed }, patienceMs, ({ ok }) =>
+      hold(!ok, 'only-approved-actions-succeed', () => `the certificate of vote ${vote.id} was acknowledged with ${what}`),
+    );
   }
 
   #vote(node: Machine, action: GuardedAction, done: (vote: Certified) => void): void {

@@ -18,6 +18,7 @@ import type { Approvals, Approved } from '../invariants/approvals.ts';
 import { hold } from '../violation.ts';
 import { epochOf, recordsIn } from '../votes/frames/watcher.ts';
 import { simulatedVerify } from '../world/vote-keys.ts';
+import type { BallotsInTime } from './ballots-in-time.ts';
 
 /** One vote, as the frames of the nodes show it. Statements and ballots are those of honest members. */
 export interface SeenVote {
@@ -39,6 +40,7 @@ const hasWinner = ({ proposal, outcome }: SeenVote): boolean => proposal.options
  */
 export class Minutes implements Approvals {
   readonly votes = new Map<string, SeenVote>();
+  readonly ballotsInTime: BallotsInTime;
   readonly #isAttacker: (node: NodeId) => boolean;
   /** The `changeKey` of the approved change of the members, by epoch. */
   readonly #successors = new Map<number, string>();
@@ -46,7 +48,8 @@ export class Minutes implements Approvals {
   #lastChange: SeenVote | undefined;
   readonly #payloads = new Map([[digestOf(nodeHashes.sha256(emptyBytes)), '']]);
 
-  constructor(isAttacker: (node: NodeId) => boolean) {
+  constructor(isAttacker: (node: NodeId) => boolean, ballotsInTime: BallotsInTime) {
+    this.ballotsInTime = ballotsInTime;
     this.#isAttacker = isAttacker;
   }
 
@@ -60,6 +63,7 @@ export class Minutes implements Approvals {
     const { members } = votes.configurationOf(epochOf(frame, 0) ?? 0);
     const member = members.findIndex(({ nodeId }) => nodeId === node);
     for (const record of recordsIn(frame, members.length)) {
+      if (!this.#isAttacker(node)) this.ballotsInTime.onSent(node, member, record);
       if (record.type === 'proposal') this.#onProposal(record.bytes, members);
       else if (record.type === 'blob')
         this.#payloads.set(digestOf(nodeHashes.sha256(record.bytes)), new TextDecoder().decode(record.bytes));

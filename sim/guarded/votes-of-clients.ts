@@ -1,7 +1,7 @@
 import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import { approval, type GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { label } from '../../src/byzantine/encoding/bytes.ts';
-import type { VoteRequest } from '../../src/voting/vote-views.ts';
+import type { VoteRequest, VoteView } from '../../src/voting/vote-views.ts';
 import type { Machine } from '../world/machine.ts';
 import type { DeciderPorts } from './decider-ports.ts';
 
@@ -13,6 +13,9 @@ export interface Certified {
 }
 
 const capabilities = ['deployment-approve', 'secret-unlock', 'evict'].map((kind) => `opinion:${kind}`);
+
+/** Every second vote on a deployment, by the first digit of its id. */
+const isSlow = ({ id, kind }: Pick<VoteView, 'id' | 'kind'>): boolean => kind === 'deployment-approve' && id < '8';
 
 export const requestOf = ({ kind, subject, payload }: GuardedAction, timeoutMs: number): VoteRequest => ({
   kind,
@@ -40,7 +43,8 @@ export function openVote({ random, minutes }: DeciderPorts, node: Machine, actio
 
 /**
  * Runs an agent at each node that casts its ballots, most of them approvals. It draws each choice when it is asked, so
- * a node that forgets its ballot may cast another.
+ * a node that forgets its ballot may cast another. Slow votes are left to a person, who comes at any moment, also after
+ * the time to vote.
  */
 export function castBallots(ports: DeciderPorts): void {
   const { queue, random, minutes } = ports;
@@ -48,8 +52,14 @@ export function castBallots(ports: DeciderPorts): void {
     if (votes === undefined) continue;
     minutes.checkEvidence(id, votes);
     minutes.checkLastChange(id, votes);
-    for (const question of votes.questionsFor(capabilities))
-      if (random.below(2) === 0) votes.cast(question.id, random.below(8) === 0 ? 'reject' : approval, () => {});
+    const cast = (vote: VoteView | undefined): void => {
+      if (vote === undefined) return;
+      let isRefused = false;
+      votes.cast(vote.id, random.below(8) === 0 ? 'reject' : approval, ({ ok }) => void (isRefused = !ok));
+      if (!isRefused) minutes.ballotsInTime.onTaken(id, vote);
+    };
+    for (const question of votes.questionsFor(capabilities)) if (!isSlow(question) && random.below(2) === 0) cast(votes.view(question.id));
+    if (random.below(8) === 0) for (const vote of votes.list(votes.counters.open)) if (isSlow(vote) && random.below(3) === 0) cast(vote);
   }
   queue.after(random.below(100_000), () => castBallots(ports));
 }

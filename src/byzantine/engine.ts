@@ -18,6 +18,7 @@ import type { Evidence } from './evidence.ts';
 import type { ByzantineMessage, OutgoingStatement, StatementMessage } from './messages.ts';
 import type { Peer } from './peers.ts';
 import { VotePeers } from './peers.ts';
+import { faultTolerance } from './quorum.ts';
 import type { Memory, EngineReady } from './ready.ts';
 import type { Statement } from './agreement/statement.ts';
 import { contradictionIn, firstStatement, isNewer, regressionOf, valuesOf } from './agreement/statement.ts';
@@ -37,7 +38,7 @@ export interface EngineOptions {
   /** The node's count of its starts, from 1. It is durable. */
   readonly boot: number;
   readonly notary: Notary;
-  /** How long this member waits for ballots. */
+  /** How long this member waits for ballots. After a restart it is the time that is left. */
   readonly timeoutMs: number;
   /** The timeout of view 0: at least 150 ms, and 9 times the p99 of the time to save and deliver a message. */
   readonly viewMs: () => number;
@@ -71,7 +72,7 @@ export class Engine {
   #ballot: SignedBallot | undefined;
   #expiry: SignedExpiry | undefined;
   #hasCast = false;
-  /** True once the deadline for ballots has passed. After a restart the member waits its full time again. */
+  /** True once the deadline for ballots has passed, here or at an honest member that learned of the vote earlier. */
   #isOver = false;
   /** The bitmap of the items in this member's newest expiry, which may still await its signature. */
   #expiring: Uint8Array | undefined;
@@ -120,12 +121,21 @@ export class Engine {
   }
 
   /**
-   * Casts this member's ballot, with one choice per item. Returns false if the ballot is malformed or one was cast
-   * before.
+   * The time that this member still has for its ballot. It has none once it has made an expiry, whatever its clock
+   * says.
    */
-  cast(choices: Uint8Array): boolean {
+  leftMs(nowMs: number): number {
+    return this.#isOver || this.#expiring !== undefined ? 0 : Math.max(0, this.deadlineMs - nowMs);
+  }
+
+  /**
+   * Casts this member's ballot, with one choice per item. Returns false if the ballot is malformed, one was cast
+   * before, or the member's time is up. The ballots of other members still count after that: they were cast in their
+   * own time.
+   */
+  cast(choices: Uint8Array, nowMs: number): boolean {
     const ballot: Ballot = { proposal: this.#motion.proposal, voter: this.#self, choices };
-    if (this.#hasCast || !isBallotFor(this.#motion, ballot)) return false;
+    if (this.#hasCast || this.leftMs(nowMs) === 0 || !isBallotFor(this.#motion, ballot)) return false;
     this.#hasCast = true;
     this.#toSign.push(ballot);
     return true;
@@ -292,6 +302,9 @@ export class Engine {
       }
     }
     this.#timers.follow(now, nowMs);
+    // Among more than F expiries one is honest. So a member that learns of the vote late gets no new time for its
+    // ballot.
+    if (this.#box.expiryCount > faultTolerance(this.#motion.n)) this.#isOver = true;
     if (this.#isOver) this.#expire();
     this.#askForWitness(nowMs);
   }

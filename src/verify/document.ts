@@ -5,7 +5,7 @@ import { encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
 import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
 import type { Accusation, Evidence } from '../byzantine/evidence.ts';
 import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
-import { isObject } from '../core/object-of.ts';
+import { isRecord } from './chain.ts';
 
 /** The outcome of one item: the option that won, or the reason why none did. */
 type DocumentedDecision =
@@ -83,9 +83,9 @@ export function alteredFields(file: Readonly<Record<string, unknown>>, made: Cer
 function isSameJson(found: unknown, made: unknown): boolean {
   if (Array.isArray(made))
     return Array.isArray(found) && found.length === made.length && made.every((part, at) => isSameJson(found[at], part));
-  if (!isObject(made)) return found === made;
+  if (!isRecord(made)) return found === made;
   const fields = Object.keys(made);
-  return isObject(found) && Object.keys(found).length === fields.length && fields.every((field) => isSameJson(found[field], made[field]));
+  return isRecord(found) && Object.keys(found).length === fields.length && fields.every((field) => isSameJson(found[field], made[field]));
 }
 
 function decisionOf(options: readonly string[], choice: number | undefined): DocumentedDecision {

@@ -2,16 +2,14 @@ import { BoundedMap } from '../core/bounded-map.ts';
 import { type Certificate, decodeCertificate } from '../byzantine/certificates/certificate.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
-import type { ProposalId } from '../byzantine/proposal.ts';
-import { copyBytes, emptyBytes } from '../core/bytes.ts';
+import type { Proposal, ProposalId } from '../byzantine/proposal.ts';
+import { copyBytes } from '../core/bytes.ts';
 import type { Boot } from './boot.ts';
+import { CertificateQuota } from './certificate-quota.ts';
 import type { Flush } from './turn.ts';
 import { mayBind, Successions } from './successions.ts';
-import { certificateChange, forgetCertificate } from './vote-records.ts';
+import { byPolicyChange, certificateChange, forgetByPolicy, forgetCertificate, type StoredVotes } from './vote-records.ts';
 
-/** The most bytes of certificates that are kept, and how much each counts at least: no more than 10,000 are kept. */
-const maxBytes = 64 * 1024 * 1024;
-const leastBytes = maxBytes / 10_000;
 /** The most unknown votes to ask for at a time; the oldest are dropped first. */
 const maxSought = 256;
 /** Decoded certificates that are kept: those of all members that wait for their answers under load. */
@@ -23,9 +21,21 @@ export interface Certified {
   readonly bytes: Uint8Array;
 }
 
+interface CertificatesParts {
+  readonly hashes: Hashes;
+  readonly boot: Boot;
+  readonly flush: Flush;
+  readonly isByPolicy: (proposal: Proposal) => boolean;
+  /** Called with each new certificate once it is durable. */
+  readonly onAdded: (certificate: Certificate) => void;
+}
+
+type StoredCertificates = Pick<StoredVotes, 'certificates' | 'byPolicy'>;
+
 /**
  * The certificates of decided votes, and the callers that wait for one. A new certificate is durable with the turn that
- * receives it.
+ * receives it. Policies decide thousands of votes in seconds, so their certificates have a quota of their own, and
+ * displace none that people have decided.
  */
 export class Certificates {
   readonly #flush: Flush;
@@ -33,31 +43,35 @@ export class Certificates {
   readonly #hashes: Hashes;
   /** Encoded certificates, oldest first. Decoding all of them would burden the garbage collector. */
   readonly #certificates = new Map<ProposalId, Uint8Array>();
-  /** The certificates of each member's proposals, oldest first. */
-  readonly #byProposer = new Map<MemberIndex, { readonly ids: Set<ProposalId>; bytes: number }>();
-  #bytes = 0;
+  /** The certificates of votes by policy. The class is stored, because policies change. */
+  readonly #byPolicy = new Set<ProposalId>();
+  readonly #quotas = { policy: new CertificateQuota(), people: new CertificateQuota() };
   /** The certificates that were decoded last. The callers of a bundle's items ask for it one after the other. */
   readonly #decoded = new BoundedMap<ProposalId, Certificate>(maxDecoded);
   readonly successions = new Successions();
   /** Votes that a client asked for and that are unknown here, oldest first. */
   readonly #sought = new BoundedMap<ProposalId, true>(maxSought);
+  readonly #isByPolicy: (proposal: Proposal) => boolean;
   readonly #onAdded: (certificate: Certificate) => void;
   readonly #watchers = new Map<string, Set<() => void>>();
 
-  /** `onAdded` is called with each new certificate once it is durable. */
-  constructor(hashes: Hashes, stored: readonly Uint8Array[], boot: Boot, flush: Flush, onAdded: (certificate: Certificate) => void) {
+  constructor(stored: StoredCertificates, { hashes, boot, flush, isByPolicy, onAdded }: CertificatesParts) {
     this.#hashes = hashes;
     this.#flush = flush;
     this.#boot = boot;
     this.#onAdded = onAdded;
-    const found = stored.map((bytes) => {
+    this.#isByPolicy = isByPolicy;
+    const found = stored.certificates.map((bytes) => {
       const certificate = decodeCertificate(hashes, bytes);
       if (certificate === undefined) throw new Error('the store has a malformed certificate');
       this.#note(certificate);
       const { id, proposal } = certificate.proposal;
+      if (stored.byPolicy.has(id)) this.#byPolicy.add(id);
       return { id, proposer: this.#payerOf(certificate), order: proposal.proposerSeq, bytes };
     });
     for (const { id, proposer, bytes } of found.toSorted((a, b) => a.order - b.order)) this.#keep(id, proposer, bytes);
+    // After a rollback, an earlier release deletes certificates without their marks.
+    for (const id of stored.byPolicy) if (!this.has(id)) flush.save(forgetByPolicy(id));
   }
 
   /** Returns the certificate as it was sent. */
@@ -77,9 +91,12 @@ export class Certificates {
    * have had the member's index, and used the highest number.
    */
   lastSeqOf(proposer: MemberIndex): number {
-    const id = [...(this.#byProposer.get(proposer)?.ids ?? [])].at(-1);
-    const proposal = id === undefined ? undefined : this.get(id)?.proposal.proposal;
-    return proposal?.epoch === this.#boot.record.epoch ? proposal.proposerSeq : 0;
+    const numbers = Object.values(this.#quotas).map((quota) => {
+      const id = quota.newestOf(proposer);
+      const proposal = id === undefined ? undefined : this.get(id)?.proposal.proposal;
+      return proposal?.epoch === this.#boot.record.epoch ? proposal.proposerSeq : 0;
+    });
+    return Math.max(...numbers);
   }
 
   has(id: ProposalId): boolean {
@@ -97,12 +114,17 @@ export class Certificates {
   }
 
   add({ certificate, bytes }: Certified): void {
-    const { id } = certificate.proposal;
+    const { id, proposal } = certificate.proposal;
     this.#sought.delete(id);
+    if (this.#isByPolicy(proposal)) {
+      this.#byPolicy.add(id);
+      this.#flush.save(byPolicyChange(id));
+    }
     this.#keep(id, this.#payerOf(certificate), copyBytes(bytes));
     this.#note(certificate);
     this.#flush.save(certificateChange(id, bytes));
-    while (this.#bytes > maxBytes && this.#forgetOldest());
+    const quota = this.#quotaOf(id);
+    for (let excess = quota.takeExcess(); excess !== undefined; excess = quota.takeExcess()) this.#forget(excess);
     this.#flush.afterSave(() => {
       this.#onAdded(certificate);
       this.#decoded.touch(id, certificate);
@@ -137,9 +159,9 @@ export class Certificates {
     return watchers;
   }
 
-  /** Encoded, the oldest first. */
-  all(): readonly Uint8Array[] {
-    return [...this.#certificates.values()];
+  /** The certificates and their classes, for the next epoch. */
+  held(): StoredCertificates {
+    return { certificates: [...this.#certificates.values()], byPolicy: this.#byPolicy };
   }
 
   /** Past epochs have their successors, and their former members can make up any number of others. */
@@ -157,38 +179,19 @@ export class Certificates {
 
   #keep(id: ProposalId, proposer: MemberIndex | undefined, bytes: Uint8Array): void {
     this.#certificates.set(id, bytes);
-    if (proposer === undefined) return;
-    const own = this.#byProposer.get(proposer) ?? { ids: new Set(), bytes: 0 };
-    this.#byProposer.set(proposer, own);
-    own.ids.add(id);
-    own.bytes += sizeOf(bytes);
-    this.#bytes += sizeOf(bytes);
+    if (proposer !== undefined) this.#quotaOf(id).add(id, proposer, bytes.length);
   }
 
-  /**
-   * Deletes the oldest certificate of the member whose proposals fill the most room, so that a flood of votes displaces
-   * no others. False if there is none to delete.
-   */
-  #forgetOldest(): boolean {
-    const [fullest] = [...this.#byProposer].toSorted(([, a], [, b]) => b.bytes - a.bytes);
-    const [oldest] = fullest?.[1].ids ?? [];
-    if (fullest === undefined || oldest === undefined) return false;
-    this.#forget(oldest, fullest[0]);
-    return true;
+  #quotaOf(id: ProposalId): CertificateQuota {
+    return this.#byPolicy.has(id) ? this.#quotas.policy : this.#quotas.people;
   }
 
   /** Deletes a certificate to make room. Its proposal must not be voted on again if a member resends it. */
-  #forget(id: ProposalId, proposer: MemberIndex): void {
+  #forget(id: ProposalId): void {
     const certificate = this.get(id);
-    const size = sizeOf(this.#certificates.get(id) ?? emptyBytes);
-    const own = this.#byProposer.get(proposer);
-    own?.ids.delete(id);
-    if (own !== undefined) own.bytes -= size;
-    this.#bytes -= size;
     if (certificate !== undefined) this.#boot.forget(certificate.proposal.proposal);
     this.#certificates.delete(id);
     this.#flush.save(forgetCertificate(id));
+    if (this.#byPolicy.delete(id)) this.#flush.save(forgetByPolicy(id));
   }
 }
-
-const sizeOf = (certificate: Uint8Array): number => Math.max(leastBytes, certificate.length);

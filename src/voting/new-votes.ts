@@ -20,6 +20,8 @@ import type { OpenedVote, VoteRequest } from './vote-views.ts';
 
 /** Payloads up to this size are sent with the proposal; members request larger ones. */
 const sentAlongBytes = 4096;
+/** How long a decision outlasts the time to vote, unless the request has `validMs`. */
+const timeToActMs = 86_400_000;
 
 interface NewVotesParts extends VoteContext {
   readonly certificates: Certificates;
@@ -143,7 +145,7 @@ export class NewVotes {
       proposer: self,
       proposerSeq: this.#proposerSeq,
       timeoutMs,
-      notAfterMs: unixMs + validMs,
+      notAfterMs: unixMs + (validMs ?? timeoutMs + timeToActMs),
     };
   }
 }
@@ -191,7 +193,8 @@ export class Repeats {
     return [...this.#opened.values()];
   }
 
-  #requestDigest({ payload, kind, subject, options, minSupport, timeoutMs, validMs }: VoteRequest): Digest {
+  /** The default of `validMs` is the one in the digests that earlier releases have stored. */
+  #requestDigest({ payload, kind, subject, options, minSupport, timeoutMs, validMs = timeToActMs }: VoteRequest): Digest {
     return this.#digestOf(JSON.stringify([kind, subject, options, minSupport, timeoutMs, validMs, digestOf(this.#hashes.sha256(payload))]));
   }
 

@@ -9,7 +9,7 @@ import { emptyBytes } from '../core/bytes.ts';
 import { Room } from '../intake/room.ts';
 import type { VoteContext } from './context.ts';
 import { Instance } from './instance.ts';
-import { forgetInstance, payloadChange, proposalChange, type StoredInstance } from './vote-records.ts';
+import { deadlineChange, forgetInstance, payloadChange, proposalChange, type StoredInstance } from './vote-records.ts';
 import { newsOf } from './vote-views.ts';
 
 /**
@@ -85,17 +85,23 @@ export class OpenVotes {
 
   /** Starts a new vote. */
   begin(signed: SignedProposal): Instance {
-    const { flush, onNews } = this.#context;
-    const instance = this.#add(signed, new Map(), undefined);
-    flush.save(proposalChange(signed));
+    const { flush, onNews, clock } = this.#context;
+    const { timeoutMs } = signed.proposal;
+    const instance = this.#add(signed, new Map(), undefined, timeoutMs);
+    flush.save(proposalChange(signed), deadlineChange(signed.id, clock.unixMs() + timeoutMs));
     flush.afterSave(() => onNews(newsOf(signed)));
     return instance;
   }
 
-  /** Resumes a vote after a restart. */
-  resume({ proposal, memory, payloads }: StoredInstance): Instance {
-    const remembered = memory ?? emptyMemory(this.#context.boot.number);
-    const instance = this.#add(proposal, payloads, remembered);
+  /** Resumes a vote after a restart. The time in which the node was down counts, and only the wall clock knows it. */
+  resume({ proposal, deadlineUnixMs, memory, payloads }: StoredInstance): Instance {
+    const { boot, clock, flush } = this.#context;
+    const remembered = memory ?? emptyMemory(boot.number);
+    const unixMs = clock.unixMs();
+    // The wall clock may have been set back.
+    const endMs = Math.min(deadlineUnixMs ?? Infinity, unixMs + proposal.proposal.timeoutMs);
+    if (endMs !== deadlineUnixMs) flush.save(deadlineChange(proposal.id, endMs));
+    const instance = this.#add(proposal, payloads, remembered, endMs - unixMs);
     instance.choice = remembered.ballot?.ballot.choices[0];
     return instance;
   }
@@ -158,7 +164,7 @@ export class OpenVotes {
     this.#payloadBytes[proposer] = (this.#payloadBytes[proposer] ?? 0) + payloadBytes;
   }
 
-  #add(signed: SignedProposal, payloads: ReadonlyMap<Digest, Uint8Array>, memory: Memory | undefined): Instance {
+  #add(signed: SignedProposal, payloads: ReadonlyMap<Digest, Uint8Array>, memory: Memory | undefined, leftMs: number): Instance {
     const { proposer, items } = signed.proposal;
     const instance = new Instance(
       signed,
@@ -166,7 +172,7 @@ export class OpenVotes {
       payloads,
       memory,
       this.#context.pace.viewMs,
-      this.#engineFor(signed, memory),
+      this.#engineFor(memory, leftMs),
     );
     this.#instances.set(signed.id, instance);
     this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) + weightOf(signed);
@@ -179,15 +185,12 @@ export class OpenVotes {
     return instance;
   }
 
-  #engineFor({ proposal }: SignedProposal, memory: Memory | undefined): ((motion: Motion) => Engine) | undefined {
+  #engineFor(memory: Memory | undefined, leftMs: number): ((motion: Motion) => Engine) | undefined {
     const { self, boot, notary, pace, clock } = this.#context;
     if (!boot.mayVote) return undefined;
     const remembered = memory === undefined ? {} : { memory };
     return (motion) =>
-      new Engine(
-        { motion, self, boot: boot.number, notary, timeoutMs: proposal.timeoutMs, viewMs: pace.viewMs, ...remembered },
-        clock.monotonicMs(),
-      );
+      new Engine({ motion, self, boot: boot.number, notary, timeoutMs: leftMs, viewMs: pace.viewMs, ...remembered }, clock.monotonicMs());
   }
 }
 

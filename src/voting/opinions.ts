@@ -39,10 +39,19 @@ export class Opinions {
   consider(instance: Instance): void {
     const { proposal } = instance.proposal;
     const approve = proposal.options.indexOf(approval);
-    if (!this.#isIntroduced || !instance.isComplete || instance.choice !== undefined || approve < 0) return;
+    if (!this.#isIntroduced || !this.#awaitsBallot(instance) || approve < 0) return;
     const isWanted = isSuccession(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
     if (!isWanted && !this.#wantsNewcomers(instance)) return;
     if (!this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
+  }
+
+  /** True if this node has all payloads, and may still cast its ballot. */
+  #awaitsBallot(instance: Instance): boolean {
+    return instance.isComplete && instance.choice === undefined && this.#hasTime(instance);
+  }
+
+  #hasTime({ engine }: Instance): boolean {
+    return engine !== undefined && engine.leftMs(this.#parts.clock.monotonicMs()) > 0;
   }
 
   /** Called when a vote has ended. After a vote on a change of the members, this node may approve another one. */
@@ -125,15 +134,22 @@ export class Opinions {
     return [...this.#policies.values()].every((kinds) => isApprovedBy(kinds, about.kind));
   }
 
+  /** True if the policies of enough members approve the vote, as far as this node knows. Then no person is needed. */
+  isByPolicy(proposal: Proposal): boolean {
+    const policies = [this.#parts.autoApprove, ...this.#policies.values()];
+    const approving = policies.filter((kinds) => isApprovedBy(kinds, proposal.kind)).length;
+    return proposal.items.length > 1 || (proposal.options.includes(approval) && approving >= proposal.minSupport);
+  }
+
   /**
    * Open votes of these kinds that wait for this node's opinion, at most `limit`. The least asked come first, then the
    * oldest, because an agent may have no opinion on some.
    */
   questions(kinds: ReadonlySet<string>, limit: number): readonly VoteQuestion[] {
-    const waiting = [...this.#parts.open].filter(({ proposal, choice, engine, isComplete }) => {
-      const { kind, items } = proposal.proposal;
+    const waiting = [...this.#parts.open].filter((instance) => {
+      const { kind, items } = instance.proposal.proposal;
       // Bundles are for policies only.
-      return items.length === 1 && kinds.has(kind) && choice === undefined && engine !== undefined && isComplete;
+      return items.length === 1 && kinds.has(kind) && this.#awaitsBallot(instance);
     });
     const next = waiting.toSorted((a, b) => a.timesAsked - b.timesAsked).slice(0, limit);
     return next.flatMap((instance) => {
@@ -161,6 +177,7 @@ export class Opinions {
       return refuse('invalid_argument', detail, { path: 'choice', in: 'body' });
     }
     if (instance.engine === undefined) return refuse('unavailable', 'this node lost its vote records; it can vote again in the next epoch');
+    if (instance.choice === undefined && !this.#hasTime(instance)) return refuse('wrong_state', timeIsUp);
     if (instance.choice === undefined && !this.#isIntroduced)
       return refuse('unavailable', 'this node has just started and has heard from too few members to vote; try again');
     if (!instance.isComplete) return refuse('unavailable', 'the payload of the vote has not arrived at this node yet; try again');
@@ -173,7 +190,7 @@ export class Opinions {
       );
     const obstacle = instance.choice === undefined ? this.#obstacleTo(instance, choice) : undefined;
     if (obstacle !== undefined) return done({ ok: false, failure: obstacle });
-    if (instance.choice === undefined && !this.#cast(instance, choice)) return refuse('already_voted', 'this node has already voted');
+    if (instance.choice === undefined && !this.#cast(instance, choice)) return refuse('wrong_state', timeIsUp);
     if (!instance.hasChosen(choice)) return refuse('already_voted', `this node has voted ${options[instance.choice ?? 0] ?? 'otherwise'}`);
     return flush.afterSave(() => done({ ok: true, value: undefined }));
   }
@@ -294,12 +311,14 @@ export class Opinions {
 
   #cast(instance: Instance, choice: number): boolean {
     const choices = new Uint8Array(instance.motion.items).fill(choice);
-    if (instance.choice !== undefined || instance.engine?.cast(choices) !== true) return false;
+    if (instance.choice !== undefined || instance.engine?.cast(choices, this.#parts.clock.monotonicMs()) !== true) return false;
     instance.choice = choice;
     this.#parts.open.touch(instance);
     return true;
   }
 }
+
+const timeIsUp = 'the time to vote is up at this node, so no ballot was cast; if the vote expires, open a new one';
 
 /** The interval between checks of open votes on the members. */
 const lookAgainMs = 1000;

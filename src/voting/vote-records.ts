@@ -20,12 +20,14 @@ import { Journal } from './journal.ts';
  *
  *   `b`                 boot: the counts of starts and keys, whether the node may vote, and forgotten proposals
  *   `p` proposal        an open proposal
+ *   `t` proposal        the end of this node's time to vote: u64 milliseconds since 1970
  *   `m` proposal        this node's newest statement
  *   `v` proposal        this node's ballot
  *   `x` proposal        this node's expiry
  *   `w` proposal value  a witness for one of this node's statements
  *   `d` proposal digest a payload
- *   `c` proposal        a certificate; it replaces the six records above
+ *   `c` proposal        a certificate; it replaces the seven records above
+ *   `a` proposal        empty; marks a certificate of a vote by policy
  *   `e` number          evidence; the number is four bytes, big endian, from 0
  *   `r` proposal        a vote that its epoch left undecided: u32 epoch, 0 or (1, digest of the next proposal)
  *   `k` digest of a key a request with an idempotency key: u64 milliseconds since 1970, its digest, the proposal's
@@ -35,12 +37,14 @@ import { Journal } from './journal.ts';
 const letters = {
   boot: 'b',
   proposal: 'p',
+  deadline: 't',
   memory: 'm',
   ballot: 'v',
   expiry: 'x',
   witness: 'w',
   payload: 'd',
   certificate: 'c',
+  byPolicy: 'a',
   evidence: 'e',
   renewal: 'r',
   repeat: 'k',
@@ -53,7 +57,9 @@ const key = (kind: Kind, ...digests: readonly Digest[]): Uint8Array =>
   concatBytes([encoder.encode(letters[kind]), ...digests.map(digestBytes)]);
 
 const shortLived = new Set(
-  [letters.proposal, letters.memory, letters.ballot, letters.expiry, letters.witness].map((letter) => letter.charCodeAt(0)),
+  [letters.proposal, letters.deadline, letters.memory, letters.ballot, letters.expiry, letters.witness].map((letter) =>
+    letter.charCodeAt(0),
+  ),
 );
 
 /** True if the record is replaced often and deleted soon. */
@@ -93,11 +99,24 @@ export const proposalChange = (signed: SignedProposal): VoteChange => ({
   value: encodeSignedProposal(signed),
 });
 
+export const deadlineChange = (id: ProposalId, unixMs: number): VoteChange => ({
+  key: key('deadline', id),
+  value: encode(unixMs, writeTime),
+});
+
+const writeTime = (writer: ByteWriter, unixMs: number): void => void writer.u64(unixMs);
+
+const readTime = (reader: ByteReader): number => reader.u64();
+
 export const payloadChange = (id: ProposalId, of: Digest, value: Uint8Array): VoteChange => ({ key: key('payload', id, of), value });
 
 export const certificateChange = (id: ProposalId, value: Uint8Array): VoteChange => ({ key: key('certificate', id), value });
 
 export const forgetCertificate = (id: ProposalId): VoteChange => ({ key: key('certificate', id), value: undefined });
+
+export const byPolicyChange = (id: ProposalId): VoteChange => ({ key: key('byPolicy', id), value: emptyBytes });
+
+export const forgetByPolicy = (id: ProposalId): VoteChange => ({ key: key('byPolicy', id), value: undefined });
 
 /** Evidence with its number in the store. */
 export interface KeptAccusation extends Accusation {
@@ -186,6 +205,7 @@ export function memoryChanges(id: ProposalId, { statement, ballot, expiry, witne
 export const forgetInstance = (id: ProposalId, { witnesses }: Saved, payloads: Iterable<Digest>): VoteChange[] =>
   [
     key('proposal', id),
+    key('deadline', id),
     key('memory', id),
     key('ballot', id),
     key('expiry', id),
@@ -196,6 +216,8 @@ export const forgetInstance = (id: ProposalId, { witnesses }: Saved, payloads: I
 /** A vote as stored on disk. */
 export interface StoredInstance {
   readonly proposal: SignedProposal;
+  /** Undefined if a release before 1.4.0 has stored the vote. */
+  readonly deadlineUnixMs?: number | undefined;
   readonly memory: Memory | undefined;
   readonly payloads: ReadonlyMap<Digest, Uint8Array>;
 }
@@ -205,6 +227,8 @@ export interface StoredVotes {
   readonly instances: readonly StoredInstance[];
   /** Encoded, because thousands of them may not fit into memory otherwise. */
   readonly certificates: readonly Uint8Array[];
+  /** The certificates of votes by policy. */
+  readonly byPolicy: ReadonlySet<ProposalId>;
   /** Oldest first. */
   readonly evidence: readonly KeptAccusation[];
   /** Oldest first. */
@@ -268,10 +292,12 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
   const of = (kind: Kind, proposal = ''): [name: string, value: Uint8Array][] => [...(groups.get(toHex(key(kind)) + proposal) ?? [])];
   const [boot] = of('boot');
   const [memories, ballots, expiries] = [new Map(of('memory')), new Map(of('ballot')), new Map(of('expiry'))];
+  const deadlines = new Map(of('deadline').map(([name, value]) => [name, found(decodeStrictly(value, readTime, writeTime))]));
   return {
     boot: boot && readBoot(boot[1]),
     instances: of('proposal').map(([name, value]) => ({
       proposal: found(decodeSignedProposal(hashes, value)),
+      deadlineUnixMs: deadlines.get(name),
       memory: readMemory(
         [memories.get(name), ballots.get(name), expiries.get(name)],
         of('witness', name).map(([, record]) => record),
@@ -279,6 +305,7 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
       payloads: new Map(of('payload', name).map(([text, payload]) => [digest(text), payload])),
     })),
     certificates: of('certificate').map(([, value]) => value),
+    byPolicy: new Set(of('byPolicy').map(([name]) => digest(name))),
     evidence: of('evidence')
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, value]) => ({ ...found(decodeAccusation(value)), number: Number.parseInt(name, 16) })),

@@ -19,8 +19,8 @@ export interface VoteRequest {
   readonly minSupport: number | undefined;
   /** How long members wait for ballots. */
   readonly timeoutMs: number;
-  /** How long from now the decision may be acted on. */
-  readonly validMs: number;
+  /** How long from now the decision may be acted on; by default until a day after the time to vote. */
+  readonly validMs?: number | undefined;
   /** Allows the request to share a proposal with others, if every member's policy approves its kind automatically. */
   readonly mayBundle?: boolean;
   /** Id of the client's token, if it has one. */
@@ -159,7 +159,7 @@ export function openView(instance: Instance, configuration: EpochConfiguration, 
   return {
     ...asked(instance.proposal, configuration, item),
     state: 'open',
-    leftMs: instance.engine && Math.max(0, Math.floor(instance.engine.deadlineMs - nowMs)),
+    leftMs: instance.engine && Math.ceil(instance.engine.leftMs(nowMs)),
     payload: about && instance.payloads.get(about.payloadDigest),
     outcome: undefined,
     ballots: instance.ballots.flatMap((ballot) =>

@@ -124,7 +124,13 @@ export class Voting {
     this.#keyMs = this.#nowMs;
     this.#links = new VoteLinks(context, this.#authenticator, (member) => this.#meet(member));
     this.#open = new OpenVotes(context);
-    this.#certificates = new Certificates(hashes, held.certificates, boot, flush, (certificate) => this.#tellEnd(certificate));
+    this.#certificates = new Certificates(held, {
+      hashes,
+      boot,
+      flush,
+      isByPolicy: (proposal) => this.#opinions.isByPolicy(proposal),
+      onAdded: (certificate) => this.#tellEnd(certificate),
+    });
     this.#evidence = new EvidenceBook(held.evidence, context);
     const parts = {
       ...context,
@@ -223,7 +229,7 @@ export class Voting {
       again: [],
       boot: this.#boot.record,
       instances: [],
-      certificates: this.#certificates.all(),
+      ...this.#certificates.held(),
       evidence: this.#evidence.all(),
       changes,
       afterSave,

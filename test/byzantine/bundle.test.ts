@@ -59,7 +59,7 @@ class Members {
 describe('byzantine: a bundle with a double ballot and a silent voter', () => {
   it('is decided, though one member held conclusive ballots for an item that the others let expire', () => {
     const members = new Members();
-    for (const [member, second] of [0, 0, 1].entries()) members.at(member).cast(Uint8Array.of(0, second));
+    for (const [member, second] of [0, 0, 1].entries()) members.at(member).cast(Uint8Array.of(0, second), 0);
     // With member 0 the first item has its four ballots; with the others three, and member 4 never votes.
     members.lie([0, 0], [0]);
     members.lie([1, 0], [1, 2, 4]);

@@ -55,7 +55,7 @@ const ballotOf = (voter: number, choice = 0): ByzantineMessage => ({ type: 'ball
 /** An engine with the ballots of members 1 and 2 and its own, so it has voted in phase 1. */
 function conclusive(): Engine {
   const one = engine();
-  one.cast(approve);
+  one.cast(approve, 0);
   drain(one);
   one.step(1, ballotOf(1), 0);
   one.step(2, ballotOf(2), 0);
@@ -66,11 +66,11 @@ describe('byzantine: the engine, ballots', () => {
   it('casts one final ballot', () => {
     const one = engine();
 
-    expect(one.cast(Uint8Array.of(7)), 'no option').to.equal(false);
-    expect(one.cast(approve)).to.equal(true);
-    expect(one.cast(Uint8Array.of(1))).to.equal(false);
+    expect(one.cast(Uint8Array.of(7), 0), 'no option').to.equal(false);
+    expect(one.cast(approve, 0)).to.equal(true);
+    expect(one.cast(Uint8Array.of(1), 0)).to.equal(false);
     const { toSign, save, messages } = drain(one);
-    expect(one.cast(Uint8Array.of(1))).to.equal(false);
+    expect(one.cast(Uint8Array.of(1), 0)).to.equal(false);
 
     expect(toSign).to.deep.equal([{ proposal: motion.proposal, voter: 0, choices: approve }]);
     expect(save?.ballot?.ballot.choices).to.deep.equal(approve);
@@ -79,7 +79,7 @@ describe('byzantine: the engine, ballots', () => {
 
   it('hands its ballot out to be saved along with the messages that hold it', () => {
     const one = engine();
-    one.cast(approve);
+    one.cast(approve, 0);
     const first = one.takeReady();
     expect(first).to.deep.include({ save: none, messages: [] });
 
@@ -92,7 +92,7 @@ describe('byzantine: the engine, ballots', () => {
   it('after a restart it has no second opinion', () => {
     const { save } = drain(conclusive());
 
-    expect(engine({ boot: 2, ...withMemory(save) }).cast(Uint8Array.of(1))).to.equal(false);
+    expect(engine({ boot: 2, ...withMemory(save) }).cast(Uint8Array.of(1), 0)).to.equal(false);
   });
 
   it('shows all ballots with their voters', () => {
@@ -214,7 +214,7 @@ describe('byzantine: the engine, witnesses', () => {
     one.step(1, { type: 'witness', witness: { proposal: motion.proposal, value: approved, outcome: approve, ballots, expiries: [] } }, 0);
 
     expect(one.ownBallot?.choices).to.deep.equal(approve);
-    expect(one.cast(Uint8Array.of(1))).to.equal(false);
+    expect(one.cast(Uint8Array.of(1), 0)).to.equal(false);
     expect(drain(one).save?.ballot).to.deep.equal(ballots[0]);
   });
 
@@ -297,7 +297,7 @@ describe('byzantine: the engine, time', () => {
 
   it('does not hurry voters: view 0 has no timeout before a ballot is conclusive', () => {
     const one = engine({ timeoutMs: 604_800_000 });
-    one.cast(approve);
+    one.cast(approve, 0);
     drain(one);
 
     one.tick(600_000_000);
@@ -439,15 +439,40 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
     expect([one.wakeAtMs, ...toldAt(one, 100)]).to.deep.equal([100, 'ballot', 'expiry', 'statement']);
   });
 
-  it('signs one expiry, and none again after a restart, when it still sends that one and may cast its ballot', () => {
+  it('signs one expiry, and none again after a restart, when it still sends that one and casts no ballot', () => {
     const one = engine();
     expect([999, 1000].map((nowMs) => (one.tick(nowMs), one.takeReady()?.toSign.length))).to.deep.equal([undefined, 1]);
     one.signed(sign.expiryBy(0, motion, 0), 1000);
     const again = engine({ boot: 2, ...withMemory(drain(one).save) });
 
     expect([toldAt(again, 0), signedAt(again, 1000), signedAt(one, 1001)]).to.deep.equal([['expiry', 'statement'], [], []]);
-    expect(again.cast(approve)).to.equal(true);
-    expect(drain(again).save?.expiry).to.not.equal(undefined);
+    expect(engine({ boot: 2, memory: { ...emptyMemory(1), expiry: sign.expiryBy(0, motion, 0) } }).cast(approve, 0)).to.equal(false);
+  });
+
+  it('casts no ballot from its deadline on, even before the next tick', () => {
+    expect([999, 1000].map((nowMs) => [engine().leftMs(nowMs), engine().cast(approve, nowMs)])).to.deep.equal([
+      [1, true],
+      [0, false],
+    ]);
+  });
+
+  it('counts the ballots of others after its deadline', () => {
+    const one = engine();
+    signedAt(one, 1000);
+
+    for (const voter of [1, 2, 3]) one.step(voter, ballotOf(voter), 1001);
+
+    expect(one.statement.current[0]).to.equal(approved);
+  });
+
+  it('has no time left once more than F members have signed expiries, however often a liar signs', () => {
+    const one = engine({ motion: bundle });
+    for (const expiry of [expiryOf(3, bundle, 0), expiryOf(3, bundle, 0, 1)]) one.step(3, expiry, 0);
+    expect(one.leftMs(0)).to.equal(1000);
+
+    one.step(2, expiryOf(2, bundle, 0), 0);
+
+    expect([one.leftMs(0), signedAt(one, 0)]).to.deep.equal([0, ['expiry 3']]);
   });
 
   it('has its ballot after a restart', () => {
@@ -491,7 +516,7 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
 
     one.step(1, expiryOf(0, motion, 0), 0);
 
-    expect([drain(one).save?.expiry?.expiry.voter, signedAt(one, 1000), one.cast(approve)]).to.deep.equal([0, [], true]);
+    expect([drain(one).save?.expiry?.expiry.voter, signedAt(one, 1000), one.cast(approve, 0)]).to.deep.equal([0, [], false]);
   });
 
   it('reports a double ballot once', () => {
@@ -613,6 +638,7 @@ describe('byzantine: the engine, reminders', () => {
     it(`${isShared ? 'come' : "don't come"} with all ballots and expiries in a new view, if it has ${what}`, () => {
       const one = holding();
       for (const message of messages) one.step(1, message, 0);
+      drain(one);
 
       for (const peer of [1, 2]) one.step(peer, says({ viewChange: 1 }), 0);
 

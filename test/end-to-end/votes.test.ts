@@ -272,6 +272,41 @@ describe('end to end: Byzantine votes among four real processes', function () {
     expect(late).to.include({ code: 6 });
   });
 
+  it('carries out a decision, and calls no other payload or changed file a repeat', async () => {
+    const id = await open({ subject: 'deploy:api', kind: 'deployment-approve', payload: 'v1' });
+    for (const node of [0, 1, 2]) {
+      await known(node, id);
+      await inProcess('vote', 'cast', id, 'approve', '--endpoints', `${cluster.endpoints[node]}`);
+    }
+    const { certificate, notAfterMs } = (await ended(0, id)) as { certificate: { certificate: string }; notAfterMs: number };
+    const at = ['--endpoints', `${cluster.endpoints[0]}`];
+    const enact = async (payload: string, change = {}) => {
+      const file = join(cluster.directory, 'enacted.json');
+      writeFileSync(file, JSON.stringify({ ...certificate, ...change }));
+      return await inProcess('vote', 'enact', file, '--payload', payload, ...at);
+    };
+    const flipped = (place: number) => {
+      const bytes = Buffer.from(certificate.certificate, 'base64');
+      bytes.writeUint8(Number(bytes.at(place)) ^ 1, (place + bytes.length) % bytes.length);
+      return { certificate: bytes.toString('base64') };
+    };
+
+    const first = await enact('v1');
+    // The signature of a member on the outcome, that of the last ballot, and a field that only people read.
+    const refused = [
+      await enact('v2'),
+      await enact('v1', flipped(150)),
+      await enact('v1', flipped(-1)),
+      await enact('v1', { kind: 'other' }),
+    ];
+
+    expect(first.stdout).to.contain('carried out');
+    expect(refused.map(({ code }) => code)).to.deep.equal([7, 7, 7, 7]);
+    expect(await enact('v1')).to.deep.equal(first);
+    expect(notAfterMs).to.be.above(Date.now() + 86_400_000);
+    expect((await inProcess('vote', 'get', id, ...at, '-o', 'table')).stdout).to.contain('nodes keep none');
+  });
+
   it('lists votes, gives out certificates, and tells watchers and metrics of them', async () => {
     const { id } = await decide(0, 'web@watched');
     const at = ['--endpoints', cluster.endpoints[0] ?? ''];

@@ -6,9 +6,76 @@ import { nodeHashes } from '../../src/crypto/node.ts';
 import { Boot } from '../../src/voting/boot.ts';
 import { Certificates } from '../../src/voting/certificates.ts';
 import { Flush } from '../../src/voting/turn.ts';
-import { bootChange } from '../../src/voting/vote-records.ts';
+import { bootChange, forgetByPolicy, forgetCertificate } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../byzantine/electorate.ts';
 import { VoteNetwork } from './vote-network.ts';
+
+const certificatesOf = (boot: Boot, flush: Flush, certificates: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) =>
+  new Certificates(
+    { certificates, byPolicy: new Set(byPolicy) },
+    { hashes: nodeHashes, boot, flush, isByPolicy: ({ kind }) => kind === 'release', onAdded() {} },
+  );
+
+describe('votes: certificates by policy and of people', () => {
+  const electorate = new Electorate(4);
+
+  function shelf(stored: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) {
+    const flush = new Flush();
+    const boot = new Boot(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
+    flush.take();
+    const certificates = certificatesOf(boot, flush, stored, byPolicy);
+    /** A certificate that counts a third of a quota. */
+    const addLarge = (kind: string, proposerSeq: number): ProposalId => {
+      const certificate = electorate.certificate({ proposal: electorate.proposal({ kind, proposer: 0, proposerSeq }) });
+      certificates.add({ certificate, bytes: new Uint8Array(21 * 1024 * 1024) });
+      return certificate.proposal.id;
+    };
+    return { flush, boot, certificates, addLarge };
+  }
+
+  it('displace only their own class', () => {
+    const { certificates, addLarge } = shelf();
+
+    const ids = ['deploy', 'release', 'release', 'release', 'release', 'deploy', 'deploy'].map((kind, at) => addLarge(kind, at + 1));
+
+    expect(ids.map((id) => certificates.has(id))).to.deep.equal([true, false, true, true, true, true, true]);
+  });
+
+  it('are deleted from the disk with their class, and their votes are never held again', () => {
+    const certificate = electorate.certificate({ proposal: electorate.proposal({ kind: 'deploy', proposer: 0, proposerSeq: 7 }) });
+    const { id, proposal } = certificate.proposal;
+    const { flush, boot, certificates } = shelf([encodeCertificate(certificate)], [id]);
+    const next = electorate.certificate({ proposal: electorate.proposal({ kind: 'release', proposer: 0, proposerSeq: 8 }) });
+
+    certificates.add({ certificate: next, bytes: new Uint8Array(64 * 1024 * 1024) });
+
+    expect(flush.take().changes).to.deep.include.members([forgetCertificate(id), forgetByPolicy(id)]);
+    expect([boot.mayHaveForgotten(proposal), [...certificates.held().byPolicy]]).to.deep.equal([true, [next.proposal.id]]);
+  });
+
+  it('both count for the number of the next proposal', () => {
+    const [older, newer] = [5, 9].map((proposerSeq) =>
+      electorate.certificate({ proposal: electorate.proposal({ proposer: 2, proposerSeq }) }),
+    );
+    const stored = [newer, older].map((certificate) => encodeCertificate(defined(certificate, 'there are two')));
+
+    const numbers = [[], [older], [newer]].map((some) =>
+      shelf(
+        stored,
+        some.flatMap((one) => one?.proposal.id ?? []),
+      ).certificates.lastSeqOf(2),
+    );
+
+    expect(numbers).to.deep.equal([9, 9, 9]);
+  });
+
+  it('leave no class behind if an earlier release has deleted them', () => {
+    const kept = electorate.certificate();
+    const gone = someDigest(1);
+
+    expect(shelf([encodeCertificate(kept)], [kept.proposal.id, gone]).flush.take().changes).to.deep.equal([forgetByPolicy(gone)]);
+  });
+});
 
 describe('votes: the certificates that a node keeps @slow', () => {
   it("leave a liar's highest number to no member that has its index in a later epoch", () => {
@@ -19,7 +86,7 @@ describe('votes: the certificates that a node keeps @slow', () => {
     const numbers = [0, 1].map((epoch) => {
       const flush = new Flush();
       const boot = new Boot(undefined, { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false }, 0, flush);
-      return new Certificates(nodeHashes, stored, boot, flush, () => {}).lastSeqOf(3);
+      return certificatesOf(boot, flush, stored).lastSeqOf(3);
     });
 
     expect(numbers).to.deep.equal([Number.MAX_SAFE_INTEGER, 0]);
@@ -29,7 +96,7 @@ describe('votes: the certificates that a node keeps @slow', () => {
     const electorate = new Electorate(4);
     const flush = new Flush();
     const boot = new Boot(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
-    const certificates = new Certificates(nodeHashes, [], boot, flush, () => {});
+    const certificates = certificatesOf(boot, flush);
     const items = Array.from({ length: 1024 }, () => ({ subject: 'x'.repeat(256), payloadDigest: someDigest(1) }));
     const outcome = items.map(() => 0);
     const add = (proposer: number, proposerSeq: number, isLarge: boolean): ProposalId => {
@@ -46,7 +113,7 @@ describe('votes: the certificates that a node keeps @slow', () => {
     expect(flood.map((id) => certificates.has(id)).lastIndexOf(false), 'the oldest go first').to.equal(
       flood.filter((id) => !certificates.has(id)).length - 1,
     );
-    const bytes = certificates.all().reduce((sum, each) => sum + each.length, 0);
+    const bytes = certificates.held().certificates.reduce((sum, each) => sum + each.length, 0);
     expect(bytes).to.be.within(60 * 1024 * 1024, 64 * 1024 * 1024);
   });
 
@@ -55,7 +122,7 @@ describe('votes: the certificates that a node keeps @slow', () => {
     const flush = new Flush();
     const later = new Electorate(4, { epoch: 1 });
     const boot = new Boot(undefined, { configuration: later.configuration, from: 0, hasLostStore: false }, 0, flush);
-    const certificates = new Certificates(nodeHashes, [], boot, flush, () => {});
+    const certificates = certificatesOf(boot, flush);
     const madeUp = electorate.certificate({ proposal: electorate.proposal({ kind: 'membership', proposer: 3 }) });
     const honest = later.certificate();
 

@@ -198,6 +198,10 @@ export class VoteNetwork {
     this.settle();
   }
 
+  get unixMs(): number {
+    return this.beganUnixMs + this.#nowMs;
+  }
+
   votes(member: MemberIndex): Voting {
     const votes = this.node(member).votes;
     if (votes === undefined) throw new Error(`member ${member} is down`);
@@ -233,7 +237,7 @@ export class VoteNetwork {
           send: (to, frame) => this.send(member, this.#memberOf(to), frame),
           budgets: new Budgets({ monotonicMs: () => this.#nowMs }),
           store: { saveVotes: (changes, done) => node.disk.save(changes, later, done) },
-          clock: { monotonicMs: () => this.#nowMs, unixMs: () => this.beganUnixMs + this.#nowMs },
+          clock: { monotonicMs: () => this.#nowMs, unixMs: () => this.unixMs },
           logger: silentLogger,
           hashes: { ...nodeHashes, sha256: (bytes) => this.#hash(bytes) },
           verify: verifySignature,

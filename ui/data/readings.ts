@@ -66,7 +66,7 @@ export const nameOf = (node: string): string => status.read.value.data?.members.
 export const hasTooFewVoters = (): boolean => (status.read.value.data?.members.filter(({ voter }) => voter).length ?? 4) < 4;
 
 /** True if the vote is open and lacks this node's ballot. */
-export const lacksBallot = ({ state, ballots }: Vote): boolean => {
+export const lacksBallot = ({ state, leftMs, ballots }: Vote): boolean => {
   const own = status.read.value.data;
-  return state === 'open' && own?.mayVote === true && !ballots.some(({ node }) => node === own.nodeId);
+  return state === 'open' && leftMs !== 0 && own?.mayVote === true && !ballots.some(({ node }) => node === own.nodeId);
 };

@@ -1,6 +1,6 @@
 import { drawBallots } from '../../sim/picture/ballots.ts';
 import { changeInSubject } from '../../src/core/change-vote.ts';
-import { meaningOf } from '../../src/core/vote-meaning.ts';
+import { emptyDigest, meaningOf } from '../../src/core/vote-meaning.ts';
 import type { Vote } from '../data/answers.ts';
 import { download } from '../data/download.ts';
 import { linkTo } from '../data/place.ts';
@@ -111,6 +111,13 @@ export function VotePage({ id }: { readonly id: string }) {
               {vote.payload !== undefined && (
                 <Card title="Payload">
                   <Text value={vote.payload} />
+                </Card>
+              )}
+              {vote.payload === undefined && vote.payloadDigest !== emptyDigest && (
+                <Card title="Payload">
+                  <p class="quiet">
+                    {vote.state === 'open' ? 'It has not arrived at this node yet.' : 'Nodes keep none once a vote has ended.'}
+                  </p>
                 </Card>
               )}
               <Ballots vote={vote} />

@@ -24,7 +24,7 @@ function itemText(item: z.infer<typeof itemSchema>): string {
   return [visible(heading), ...(prompt === undefined ? [] : [`prompt: ${visible(prompt)}`]), ...gateLines([item])].join('\n  ');
 }
 
-const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject').extend({ id: voteIdSchema });
+const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject', 'leftMs').extend({ id: voteIdSchema });
 const votesSchema = pageWith(voteSchema);
 type Vote = z.infer<typeof voteSchema>;
 
@@ -36,7 +36,7 @@ async function openVotes({ http, printer, settings: { consistency } }: Session):
   try {
     const { items, cursor } = votesSchema.parse(await http.request('GET', '/v1/votes', { query: { consistency } }));
     if (cursor !== undefined && items.at(-1)?.state === 'open') printer.note('There may be more votes. Next: quorate vote list');
-    return items.filter(({ state }) => state === 'open');
+    return items.filter(({ state, leftMs }) => state === 'open' && leftMs !== 0);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.code !== 'byzantine_unavailable') printer.note(`Votes are left out: ${error.message}`);

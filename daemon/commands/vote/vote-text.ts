@@ -52,13 +52,14 @@ const maxShortLength = 256;
 export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): string {
   const outcome =
     vote.state === 'open'
-      ? `open; members have ${vote.timeoutMs / 1000} s to vote${vote.leftMs === undefined ? '' : `, this one ${Math.floor(vote.leftMs / 1000)} s more`}`
+      ? openText(vote)
       : vote.state === 'decided'
         ? `decided: ${vote.outcome ?? ''}`
         : `no consensus (${vote.outcome ?? ''})`;
   const isEmpty = vote.payloadDigest === emptyDigest;
+  const absent = vote.state === 'open' ? 'not here yet' : 'nodes keep none once a vote has ended';
   const meaning = meaningOf(vote, nameOf);
-  const payload = vote.payload ?? (isEmpty ? 'none' : `not here; its SHA-256 is ${vote.payloadDigest}`);
+  const payload = vote.payload ?? (isEmpty ? 'none' : `${absent}; its SHA-256 is ${vote.payloadDigest}`);
   const isLong = payload.includes('\n') || plainly(payload).length > maxShortLength;
   const lines: readonly (readonly [string, string])[] = [
     ['vote', vote.id],
@@ -74,6 +75,11 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
   ];
   const above = isLong ? [...payload.split('\n').map((line) => `| ${visible(line, '\t')}`), ''] : [];
   return [...above, ...lines.map(([name, text]) => `${name.padEnd(8)}${plainly(text)}`)].join('\n');
+}
+
+function openText({ timeoutMs, leftMs }: VoteAnswer): string {
+  if (leftMs === 0) return 'open; the time to vote is up, and the members have yet to agree on the outcome';
+  return `open; members have ${timeoutMs / 1000} s to vote${leftMs === undefined ? '' : `, this one ${Math.floor(leftMs / 1000)} s more`}`;
 }
 
 /** A proposer may name a time beyond the last date. */

@@ -294,7 +294,8 @@ export class FrameWorld implements DriverListener {
       payload,
       options: optionNames.slice(0, options),
       minSupport: Math.max(minSupport, byzantineQuorum(n)),
-      timeoutMs,
+      // The first vote outlasts the faults. Otherwise most ballots would come too late, and nearly all votes expire.
+      timeoutMs: timeoutMs + (number === 0 ? (this.#plan.rounds.at(-1)?.untilMs ?? 0) : 0),
       validMs: 60_000,
     };
     const again = (): void => this.queue.after(50_000, () => this.#open(process, number));

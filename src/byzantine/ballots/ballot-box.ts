@@ -34,7 +34,7 @@ export class BallotBox {
   readonly #tally: Tally;
   #ballotBits: Uint8Array;
   #expiryBits: Uint8Array;
-  #hasExpiries = false;
+  #expiryCount = 0;
   #conclusive: Witness | undefined;
   #afterExpiry: Witness | undefined;
 
@@ -82,7 +82,7 @@ export class BallotBox {
       this.#expiries[voter] = { first: signed, second: undefined };
       this.#expiryBits = withBit(this.#expiryBits, voter);
       this.#tally.expiry(expiry);
-      this.#hasExpiries = true;
+      if (slot === undefined) this.#expiryCount++;
     } else {
       slot.second = signed;
       this.#evidence.push({ kind: 'double_expiry', proposal, member: voter, first: slot.first, second: signed });
@@ -159,6 +159,11 @@ export class BallotBox {
     return this.#expiryBits;
   }
 
+  /** The number of members whose expiry is in the box. */
+  get expiryCount(): number {
+    return this.#expiryCount;
+  }
+
   get hasEvidence(): boolean {
     return this.#evidence.length > 0;
   }
@@ -170,7 +175,7 @@ export class BallotBox {
 
   #conclude(): void {
     this.#conclusive ??= this.#witness(this.#tally.conclusive, []);
-    if (this.#hasExpiries) this.#afterExpiry ??= this.#witness(this.#tally.afterExpiry, counted(this.#expiries));
+    if (this.#expiryCount > 0) this.#afterExpiry ??= this.#witness(this.#tally.afterExpiry, counted(this.#expiries));
   }
 
   #witness(outcome: Outcome | undefined, expiries: readonly SignedExpiry[]): Witness | undefined {

@@ -14,7 +14,7 @@ export interface VoteSubmission {
   readonly minSupport?: number | undefined;
   /** How long the voters have for their ballots; by default 5 s. */
   readonly timeoutMs?: number | undefined;
-  /** How long from now the decision may be acted on; by default a day. */
+  /** How long from now the decision may be acted on; by default until a day after the time to vote. */
   readonly validMs?: number | undefined;
   /** False gives the vote a certificate of its own, which shows no other subjects. */
   readonly bundle?: boolean | undefined;

@@ -36,7 +36,7 @@ export const voteAnswer = named(
     ...terms,
     ...item,
     items: int.describe('votes in its bundle'),
-    payload: text.optional(),
+    payload: text.optional().describe('while it is open, once it has arrived at this node; nodes keep none afterwards'),
     timeoutMs: ms,
     leftMs: ms.optional().describe('while it is open: the time that this node still has for its ballot'),
     renews: text.optional().describe('the id that it had in an earlier epoch'),

@@ -32,7 +32,8 @@ const voteBody = z.strictObject({
     .int()
     .min(1000)
     .max(365 * dayMs)
-    .default(dayMs),
+    .optional()
+    .describe('how long from now the decision may be acted on; by default until a day after the time to vote'),
   bundle: z.boolean().default(true),
   wait: z.number().int().min(0).max(maxWaitMs).optional(),
 });

@@ -110,7 +110,9 @@ export class Guard {
     return this.#epochs[epoch];
   }
 
-  /** The inputs for checking a certificate of this epoch. An unknown epoch gets the newest, so its certificate fails. */
+  /**
+   * The inputs for checking a certificate of this epoch. An unknown epoch gets the newest, so its certificate fails.
+   */
   trustIn(epoch: number): Trust {
     const { hashes, verify } = this.#rules;
     return { hashes, verify, configuration: this.#epochs[epoch] ?? this.current };

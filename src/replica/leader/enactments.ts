@@ -18,8 +18,8 @@ const notPermitted = (why: string): Failure => failure('bad_certificate', `the c
 
 /**
  * The leader's part in carrying out the members' decisions. A client may repeat a request, also to another leader. Each
- * decision is carried out once, identified by its proposal's id. A repeat gets the index of the first time. A request is
- * a repeat only if its certificate permits its action in the decision's epoch, because scripts act on the success.
+ * decision is carried out once, identified by its proposal's id. A repeat gets the index of the first time. A request
+ * is a repeat only if its certificate permits its action in the decision's epoch, because scripts act on the success.
  */
 export class Enactments {
   readonly #context: Context;

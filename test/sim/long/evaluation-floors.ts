@@ -18,6 +18,7 @@ const floors: Readonly<Record<string, number>> = {
   'audits-agree': 20_000,
   'backups-rest': 300,
   'backups-restore': 20,
+  'ballots-in-time': 100,
   'batches-are-whole': 20,
   'blocked-while-closed': 1000,
   'breakers-hold': 2000,

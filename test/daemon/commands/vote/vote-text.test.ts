@@ -90,7 +90,17 @@ describe('daemon: the text that people see of a vote', () => {
   });
 
   it('says so when the payload is not here', () => {
-    expect(shown({ payload: undefined, kind: 'evict' })).to.include('payload not here; its SHA-256 is beef');
+    expect(shown({ payload: undefined, kind: 'evict' })).to.include('payload not here yet; its SHA-256 is beef');
+  });
+
+  it('says that nodes keep no payload of a vote that has ended', () => {
+    expect(shown({ payload: undefined, state: 'decided', outcome: 'approve' })).to.include(
+      'payload nodes keep none once a vote has ended; its SHA-256 is beef',
+    );
+  });
+
+  it('says when the time to vote is up', () => {
+    expect(shown({ leftMs: 0 })).to.include('result  open; the time to vote is up, and the members have yet to agree on the outcome');
   });
 
   it('says how long this node can still vote', () => {
