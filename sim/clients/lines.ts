@@ -54,8 +54,9 @@ export class Lines {
   fetch(url: URL, { method, headers, body, signal }: HttpInit): Promise<HttpAnswer> {
     const { queue, random } = this.#parts;
     return new Promise((resolve, reject) => {
+      if (signal.aborted) return reject(new Error('aborted'));
       signal.addEventListener('abort', () => reject(new Error('aborted')));
-      queue.after(1000, () => {
+      return queue.after(1000, () => {
         const door = this.#parts.doorOf(nodeOf(url.href));
         if (door === undefined) return reject(new Error('connection refused'));
         const reply = async (): Promise<void> => {

@@ -25,6 +25,7 @@ import { PatientWorkers } from './patient-workers.ts';
 import { runPlainAgent } from './plain-agent.ts';
 import { Scribes } from './scribes.ts';
 import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
+import { ClaimPause } from './claim-pause.ts';
 import { Uplink } from './uplink.ts';
 import type { Watcher } from './watcher.ts';
 
@@ -362,8 +363,9 @@ export class People {
     };
     const take = (more: number): void => {
       free -= more;
-      this.#parts.observer.asking(id, isThere && free > 0);
+      this.#parts.observer.asking(id, isThere && free > 0 && !pause.isOn);
     };
+    const pause = new ClaimPause(client, this.#parts.queue, () => take(0));
     worker.onTask('errand', async (task, context) => {
       const { signal } = context;
       const errand = this.#begin(id, task.id, signal);

@@ -312,10 +312,16 @@ export class WinnersAreFollowed implements Invariant {
 
 /** Time without a fault after which a heal is over. */
 const healUs = 10_000_000;
+/** A link that flaps is held down for ten seconds, and then checked. */
+const heldUs = 12_000_000;
 
-/** Without a liar, a heal doesn't outlast the faults by long (docs/internals/network.md, "Healing"). */
+/**
+ * Without a liar, a heal doesn't outlast the faults by long (docs/internals/network.md, "Healing"). A slow machine
+ * stalls while it catches up, so links may be lost after the last fault. `no-false-loss` judges those losses.
+ */
 export class HealsInTime implements Invariant {
   readonly name = 'heals-in-time';
+  #lostUs = -Infinity;
   readonly #nowUs: () => number;
   readonly #isCalmSince: (sinceUs: number) => boolean;
 
@@ -324,10 +330,15 @@ export class HealsInTime implements Invariant {
     this.#isCalmSince = isCalmSince;
   }
 
+  onLinkLost(): void {
+    this.#lostUs = this.#nowUs();
+  }
+
   onHealed({ id }: NodeView): void {
     // However late it came, this heal would be excused.
     if (!this.#isCalmSince(Infinity)) return;
-    hold(!this.#isCalmSince(this.#nowUs() - healUs), this.name, () => `${id} reports a heal long after the last fault`);
+    const mayBeHeld = this.#nowUs() - this.#lostUs < heldUs;
+    hold(mayBeHeld || !this.#isCalmSince(this.#nowUs() - healUs), this.name, () => `${id} reports a heal long after the last fault`);
   }
 }
 

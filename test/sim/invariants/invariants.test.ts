@@ -521,7 +521,10 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'a new leader', good: () => follow(n1, true), bad: () => follow(undefined, true) },
     { of: 'a leader that may be cut off', good: () => follow(undefined, false), bad: () => follow(n3, true) },
   ],
-  'heals-in-time': [{ of: 'a heal', good: () => heal(false), bad: () => heal(true) }],
+  'heals-in-time': [
+    { of: 'a heal', good: () => heal(false), bad: () => heal(true) },
+    { of: 'a link that may be held for flapping', good: () => heal(true, 11_000_000), bad: () => heal(true, 12_000_000) },
+  ],
   'no-warning-without-a-fault': [
     { of: 'a log', good: () => calm(false).onWarning(n1, 'a fire'), bad: () => calm(true).onWarning(n1, 'a fire') },
     {
@@ -750,11 +753,16 @@ function countAgain(isEnded: boolean): void {
   invariant.onMessage(node({ role: 'leader' }), n2, holdsUpTo(3, 1));
 }
 
-const heal = (isCalm: boolean): void =>
-  new HealsInTime(
-    () => 0,
+function heal(isCalm: boolean, afterLossUs = Infinity): void {
+  let nowUs = -afterLossUs;
+  const invariant = new HealsInTime(
+    () => nowUs,
     () => isCalm,
-  ).onHealed(node({}));
+  );
+  invariant.onLinkLost();
+  nowUs = 0;
+  invariant.onHealed(node({}));
+}
 
 function assignAttempt(attempt: number): void {
   carryOut(new AttemptsAreLimited(), [deed(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 1, one, attempt)])]);
