@@ -2,6 +2,7 @@ import { type Command, CommanderError } from 'commander';
 import * as z from 'zod';
 import type { Context } from './context.ts';
 import { CliError, CommandExit, type ExitCode, exitCodes, messageOf } from './errors.ts';
+import { meantBy } from './meant-command.ts';
 import { visible } from './output.ts';
 
 /** Prints a failure as one line, `quorate: <command>: <reason> — <next step>`, and returns its exit code. */
@@ -12,7 +13,7 @@ export function reportFailure(error: unknown, program: Command, args: readonly s
     const line = [`quorate: ${what === '' ? '' : `${what}: `}${why}`, ...(next === undefined ? [] : [next])].join(' — ');
     context.err(`${visible(line.replaceAll(/\s*\n\s*/g, ' '))}\n`);
   };
-  if (error instanceof CommanderError) return reportUsage(error, what, tell);
+  if (error instanceof CommanderError) return reportUsage(error, program, what, tell);
   if (error instanceof CliError) {
     tell(error.message, error.next);
     return error.exitCode;
@@ -34,13 +35,21 @@ const dashAdvice = [
   [/argument missing$/, 'a value that begins with - is joined to its flag by ='],
 ] as const;
 
-function reportUsage(error: CommanderError, what: string, tell: (why: string, next: string | undefined) => void): ExitCode {
+function reportUsage(
+  error: CommanderError,
+  program: Command,
+  what: string,
+  tell: (why: string, next: string | undefined) => void,
+): ExitCode {
   // The user asked for help or the version.
   if (error.exitCode === 0) return exitCodes.ok;
   // A group without a command, such as `quorate kv`, prints its help.
   if (error.code === 'commander.help') return exitCodes.usage;
   const [why = '', suggestion] = error.message.replace(/^error: /, '').split('\n');
-  const next = suggestion?.replace(/^\((.*)\)$/, '$1').replace(/^Did/, 'did') ?? `see \`quorate ${what === '' ? '' : `${what} `}--help\``;
+  const unknown = what === '' ? /^unknown command '(.*)'$/.exec(why)?.[1] : undefined;
+  const alike = suggestion?.replace(/^\((.*)\)$/, '$1').replace(/^Did/, 'did');
+  const next =
+    (unknown === undefined ? undefined : meantBy(unknown, program)) ?? alike ?? `see \`quorate ${what === '' ? '' : `${what} `}--help\``;
   const dash = dashAdvice.find(([pattern]) => pattern.test(why))?.[1];
   tell(why.replace(/\.$/, ''), dash === undefined ? next : `${next}; ${dash}`);
   // At the code of a usage error, this hook would wake its session after every turn.
