@@ -93,7 +93,8 @@ const advice: Readonly<Record<string, string>> = {
   lock_lost: 'another holder may have begun; take the lock again, and check what was left half done',
   id_conflict: 'choose another --id, or submit exactly the same task',
   timeout: 'retry, or raise --timeout',
-  outcome_unknown: 'read the state before you retry: the write may have taken effect',
+  outcome_unknown:
+    'the write may have taken effect, or may still, whatever a read shows; repeat only a write that cannot happen twice, such as `kv put --if-version` or `task submit --id`',
   bad_certificate: 'check it with `quorate vote verify`',
   change_pending: 'wait until the previous change is done, then retry',
   not_caught_up: 'retry in a moment; `quorate member list` shows the members',

@@ -1,6 +1,7 @@
 import type { Status } from '../cli/answers/status.ts';
 import { CliError, type ExitCode, exitCodes } from '../cli/errors.ts';
 import { quoted } from '../cli/suggestions.ts';
+import { largePacketsHint } from './large-packets.ts';
 import { lostStores, type MemberView, turnoutOf } from './member-view.ts';
 import { awaitingThird, surveyMachines } from './tolerance.ts';
 
@@ -226,7 +227,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
         unsettled.length === 0
           ? 'all members reach each other'
           : unsettled.map(({ name, status }) => `${name}: ${status?.partition.state ?? ''}`).join(', '),
-      next: 'see `quorate explain partition`',
+      next: `see \`quorate explain partition\`; ${largePacketsHint}`,
     },
     disksCheck(views),
     {

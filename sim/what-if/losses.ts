@@ -114,7 +114,8 @@ function downOf({ from, fromMs, noticedMs, split }: Loss, all: readonly Loss[], 
   if (!witnesses.every(({ name }) => own.some(({ to }) => to === name))) return undefined;
   const isClosed = own.some(({ closed }) => closed);
   // A single witness can't speak for the others, but their rows have told it the kind of split.
-  if (nodes.filter(({ sinceMs }) => sinceMs < Infinity).length === 1 && !isClosed && split.class !== 'node-loss') return undefined;
+  const isSingle = split.class === 'node-loss' && split.sides.some((side) => side.length === 1 && side.includes(from));
+  if (nodes.filter(({ sinceMs }) => sinceMs < Infinity).length === 1 && !isClosed && !isSingle) return undefined;
   return { kind: lost.sinceMs <= fromMs ? 'pause' : isClosed ? 'kill' : 'crash', groups: [[from]], fromMs, toMs };
 }
 

@@ -140,6 +140,10 @@ export class LinkDetector implements Detector {
     return this.#watches.get(peer)?.evidence;
   }
 
+  silenceMs(peer: NodeId, nowMs: number): number {
+    return this.#watches.get(peer)?.silenceMs(this.#health.listenedMs(nowMs)) ?? 0;
+  }
+
   /** A flapping link counts as down. */
   isHeard(peer: NodeId, nowMs: number): boolean {
     return this.state(peer) !== 'down' && this.isAudible(peer, nowMs);

@@ -145,6 +145,12 @@ export class Swim implements Detector {
     return this.#list.evidence(peer);
   }
 
+  /** Members seldom talk to each other, so the silence counts only from the probe or the report that it began with. */
+  silenceMs(peer: NodeId, nowMs: number): number {
+    const { atMs = Infinity, silenceMs = 0 } = this.#list.evidence(peer) ?? {};
+    return Math.max(0, this.health.listenedMs(nowMs) - Math.max(atMs - silenceMs, this.#list.heardMs(peer)));
+  }
+
   isHeard(peer: NodeId): boolean {
     return this.state(peer) !== 'down';
   }

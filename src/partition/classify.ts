@@ -4,9 +4,9 @@ import type { Matrix, OneWay } from './matrix.ts';
 import type { ReachGraph } from './reach-graph.ts';
 
 /**
- * Kinds of splits.
+ * Kinds of splits. The class depends on the sides, and not on the side that looks.
  * - `node-loss`: single nodes that no other hears; they may have crashed or be cut off
- * - `complete`: groups that don't hear each other
+ * - `complete`: two or more groups that don't hear each other
  * - `partial`: one group in which not every pair hears each other
  * - `simplex`: a link that works in one direction
  * - `flapping`: a link that is lost repeatedly
@@ -82,7 +82,7 @@ function classOf(
   if (isFlapping) return 'flapping';
   if (graph.isComplete) return 'none';
   if (hasOneWay) return 'simplex';
-  if (others.some((side) => side.length > 1)) return 'complete';
+  if ([component, ...others].filter((side) => side.length > 1).length > 1) return 'complete';
   if (component.some((a) => component.some((b) => !graph.isUp(a, b)))) return 'partial';
   return 'node-loss';
 }

@@ -9,6 +9,7 @@ interface Kept {
   receivedMs: number;
   /** When each peer last appeared in this node's rows or vanished from them. */
   readonly changedMs: Map<NodeId, number>;
+  regainedMs: number;
 }
 
 /** A link that works in one direction. */
@@ -53,7 +54,7 @@ export class Matrix {
     if (!this.isNews(row, nowMs)) return false;
     const kept = this.#rows.get(row.node);
     if (kept === undefined) {
-      this.#rows.set(row.node, { row, heard: new Set(row.heard), receivedMs: nowMs, changedMs: new Map() });
+      this.#rows.set(row.node, { row, heard: new Set(row.heard), receivedMs: nowMs, changedMs: new Map(), regainedMs: -Infinity });
       return true;
     }
     const isRestart = kept.row.boot !== row.boot;
@@ -68,6 +69,7 @@ export class Matrix {
     for (const peer of new Set([...kept.heard, ...heard])) {
       if (kept.heard.has(peer) === heard.has(peer)) continue;
       if (!heard.has(peer) && !isRestart) this.#noteLoss(row.node, peer, nowMs);
+      if (heard.has(peer) && this.#losses.has(edgeOf(row.node, peer))) kept.regainedMs = nowMs;
       kept.changedMs.set(peer, nowMs);
     }
     kept.heard = heard;
@@ -89,6 +91,11 @@ export class Matrix {
   ageMs(node: NodeId, nowMs: number): number | undefined {
     const kept = this.#rows.get(node);
     return kept === undefined ? undefined : Math.max(0, nowMs - kept.receivedMs);
+  }
+
+  /** When the node last heard a peer again that it had lost; -Infinity if never. */
+  regainedMs(node: NodeId): number {
+    return this.#rows.get(node)?.regainedMs ?? -Infinity;
   }
 
   /** `patience` is the observer's (Lifeguard): a slow node accepts older rows as fresh. */

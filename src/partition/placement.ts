@@ -1,3 +1,4 @@
+import { flapHoldMs } from '../core/flapping.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import { majority } from '../core/quorum.ts';
 import type { View } from './classify.ts';
@@ -61,6 +62,8 @@ const pauseMs = 5000;
 /** One voter may cause this many handovers in a row, then one per `refillMs`: a liar may miss every leader. */
 const maxHandovers = 3;
 const refillMs = 60_000;
+/** A voter's links count as unsteady for this long after one came back: longer than a flapping link is held down. */
+const unsteadyMs = 2 * flapHoldMs;
 
 /** The leader's log, and how much of it each voter has. */
 export interface LeaderLog {
@@ -68,6 +71,8 @@ export interface LeaderLog {
   readonly matchIndex: (voter: NodeId) => LogIndex;
   /** Time since something of the voter arrived. Relays don't count: they pass on no large writes of its clients. */
   readonly silentMs: (voter: NodeId) => number;
+  /** When a lost link of the voter last came back in the present split; -Infinity if none has. */
+  readonly regainedMs: (voter: NodeId) => number;
 }
 
 /**
@@ -103,9 +108,13 @@ export class LeaderPlace {
     const equals = ranked.filter((voter) => graph.star(voter, voters) === graph.star(ranked[0] ?? self, voters));
     const best = equals.find((voter) => !stuck.includes(voter)) ?? equals[0];
     if (best === undefined || graph.star(best, voters) === graph.star(self, voters)) return undefined;
-    if (!hasQuorum && voters.length - stuck.length < majority(voters.length)) return 'resign';
+    const canCommit = voters.length - stuck.length >= majority(voters.length);
+    if (!hasQuorum && !canCommit) return 'resign';
     const isMissed = (voter: NodeId): boolean => stuck.includes(voter) || log.silentMs(voter) >= patienceMs;
-    const missed = voters.filter((voter) => isMissed(voter) && graph.isUp(best, voter));
+    // If a voter's links come and go, the entries themselves may stall them, as where large packets are dropped. Any
+    // other leader would have to send the same entries.
+    const isUnsteady = (voter: NodeId): boolean => canCommit && nowMs - log.regainedMs(voter) < unsteadyMs;
+    const missed = voters.filter((voter) => isMissed(voter) && !isUnsteady(voter) && graph.isUp(best, voter));
     if (nowMs - this.#movedMs < pauseMs || !this.#charge(missed, nowMs)) return undefined;
     this.#movedMs = nowMs;
     return { transferTo: best };

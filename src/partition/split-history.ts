@@ -11,6 +11,9 @@ const maxHappenings = 2000;
 /** How long the links of a returning node may take. If some are missing for longer, that is a split of its own kind. */
 const returnMs = 10_000;
 
+/** Rows that may be lost with a connection, although their node was paused and sent no others. */
+const maxRowsInFlight = 2;
+
 /** An event during a split, as one node saw it. Times are Unix milliseconds by that node's clock. */
 type Happening =
   | { readonly kind: 'state'; readonly state: PartitionState; readonly class: SplitClass; readonly degraded: boolean }
@@ -37,11 +40,12 @@ export interface Split {
   omitted: number;
 }
 
-/** The splits that a node has seen, the newest last. */
+/** The splits that a node has seen, the newest last. A loss of links that ends before its class is stable is none. */
 export class SplitHistory {
   readonly #boot: number;
   readonly #splits: Split[] = [];
   #count = 0;
+  #open: Split | undefined;
   #unreported: Split | undefined;
   /** A class that counts only once it has lasted for `returnMs`. */
   #returning: { readonly kind: SplitClass; readonly sides: Split['sides']; readonly sinceMs: number } | undefined;
@@ -50,14 +54,14 @@ export class SplitHistory {
     this.#boot = boot;
   }
 
+  /** Each of them has a class. */
   get splits(): readonly Split[] {
     return this.#splits;
   }
 
-  /** The split that is not over yet. */
+  /** The split that is not over yet. It may have no class so far. */
   get open(): Split | undefined {
-    const last = this.#splits.at(-1);
-    return last?.endMs === undefined ? last : undefined;
+    return this.#open;
   }
 
   /** The last split, until its report. A leader that has only watched it may close it before the others finish. */
@@ -66,9 +70,9 @@ export class SplitHistory {
   }
 
   /** A link was lost while the cluster was healthy. */
-  begin(startMs: number): Split {
-    const split: Split = {
-      id: `${this.#boot}-${++this.#count}`,
+  begin(startMs: number): void {
+    this.#open = {
+      id: `${this.#boot}-${this.#count + 1}`,
       startMs,
       detectedMs: undefined,
       class: 'none',
@@ -78,11 +82,8 @@ export class SplitHistory {
       happenings: [],
       omitted: 0,
     };
-    this.#splits.push(split);
-    this.#unreported = split;
+    this.#unreported = this.#open;
     this.#returning = undefined;
-    if (this.#splits.length > maxSplits) this.#splits.shift();
-    return split;
   }
 
   /**
@@ -90,10 +91,14 @@ export class SplitHistory {
    * class.
    */
   classified(kind: SplitClass, sides: Split['sides'], nowMs: number): void {
-    const split = this.open;
+    const split = this.#open;
     if (split === undefined) return;
     this.#returning = undefined;
-    split.detectedMs ??= nowMs - split.startMs;
+    if (split.detectedMs === undefined) {
+      split.detectedMs = nowMs - split.startMs;
+      this.#count++;
+      if (this.#splits.push(split) > maxSplits) this.#splits.shift();
+    }
     if (rank[kind] < rank[split.class]) return;
     // The links of a returning node come back one by one. Meanwhile its side has joined another, but not fully.
     if ((kind === 'partial' || kind === 'simplex') && sides.length < split.sides.length) {
@@ -102,6 +107,16 @@ export class SplitHistory {
     }
     split.class = kind;
     split.sides = sides;
+  }
+
+  /**
+   * A lost node is heard again, with this row. If it has sent rows meanwhile, and has nothing to heal, then it has
+   * heard this node all the time. So the split was one-way, which this side could not see while it lasted.
+   */
+  onReturn(row: Row, before: Row): void {
+    const split = this.#open;
+    const hasListened = row.boot === before.boot && row.seq - before.seq > maxRowsInFlight && !row.healing;
+    if (hasListened && (split?.class === 'node-loss' || split?.class === 'complete')) split.class = 'simplex';
   }
 
   /** The node reports this class now. Another class in between ends the count towards `returnMs`. */
@@ -128,17 +143,33 @@ export class SplitHistory {
     for (const peer of heard) if (!before.includes(peer)) this.note({ kind: 'edge', node, peer, heard: true }, atMs);
   }
 
-  /** Removes the record if the suspicion didn't turn into a split. */
+  /** Drops the record if the suspicion didn't turn into a split. */
   dismiss(): void {
-    if (this.open?.detectedMs === undefined && this.open !== undefined) this.#splits.pop();
+    if (this.#open?.detectedMs === undefined) this.#open = undefined;
   }
 
-  end(endMs: number, report: HealReport | undefined): void {
-    if (report !== undefined) this.#unreported = undefined;
-    const split = this.open;
-    if (split === undefined) return;
-    split.endMs = endMs;
-    split.report = report;
+  /** The split is over, as far as this node can see. */
+  end(endMs: number): void {
+    if (this.#open !== undefined) this.#open.endMs = endMs;
+    this.#open = undefined;
+  }
+
+  /**
+   * Ends the split with the leader's report. The record takes the report's class and sides, so that all nodes keep the
+   * same. If the leader has seen no split, the report takes those of the record.
+   *
+   * @returns the report as it is kept; undefined if neither this node nor the leader has seen a split.
+   */
+  reported(told: HealReport, nowMs: number): HealReport | undefined {
+    const split = this.#unreported;
+    this.#unreported = undefined;
+    this.end(nowMs);
+    const isKept = split?.detectedMs !== undefined && nowMs - (split.endMs ?? nowMs) <= returnMs;
+    if (!isKept) return told.class === 'none' ? undefined : told;
+    split.report = told.class === 'none' ? { ...told, class: split.class, sides: split.sides, detectedMs: split.detectedMs ?? 0 } : told;
+    split.class = split.report.class;
+    split.sides = split.report.sides;
+    return split.report;
   }
 }
 

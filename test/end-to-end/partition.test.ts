@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { expect } from 'chai';
 import { splitsAnswer } from '../../src/contract/answers/partition.ts';
 import { run } from '../daemon/run.ts';
-import { DevCluster, json, until } from './dev-cluster.ts';
+import { DevCluster, json, served, until } from './dev-cluster.ts';
 
 const put = (endpoint: string, key: string, value: string): Promise<Record<string, unknown> | undefined> =>
   json(`${endpoint}/v1/kv/${key}`, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ value }) });
@@ -137,6 +138,42 @@ describe('end to end: partitions of real processes', function () {
       expect(read['version']).to.equal(written['version']);
       expect((await json(`${endpoint}/v1/kv/far?consistency=local`))?.['code']).to.equal('not_found');
     }
+  });
+
+  it('shows nothing of the other side as known during a split, and afterwards its conflicts and one class', async () => {
+    const leader = await cluster.leader();
+    const alone = (leader % 5) + 1;
+    const [here = '', there = ''] = [alone, leader].map((number) => cluster.endpoints[number - 1]);
+    const { generation } = await served(`${here}/v1/agents/box`, body({ capabilities: ['gpu'], ttlMs: 60_000 }, 'PUT'));
+    const publish = (endpoint: string, gpu: string) =>
+      json(`${endpoint}/v1/agents/box/values`, body({ generation, values: { gpu } }, 'POST'));
+
+    await dev('partition', String(alone));
+    const id = await notedSplit(here);
+    await Promise.all([publish(here, 'free'), publish(there, 'busy')]);
+    const status = await until('a silence of a second, and no recent rows', async () => {
+      const { out } = await run('partition', 'status', '--endpoints', here);
+      return out.match(/( +\?){8} .* down \(silent for (\d{4} ms|[\d.]+ s)\)$/gm)?.length === 4 ? out : undefined;
+    });
+    await heal();
+    const split = await until('the report', async () => (await splitsOf(here)).find((each) => each.id === id && each.report !== null));
+
+    expect(status).to.contain(`? is unknown: node-${alone} has no recent row of that node`);
+    expect(split.class).to.equal(split.report?.class);
+    expect((await run('partition', 'history', '--endpoints', here)).out).to.match(/1 conflict \(.*gpu.*\)/);
+  });
+
+  it('keeps no record without a class of a node that pauses for a moment', async () => {
+    const pid = cluster.pid(((await cluster.leader()) % 5) + 1);
+
+    process.kill(pid, 'SIGSTOP');
+    await setTimeout(400);
+    process.kill(pid, 'SIGCONT');
+    for (const endpoint of cluster.endpoints)
+      await until('the heal to end', async () => ((await json(`${endpoint}/v1/partition`))?.['healing'] === false ? true : undefined));
+
+    const splits = (await Promise.all(cluster.endpoints.map(splitsOf))).flat();
+    expect(splits.filter((split) => split.class === 'none' || split.report?.class === 'none')).to.deep.equal([]);
   });
 
   it('cuts a single direction: a leader that can send but not receive is replaced', async () => {

@@ -27,14 +27,14 @@ describe('partition: classes', () => {
       ['a crash', n1, everyone, [n5], 'node-loss', 'n1,n2,n3,n4/n5'],
       ['two sides, by the smaller', n1, groups('1,2/3,4,5'), [], 'complete', 'n1,n2/n3,n4,n5'],
       ['two sides, by the larger', n4, groups('1,2/3,4,5'), [], 'complete', 'n3,n4,n5/n1,n2'],
-      ['alone', n1, groups('1/2,3,4,5'), [], 'complete', 'n1/n2,n3,n4,n5'],
+      ['alone', n1, groups('1/2,3,4,5'), [], 'node-loss', 'n1/n2,n3,n4,n5'],
       ['one is cut off, by the others', n2, groups('1/2,3,4,5'), [], 'node-loss', 'n2,n3,n4,n5/n1'],
       ['a bridge', n1, groups('1,2,3/3,4,5'), [], 'partial', 'n1,n2,n3,n4,n5'],
       ['a bridge, by itself', n3, groups('1,2,3/3,4,5'), [], 'partial', 'n1,n2,n3,n4,n5'],
       ['a chain', n3, groups('1,2/2,3/3,4/4,5'), [], 'partial', 'n1,n2,n3,n4,n5'],
       ['one deaf pair', n4, deaf, [], 'simplex', 'n1,n2,n3,n4,n5'],
       ['a one-way firewall', n1, (a, b) => camp(a) || camp(a) === camp(b), [], 'simplex', 'n1,n2/n3,n4,n5'],
-      ['five apart', n1, groups('1/2/3/4/5'), [], 'complete', 'n1/n2,n3,n4,n5'],
+      ['five apart', n1, groups('1/2/3/4/5'), [], 'node-loss', 'n1/n2,n3,n4,n5'],
     ];
     for (const [what, self, hears, dead, expected, sides] of table) {
       const view = after(self, hears, dead).view();

@@ -90,7 +90,7 @@ describe('partition: states', () => {
   it('stays where it is while one split becomes another, and heals only after the last', () => {
     const watcher = new Watcher(n1);
     watcher.run(2000, groups('1,2/3,4,5'));
-    expect(watcher.run(2000, groups('1/2,3,4,5'))).to.deep.equal([]);
+    expect(watcher.run(2000, groups('1/2,3,4,5')), 'only the class changes').to.deep.equal(['minority']);
     expect(watcher.run(2000, groups('1,2,3/4,5')), 'joins the majority').to.deep.equal(['majority']);
     expect(watcher.run(12_000, everyone), 'once the edges no longer count as flapping').to.deep.equal(['healing']);
     expect(watcher.run(2000, groups('1,2/3,4,5')), 'a second split during the heal').to.deep.equal(['suspect', 'minority']);

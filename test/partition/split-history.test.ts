@@ -14,7 +14,7 @@ describe('partition: the record of splits', () => {
     history.classified('node-loss', [[n1, n2], [n3]], 1400);
     history.classified('complete', [[n1], [n2, n3]], 1900);
     history.classified('partial', [[n1, n2, n3]], 2000);
-    history.end(3000, undefined);
+    history.end(3000);
     history.note({ kind: 'commit', node: n1, index: 2 }, 3100);
 
     expect(history.splits).to.deep.equal([
@@ -97,7 +97,8 @@ describe('partition: the record of splits', () => {
     for (let i = 0; i < 120; i++) {
       history.begin(i);
       for (let k = 0; k < 2005; k++) history.note({ kind: 'commit', node: n1, index: k }, i);
-      history.end(i, undefined);
+      history.classified('partial', [[n1, n2, n3]], i);
+      history.end(i);
     }
     expect(history.splits).to.have.length(100);
     expect(history.splits[0]?.id).to.equal('1-21');

@@ -10,7 +10,19 @@ const measured = z
   .nullable()
   .transform((value) => value ?? Infinity);
 const row = partitionAnswer.shape.rows.element;
-const rowSchema = pickFields(row, 'node', 'ageMs', 'hears', 'leader', 'term', 'commitIndex', 'score', 'link', 'reachedByOthers').extend({
+const rowSchema = pickFields(
+  row,
+  'node',
+  'ageMs',
+  'fresh',
+  'hears',
+  'leader',
+  'term',
+  'commitIndex',
+  'score',
+  'link',
+  'reachedByOthers',
+).extend({
   evidence: pickFields(row.shape.evidence.unwrap(), 'accuser', 'measure', 'value', 'bound', 'silenceMs', 'score')
     .extend({ value: measured })
     .optional(),
@@ -60,10 +72,11 @@ const reportSchema = pickFields(
   'raft',
   'gossip',
   'tasks',
+  'discarded',
   'notes',
 ).extend({
   raft: pickFields(report.shape.raft, 'caughtUpEntries', 'snapshots').extend({ truncated: counted }),
-  gossip: pickFields(report.shape.gossip, 'merged').extend({ conflicts: counted }),
+  gossip: pickFields(report.shape.gossip, 'merged').extend({ conflicts: report.shape.gossip.shape.conflicts }),
   tasks: pickFields(report.shape.tasks, 'kept', 'requeued').extend({ fenced: counted }),
 });
 

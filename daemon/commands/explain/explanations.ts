@@ -7,6 +7,7 @@ import type { TaskAnswer } from '../../cli/answers/tasks.ts';
 import { gateLines } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import { quoted } from '../../cli/suggestions.ts';
+import { largePacketsHint, mayDropLargePackets } from '../../doctor/large-packets.ts';
 import type { LostStores } from '../../doctor/member-view.ts';
 import type { PartitionAnswer, SplitAnswer } from '../../cli/answers/partition.ts';
 
@@ -342,6 +343,7 @@ export function explainLeader(
     return voters.filter((voter) => voter === node || hears.includes(voter));
   };
   const heardBy = (node: string): string => {
+    if (rows.find((row) => row.node === node)?.fresh !== true) return `it is not known here which voters ${node} hears now`;
     const heard = hearing(node);
     return `${node} hears ${heard.length} of ${count(voters.length, 'voter')} (${listed(heard)}); a majority is ${majority}`;
   };
@@ -376,12 +378,16 @@ export function explainLeader(
 
 /** Lists which leader each node follows. Omits nodes that were never heard. */
 function said(rows: PartitionAnswer['rows'], lead: string | undefined): string[] {
-  const known = rows.flatMap(({ node, ageMs, leader, term }) => (ageMs === undefined ? [] : [{ node, ageMs, leader, term }]));
-  const follow = known.filter(({ leader }) => lead !== undefined && leader === lead);
+  const known = rows.flatMap(({ ageMs, ...row }) => (ageMs === undefined ? [] : [{ ...row, ageMs }]));
+  const follow = known.filter(({ leader, fresh }) => fresh && lead !== undefined && leader === lead);
   const others = known.filter((row) => !follow.includes(row));
   return [
-    ...(follow.length === 0 ? [] : [`${listed(follow.map(({ node }) => node))} say that it leads`]),
-    ...others.map(({ node, leader, term, ageMs }) => `${node} knows ${leader ?? 'no leader'} in term ${term}, as it said ${ms(ageMs)} ago`),
+    ...(follow.length === 0 ? [] : [`${listed(follow.map(({ node }) => node))} ${follow.length === 1 ? 'says' : 'say'} that it leads`]),
+    ...others.map(({ node, fresh, leader, term, ageMs }) =>
+      fresh
+        ? `${node} knows ${leader ?? 'no leader'} in term ${term}, as it said ${ms(ageMs)} ago`
+        : `it is not known here which leader ${node} follows; its last row came ${ms(ageMs)} ago`,
+    ),
   ];
 }
 
@@ -399,6 +405,7 @@ export function explainPartition(seen: PartitionAnswer, past: readonly SplitAnsw
       ...rows.filter((row) => row.node !== node && row.link !== 'up').map((row) => ownLoss(node, row)),
       ...rows.filter((row) => row.node !== node).flatMap((row) => othersLoss(row, rows)),
       ...oneWay.map(({ from, to }) => `${from} → ${to} works, ${to} → ${from} does not`),
+      ...(mayDropLargePackets(kind) ? [largePacketsHint] : []),
       ...(own !== undefined && own.score > 0
         ? [`${node} is slow itself; it waits up to ${own.score + 1} times as long before it suspects others`]
         : []),
@@ -433,16 +440,18 @@ function ownLoss(node: string, { node: peer, link, evidence, reachedByOthers }: 
 function measured({ accuser, measure, value, bound, silenceMs, score }: NonNullable<MatrixRow['evidence']>): string {
   const slow = score === 0 ? '' : `, extended because the observer was slow itself (health ${score} of 8)`;
   if (measure === 'phi') return `phi ${value.toFixed(1)} after ${ms(silenceMs)} of silence; the limit is ${bound}${slow}`;
-  if (measure === 'silence') return `silent for ${ms(value)}; the limit is ${ms(bound)}${slow}`;
-  if (measure === 'probe') return `no answer to direct and indirect probes within ${ms(bound)}${slow}`;
+  const silent = `silent for ${ms(silenceMs)}`;
+  if (measure === 'silence' && silenceMs < bound) return 'its frames arrive again, but a link that flaps counts as down for 10 s';
+  if (measure === 'silence') return `${silent}; the limit is ${ms(bound)}${slow}`;
+  if (measure === 'probe') return `${silent}; it answered neither direct nor indirect probes within ${ms(bound)}${slow}`;
   if (measure === 'told') return value > 1 ? `${accuser} suspected it first, and ${value - 1} more agreed` : `${accuser} says so`;
-  if (measure === 'connection') return `its connection closed, ${ms(silenceMs)} after its last frame`;
+  if (measure === 'connection') return `${silent}; its connection closed`;
   return measure;
 }
 
 /** Describes which nodes another node says it doesn't hear. */
-function othersLoss({ node, ageMs, hears }: MatrixRow, rows: readonly MatrixRow[]): string[] {
-  if (ageMs === undefined) return [`it is not known here which nodes ${node} reaches`];
+function othersLoss({ node, ageMs, fresh, hears }: MatrixRow, rows: readonly MatrixRow[]): string[] {
+  if (ageMs === undefined || !fresh) return [`it is not known here which nodes ${node} reaches`];
   const missed = rows.filter((row) => row.node !== node && !hears.includes(row.node)).map((row) => row.node);
   return missed.length === 0 ? [] : [`${node} does not hear ${listed(missed)}, as it said ${ms(ageMs)} ago`];
 }
@@ -464,8 +473,11 @@ export function explainSplit(split: SplitAnswer, mended: (report: NonNullable<Sp
     verdict: `split ${id}, ${kind}: ${sides.map((side) => side.join(' ')).join(' | ')}`,
     reasons: [
       `began ${new Date(startMs).toISOString()}, ${endMs === null ? 'is not over' : `lasted ${ms(endMs - startMs)}`}${detectedMs === null ? '' : `, detected after ${ms(detectedMs)}`}`,
-      ...losses.map(({ node = '', peer = '', atMs }) => `after ${ms(atMs - startMs)} ${node} did not hear ${peer}`),
+      ...losses.map(({ node = '', peer = '', atMs }) => `after ${ms(atMs - startMs)} it was known here that ${node} did not hear ${peer}`),
       report === null ? 'there is no heal report' : `healed in ${ms(report.durationMs)}: ${mended(report)}`,
+      ...(report?.gossip.conflicts ?? []).map(
+        ({ key, winnerDot, losers }) => `both sides wrote ${visible(key)}: the write ${winnerDot} won over ${losers.join(', ')}`,
+      ),
     ],
   };
 }

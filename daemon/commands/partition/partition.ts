@@ -1,11 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { drawSplit } from '../../../sim/picture/split.ts';
+import { repairPhrases } from '../../../src/partition/heal/repairs.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
+import { ms } from '../explain/explanations.ts';
 import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from '../../cli/answers/partition.ts';
 
 /** `partition …`: shows the reachability matrix and past splits, and draws a split. */
@@ -48,14 +50,13 @@ async function showStatus({ http, printer }: Session): Promise<void> {
   };
   printer.rows(answer, seen.rows, ['HEARS →', ...names, 'LEADER', 'TERM', 'COMMIT', 'ROW AGE', 'LINK'], (row) => [
     row.node,
-    ...names.map((peer) => (row.ageMs === undefined ? '?' : cell(row.hears, row.node, peer))),
-    row.leader ?? '-',
-    String(row.term),
-    String(row.commitIndex),
-    row.ageMs === undefined ? '-' : `${row.ageMs} ms`,
+    ...names.map((peer) => (row.fresh ? cell(row.hears, row.node, peer) : '?')),
+    ...(row.fresh ? [row.leader ?? '-', String(row.term), String(row.commitIndex)] : ['?', '?', '?']),
+    row.ageMs === undefined ? '-' : ms(row.ageMs),
     linkText(row),
   ]);
   for (const { from, to } of seen.oneWay) printer.line(`${from} → ${to} works, ${to} → ${from} does not`);
+  if (seen.rows.some(({ fresh }) => !fresh)) printer.line(`? is unknown: ${seen.node} has no recent row of that node`);
   return undefined;
 }
 
@@ -67,7 +68,7 @@ function headline({ node, state, class: kind, degraded, sides, raftOk }: Partiti
 function linkText({ link, evidence, reachedByOthers }: PartitionAnswer['rows'][number]): string {
   if (evidence === undefined) return link;
   const { measure, value, bound, silenceMs } = evidence;
-  const why = measure === 'phi' ? `phi ${value.toFixed(1)} ≥ ${bound}` : `${measure}, ${Math.round(silenceMs)} ms`;
+  const why = measure === 'phi' ? `phi ${value.toFixed(1)} ≥ ${bound}` : `silent for ${ms(silenceMs)}`;
   return `${link} (${why}${reachedByOthers ? '; others reach it' : ''})`;
 }
 
@@ -87,16 +88,8 @@ async function showHistory({ http, printer }: Session): Promise<void> {
   ]);
 }
 
-export function mendedText({ raft, tasks, notes }: NonNullable<SplitAnswer['report']>): string {
-  const parts = [
-    `${raft.caughtUpEntries} entries caught up`,
-    raft.truncated.length > 0 ? `${raft.truncated.length} truncated` : '',
-    raft.snapshots > 0 ? `${raft.snapshots} snapshots` : '',
-    tasks.fenced.length > 0 ? `${tasks.fenced.length} fenced` : '',
-    ...notes,
-  ];
-  return parts.filter((part) => part !== '').join(', ');
-}
+export const mendedText = (report: NonNullable<SplitAnswer['report']>): string =>
+  [...repairPhrases(report), ...report.discarded, ...report.notes].join(', ') || 'nothing';
 
 /** Reads the records of all nodes that answer, because each saw the split differently. */
 async function draw(session: Session, file: string, id: string | undefined): Promise<void> {

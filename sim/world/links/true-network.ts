@@ -63,7 +63,7 @@ export class TrueNetwork {
     if (this.isClique(this.members)) return ['none'];
     if (side.some((node) => this.around(node).length < this.heardBy(node).length)) return ['simplex'];
     const own = this.isClique(side) ? 'node-loss' : 'partial';
-    if (this.members.length - side.length < 2) return [own];
+    if (side.length < 2 || this.members.length - side.length < 2) return [own];
     return isSudden ? ['complete'] : ['complete', own];
   }
 }

@@ -14,7 +14,7 @@ const row = named(
     node: text,
     ageMs: ms.optional().describe('absent if no row of the node is known'),
     fresh: flag.describe('false if the row is too old to say which nodes it hears now'),
-    hears: names,
+    hears: names.describe('by its last row, as are `leader`, `term` and `commitIndex`'),
     leader: text.optional(),
     term: int,
     commitIndex: index,
@@ -27,7 +27,7 @@ const row = named(
         measure: text,
         value: z.number().nullable(),
         bound: z.number(),
-        silenceMs: ms,
+        silenceMs: ms.describe('until now; `value` is the measure at the time of the loss'),
         score: z.number(),
         atMs: ms,
       })

@@ -59,6 +59,12 @@ export function partitionStatus(
 ): PartitionStatus {
   const { standing, view, detector } = partition;
   const names = (nodes: readonly NodeId[]): string[] => nodes.map(nameOf);
+  // The detector has asked the others only once, when it lost the link. Their rows say whether that still holds.
+  const isHeardByOthers = (node: NodeId): boolean =>
+    members.some((other) => {
+      const known = other === node ? undefined : partition.row(other);
+      return known?.isFresh === true && known.row.heard.includes(node);
+    });
   return {
     node: nameOf(self),
     state: standing.state,
@@ -69,7 +75,7 @@ export function partitionStatus(
       .toSorted((a, b) => inOrder(nameOf(a), nameOf(b)))
       .map((node) => {
         const known = partition.row(node);
-        const evidence = detector.evidence(node);
+        const evidence = partition.evidence(node);
         return {
           node: nameOf(node),
           ageMs: known && Math.round(known.ageMs),
@@ -81,7 +87,7 @@ export function partitionStatus(
           score: known?.row.score ?? 0,
           link: detector.state(node),
           evidence: evidence && { ...evidence, accused: nameOf(evidence.accused), accuser: nameOf(evidence.accuser) },
-          reachedByOthers: detector.isReachedByOthers(node),
+          reachedByOthers: detector.isReachedByOthers(node) && isHeardByOthers(node),
         };
       }),
     sides: sideNames(view?.sides ?? [], nameOf),

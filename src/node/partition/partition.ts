@@ -4,6 +4,7 @@ import type { NodeId } from '../../core/ids.ts';
 import type { Detector } from '../../detector/detector.ts';
 import { fittingDetector } from '../../detector/fitting-detector.ts';
 import { adoptionHeartbeats } from '../../detector/link-detector.ts';
+import type { LinkEvidence } from '../../detector/link-watch.ts';
 import { classify, type View } from '../../partition/classify.ts';
 import { emptyPart, type HealPart, type HealReport, loggedReport } from '../../partition/heal/heal-report.ts';
 import { Heal, type HealFacts } from '../../partition/heal/heal.ts';
@@ -52,6 +53,7 @@ export class Partition {
    */
   #turningUntilMs = -Infinity;
   #unsettledMs = -Infinity;
+  #healthyMs = -Infinity;
   #view: View | undefined;
   /** When each peer was last heard directly, or its first row came. Before that, silence is no loss. */
   readonly #met = new Map<NodeId, number>();
@@ -210,6 +212,12 @@ export class Partition {
     return this.#detector;
   }
 
+  /** Why the link from the peer is not up, with the silence until now. */
+  evidence(peer: NodeId): LinkEvidence | undefined {
+    const evidence = this.#detector.evidence(peer);
+    return evidence && { ...evidence, silenceMs: this.#detector.silenceMs(peer, this.#ports.clock.monotonicMs()) };
+  }
+
   get isHealing(): boolean {
     return this.#heal.isActive;
   }
@@ -264,6 +272,7 @@ export class Partition {
 
   #onRow(row: Row, from: NodeId | undefined, nowMs: number): void {
     const before = this.#matrix.row(row.node);
+    const wasFresh = this.#matrix.isFresh(row.node, nowMs);
     const isRestart = row.node === from && this.#rows.isNewOnLink(row);
     const taken = this.#rows.take(row, from, nowMs);
     if (taken === 'forged') this.framesRefused++;
@@ -271,6 +280,7 @@ export class Partition {
     if (taken !== 'news') return;
     this.history.noteEdges(row, before?.heard ?? row.heard, this.#ports.clock.unixMs());
     if (isRestart) this.#detector.onRestart(row.node, nowMs);
+    if (row.node === from && before !== undefined && !wasFresh) this.history.onReturn(row, before);
     if (this.#isLarge && this.#matrix.isFresh(row.node, nowMs)) {
       this.#met.set(row.node, this.#met.get(row.node) ?? nowMs);
       this.#detector.refuted(row.node, incarnationOf(row), nowMs);
@@ -314,6 +324,7 @@ export class Partition {
     const hasQuorum = facts.isQuorum((voter) => voter === self || !this.#isCut(voter, nowMs));
     // A node that doesn't hear a majority itself may still reach one through a relay.
     this.#ports.onUnheard((state === 'minority' || state === 'no_quorum') && !hasQuorum && !view.raftOk);
+    if (state === 'healthy') this.#healthyMs = nowMs;
     // While links are unstable leadership stays where it is, because it would have to move back.
     if (leader !== self) this.#place.onFollowing();
     else if (isStableSplit(state) && !this.#watch.isChanging) this.#keepPlace(view, facts, hasQuorum, nowMs);
@@ -354,7 +365,11 @@ export class Partition {
 
   #keepPlace(view: View, log: PartitionView, hasQuorum: boolean, nowMs: number): void {
     const silentMs = (voter: NodeId): number => (voter === view.self ? 0 : nowMs - (this.#met.get(voter) ?? nowMs));
-    const advice = this.#place.advise(view, log.voters, hasQuorum, { ...log, silentMs }, nowMs);
+    const regainedMs = (voter: NodeId): number => {
+      const atMs = this.#matrix.regainedMs(voter);
+      return atMs > this.#healthyMs ? atMs : -Infinity;
+    };
+    const advice = this.#place.advise(view, log.voters, hasQuorum, { ...log, silentMs, regainedMs }, nowMs);
     if (advice === undefined) return;
     this.#ports.logger.info({ advice }, 'leadership should move to a better-connected voter');
     if (advice === 'resign') this.#ports.resign();
@@ -452,14 +467,14 @@ export class Partition {
     this.history.note({ kind: 'merge', peer, what: `${leases.length} leases` }, this.#ports.clock.unixMs());
   }
 
-  #onReport(report: HealReport): void {
+  #onReport(told: HealReport): void {
     // This leader saw no split. It has only answered a member, which may have made one up.
     if (this.#notes === undefined && this.history.unreported === undefined) return;
-    const nowMs = this.#ports.clock.unixMs();
-    this.#ports.logger.info({ report: loggedReport(report) }, 'healed');
-    this.#ports.onStanding?.(this.#watch.standing, report.sides, report);
-    this.history.classified(report.class, report.sides, nowMs);
-    this.history.end(nowMs, report);
+    const report = this.history.reported(told, this.#ports.clock.unixMs());
+    if (report !== undefined) {
+      this.#ports.logger.info({ report: loggedReport(report) }, 'healed');
+      this.#ports.onStanding?.(this.#watch.standing, report.sides, report);
+    }
     this.#notes = undefined;
     this.#becomeHealthy();
   }
@@ -474,7 +489,7 @@ export class Partition {
 
   #becomeHealthy(): void {
     if (this.#view === undefined || !this.#watch.onHealed(this.#view)) return;
-    this.history.end(this.#ports.clock.unixMs(), undefined);
+    this.history.end(this.#ports.clock.unixMs());
     this.#ports.logger.info({ ...this.#watch.standing }, 'partition');
     this.#ports.onStanding?.(this.#watch.standing, this.#view.sides, undefined);
   }

@@ -19,6 +19,7 @@ function adviceTo(
   matchIndex: (voter: NodeId, lastIndex: number) => number,
   silent: readonly NodeId[] = [],
   seconds = 20,
+  regainedMs = -Infinity,
 ) {
   const all = nodes(Math.max(3, rows.length));
   const matrix = new Matrix();
@@ -31,6 +32,7 @@ function adviceTo(
       lastIndex: () => second,
       matchIndex: (voter: NodeId) => matchIndex(voter, second),
       silentMs: (voter: NodeId) => (silent.includes(voter) ? nowMs : 0),
+      regainedMs: () => regainedMs,
     };
     const advice = place.advise(view, all, hasQuorum, log, nowMs);
     return advice === undefined ? [] : [{ second, advice }];
@@ -65,6 +67,12 @@ describe('node: where the leader of a split belongs', () => {
     const advice = adviceTo(true, cutFromN3, (_, lastIndex) => lastIndex, [n3], 130);
 
     expect(advice.map(({ second }) => second)).to.deep.equal([2, 7, 12, 62, 122]);
+  });
+
+  it('keeps a leader for 20 s after a link of the stuck voter came back, because large packets may stall any link', () => {
+    const [first] = adviceTo(true, cutFromN3, (voter, lastIndex) => (voter === n3 ? 1 : lastIndex), [], 30, 3000);
+
+    expect(first).to.deep.equal({ second: 23, advice: { transferTo: n2 } });
   });
 
   it('hands over to a voter that keeps up, if it is as well connected as one that is stuck', () => {

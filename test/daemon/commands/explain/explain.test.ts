@@ -41,6 +41,7 @@ type MatrixRow = PartitionAnswer['rows'][number];
 const row = (node: string, hears: readonly string[], fields: Partial<MatrixRow> = {}): MatrixRow => ({
   node,
   ageMs: 50,
+  fresh: true,
   hears: [...hears],
   leader: 'node-2',
   term: 3,
@@ -181,20 +182,41 @@ describe('daemon: explain partition', () => {
       explainPartition(
         {
           ...cut,
-          rows: [row('node-2', [], { link: 'down', evidence: { accuser: 'node-3', measure, value, bound, silenceMs: 0, score: 0 } })],
+          rows: [row('node-2', [], { link: 'down', evidence: { accuser: 'node-3', measure, value, bound, silenceMs: 7000, score: 0 } })],
         },
         [],
       ).reasons[1];
 
     expect(of('told', 3, 4)).to.equal('node-1 does not hear node-2: node-3 suspected it first, and 2 more agreed');
     expect(of('told', 1, 1)).to.equal('node-1 does not hear node-2: node-3 says so');
-    expect(of('probe', 1000, 1000)).to.equal('node-1 does not hear node-2: no answer to direct and indirect probes within 1000 ms');
+    expect(of('probe', 1000, 1000)).to.equal(
+      'node-1 does not hear node-2: silent for 7000 ms; it answered neither direct nor indirect probes within 1000 ms',
+    );
+  });
+
+  it('takes nothing from an old row as known', () => {
+    const old = { ...lost, fresh: false, ageMs: 7000, evidence: { ...lost.evidence, silenceMs: 7000 } };
+    const seen = { ...cut, rows: [row('node-1', []), row('node-2', ['node-1', 'node-3'], old)] };
+
+    expect(explainPartition(seen, []).reasons.slice(1)).to.deep.equal([
+      'node-1 does not hear node-2: silent for 7000 ms; the limit is 300 ms',
+      'it is not known here which nodes node-2 reaches',
+    ]);
+    expect(explainLeader(status, seen).reasons).to.deep.equal([
+      'it is not known here which voters node-2 hears now',
+      'node-1 says that it leads',
+      'it is not known here which leader node-2 follows; its last row came 7000 ms ago',
+    ]);
+  });
+
+  it('names the size of packets if links flap', () => {
+    expect(explainPartition({ ...cut, class: 'flapping' }, []).reasons.join()).to.contain('size of packets');
   });
 
   it('says of a past split which node lost which, and when', () => {
     expect(explainSplit(split, () => '').reasons).to.deep.equal([
       'began 1970-01-01T00:00:01.000Z, lasted 3000 ms, detected after 380 ms',
-      'after 300 ms node-1 did not hear node-2',
+      'after 300 ms it was known here that node-1 did not hear node-2',
       'there is no heal report',
     ]);
   });
