@@ -45,7 +45,7 @@ export interface Detector {
   tick(nowMs: number, missedBy?: (peer: NodeId) => readonly NodeId[]): void;
   state(peer: NodeId): LinkState;
   evidence(peer: NodeId): LinkEvidence | undefined;
-  /** How long this node has listened in vain for a peer that is not up. */
+  /** The silence of a peer that is not up, counting only time in which this node listened. */
   silenceMs(peer: NodeId, nowMs: number): number;
   /** True if the peer counts as heard. This node's row reports it. */
   isHeard(peer: NodeId, nowMs: number): boolean;

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { partitionAnswer, splitsAnswer } from '../../../src/contract/answers/partition.ts';
 import { itemOf, pickFields } from '../../../src/contract/lenient.ts';
+import { repairPhrases } from '../../../src/contract/repairs.ts';
 
 // Fields of the API's answers that the partition commands use. Unknown fields of newer nodes pass through.
 
@@ -72,12 +73,12 @@ const reportSchema = pickFields(
   'raft',
   'gossip',
   'tasks',
-  'discarded',
   'notes',
 ).extend({
   raft: pickFields(report.shape.raft, 'caughtUpEntries', 'snapshots').extend({ truncated: counted }),
   gossip: pickFields(report.shape.gossip, 'merged').extend({ conflicts: report.shape.gossip.shape.conflicts }),
   tasks: pickFields(report.shape.tasks, 'kept', 'requeued').extend({ fenced: counted }),
+  discarded: report.shape.discarded.default([]),
 });
 
 const splitSchema = pickFields(
@@ -93,3 +94,6 @@ const splitSchema = pickFields(
 ).extend({ happenings: z.array(happening), report: reportSchema.nullable() });
 export type SplitAnswer = z.infer<typeof splitSchema>;
 export const historySchema = z.object({ items: z.array(splitSchema) });
+
+export const mendedText = (healed: NonNullable<SplitAnswer['report']>): string =>
+  [...repairPhrases(healed), ...healed.discarded, ...healed.notes].join(', ') || 'nothing';

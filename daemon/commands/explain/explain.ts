@@ -14,8 +14,7 @@ import { onTask } from '../../cli/short-ids.ts';
 import { orMissing } from '../../cli/watch.ts';
 import { lostStores, viewsOf } from '../../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
-import { historySchema, partitionSchema } from '../../cli/answers/partition.ts';
-import { mendedText } from '../partition/partition.ts';
+import { historySchema, mendedText, partitionSchema } from '../../cli/answers/partition.ts';
 import {
   explainAgent,
   explainLeader,

@@ -1,14 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { drawSplit } from '../../../sim/picture/split.ts';
-import { repairPhrases } from '../../../src/partition/heal/repairs.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { ms } from '../explain/explanations.ts';
-import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from '../../cli/answers/partition.ts';
+import { historySchema, mendedText, type PartitionAnswer, partitionSchema, type SplitAnswer } from '../../cli/answers/partition.ts';
 
 /** `partition …`: shows the reachability matrix and past splits, and draws a split. */
 export function addPartitionCommands(program: Command, context: Context): void {
@@ -87,9 +86,6 @@ async function showHistory({ http, printer }: Session): Promise<void> {
     split.report === null ? '-' : mendedText(split.report),
   ]);
 }
-
-export const mendedText = (report: NonNullable<SplitAnswer['report']>): string =>
-  [...repairPhrases(report), ...report.discarded, ...report.notes].join(', ') || 'nothing';
 
 /** Reads the records of all nodes that answer, because each saw the split differently. */
 async function draw(session: Session, file: string, id: string | undefined): Promise<void> {

@@ -27,6 +27,7 @@ export interface PartitionView extends Tallies {
   readonly isQuorum: (isHeard: (node: NodeId) => boolean) => boolean;
   readonly leader: NodeId | undefined;
   readonly term: Term;
+  readonly commitIndex: LogIndex;
   readonly lastIndex: () => LogIndex;
   readonly snapshotIndex: () => LogIndex;
   readonly termAt: OwnLog['termAt'];

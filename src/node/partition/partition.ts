@@ -329,6 +329,7 @@ export class Partition {
     if (leader !== self) this.#place.onFollowing();
     else if (isStableSplit(state) && !this.#watch.isChanging) this.#keepPlace(view, facts, hasQuorum, nowMs);
     this.#noteLog(facts);
+    this.#noteLags(view, facts);
   }
 
   /** A node is a member before its process starts, which is no split. Undefined if no member is that new. */
@@ -405,6 +406,14 @@ export class Partition {
     if (this.#told === undefined) return;
     if (commitIndex !== before?.commitIndex) this.history.note({ kind: 'commit', node, index: commitIndex }, atMs);
     if (leader !== before?.leader || term !== before?.term) this.history.note({ kind: 'leader', node, leader, term }, atMs);
+  }
+
+  /** Notes how far the other sides fall behind. The leader counts it, because a node that has crashed can't. */
+  #noteLags({ sides: [, ...others] }: View, { commitIndex, matchIndex }: PartitionView): void {
+    for (const member of others.flat()) {
+      const row = this.#matrix.row(member);
+      if (row !== undefined) this.#notes?.noteLag(member, commitIndex - Math.max(row.commitIndex, matchIndex(member)));
+    }
   }
 
   // Healing.

@@ -1,4 +1,4 @@
-import type { LogIndex, TaskId } from '../../core/ids.ts';
+import type { LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import { emptyPart, type HealPart, maxListed, type Truncated } from '../../partition/heal/heal-report.ts';
 import type { HeldLease } from '../../partition/heal/summary.ts';
 import type { Entry } from '../../raft/messages.ts';
@@ -8,7 +8,6 @@ import { decodeEntry } from '../../wire/commands.ts';
 
 /** Counters of a node, compared before and after a split. */
 export interface Tallies {
-  readonly commitIndex: LogIndex;
   readonly snapshots: number;
   /** Results that arrived too late, under a fence that was no longer the task's. */
   readonly lateResults: number;
@@ -28,6 +27,8 @@ export class SplitNotes {
   #truncated: readonly Truncated[] = [];
   #unlisted = 0;
   #requeued = 0;
+  /** The most committed entries that each member has lacked while it was on another side. */
+  readonly #lags = new Map<NodeId, number>();
 
   constructor(before: Tallies, heldBefore: readonly HeldLease[]) {
     this.#before = before;
@@ -42,6 +43,10 @@ export class SplitNotes {
     this.#unlisted += all.length - this.#truncated.length;
   }
 
+  noteLag(member: NodeId, entries: number): void {
+    this.#lags.set(member, Math.max(entries, this.#lags.get(member) ?? 0));
+  }
+
   onRequeue(): void {
     this.#requeued++;
   }
@@ -51,8 +56,9 @@ export class SplitNotes {
    * task's current assignment.
    */
   part(now: Tallies, isLeader: boolean, hold: (task: TaskId) => Hold | undefined): Omit<HealPart, 'gossip'> {
-    const { commitIndex, snapshots, lateResults, votes } = this.#before;
-    const raft = { caughtUpEntries: now.commitIndex - commitIndex, truncated: this.#truncated, snapshots: now.snapshots - snapshots };
+    const { snapshots, lateResults, votes } = this.#before;
+    const caughtUpEntries = isLeader ? [...this.#lags.values()].reduce((sum, entries) => sum + entries, 0) : 0;
+    const raft = { caughtUpEntries, truncated: this.#truncated, snapshots: now.snapshots - snapshots };
     const discarded = this.#unlisted === 0 ? [] : [`${this.#unlisted} more commands that were not committed`];
     if (!isLeader) return { ...emptyPart, raft, discarded };
     return {

@@ -21,6 +21,7 @@ export interface Truncated {
 
 /** One node's part in a heal. */
 export interface HealPart {
+  /** `caughtUpEntries`: the committed entries that the other sides lacked, summed over their nodes. */
   readonly raft: { readonly caughtUpEntries: number; readonly truncated: readonly Truncated[]; readonly snapshots: number };
   readonly gossip: {
     /** Values received from lost peers, summed over the nodes that accepted them. */

@@ -65,6 +65,16 @@ describe('node: reports of splits', () => {
     expect([1, 2, 3].map((at) => statusAt(network, at).class)).to.deep.equal(['node-loss', 'node-loss', 'node-loss']);
   });
 
+  it('counts as caught up only the entries that the returning nodes lacked', () => {
+    const network = splitFor(2000, groups('1,2,3/4,5'));
+    const [leader, , , behind] = network.ids as [NodeId, NodeId, NodeId, NodeId];
+    const lacked = network.log(leader).committed - network.log(behind).terms.length;
+
+    healed(network);
+
+    expect(network.of(leader).history.splits[0]?.report?.raft.caughtUpEntries).to.be.closeTo(2 * lacked, 25);
+  });
+
   it('keeps no record and no report of a loss that ends before its class is stable', () => {
     const network = splitFor(400, groups('1,2,3,4/5'));
     expect(network.of(network.ids[0] as NodeId).isHealing, 'a link was lost').to.equal(true);

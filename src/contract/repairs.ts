@@ -10,7 +10,7 @@ const maxNamed = 3;
 
 const counted = (count: number, one: string, many: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : many}`]);
 
-/** What a heal has repaired, as phrases for people. Empty if the split left nothing to repair. */
+/** The repairs of a heal, as phrases for people. Empty if the split left nothing to repair. */
 export function repairPhrases({ raft, gossip: { conflicts }, tasks }: Repairs): string[] {
   const keys = [...conflicts.slice(0, maxNamed).map(({ key }) => key), ...(conflicts.length > maxNamed ? ['…'] : [])];
   return [
