@@ -49,12 +49,12 @@ export interface Aftermath {
 const patienceUs = 30_000_000;
 /** The kinds of records that a restore keeps as they are. */
 const kept: ReadonlySet<unknown> = new Set(
-  'key lock logbook task sibling purged orphan agent session results idempotent queue routes schedule message mailbox reservation history erasure'.split(
+  'key lock logbook task sibling purged orphan batch agent account session results idempotent queue routes schedule message mailbox reservation history erasure'.split(
     ' ',
   ),
 );
 /** It changes these, and drops all others. */
-const changed: ReadonlySet<unknown> = new Set(['state', 'seat', 'end']);
+const changed: ReadonlySet<unknown> = new Set(['state', 'seat', 'secret', 'end']);
 
 /** Founds a world from a snapshot file, and checks what docs/recovery.md promises of it. Then it grows. */
 export function restoreAndUse(oldWorld: World, saved: Saved, aftermath: Aftermath): void {

@@ -1,5 +1,6 @@
 import type { AgentId, NodeId, TaskId, Term } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
+import type { RaftMessage } from '../../src/raft/messages.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import { isBackup } from '../../src/tasks/gates/agent.ts';
 import { roomIn } from '../../src/tasks/gates/all.ts';
@@ -50,8 +51,8 @@ export class AttemptsAreTried implements Invariant {
   readonly #assigned = new Map<number, { readonly agent: AgentId; readonly madeUs: number; readonly appliedUs: number }>();
   /** When each agent last lost its connection or withdrew a claim. A task on its way there comes back undelivered. */
   readonly #cutOffUs = new Map<AgentId, number>();
-  /** When no node led last. Only a leader can requeue a task. */
-  #unledUs = 0;
+  /** When a task last could not move: only a leader can requeue it, and a node that gets a snapshot delivers none. */
+  #excusedUs = 0;
   #nextLookUs = 0;
 
   constructor(ports: Pick<TreatmentPorts, 'nowUs' | 'madeUs' | 'isCalmSince' | 'leaderState'>) {
@@ -82,6 +83,11 @@ export class AttemptsAreTried implements Invariant {
     this.#cutOffUs.set(agent, this.#ports.nowUs());
   }
 
+  /** With the tiny logs of some worlds, a follower may need a snapshot without any fault. */
+  onMessage(_node: NodeView, _from: NodeId, { type }: RaftMessage): void {
+    if (type === 'InstallSnapshot') this.#excusedUs = this.#ports.nowUs();
+  }
+
   onClaimed(_agent: AgentId, _task: TaskId, fence: number): void {
     this.#assigned.delete(fence);
   }
@@ -90,11 +96,11 @@ export class AttemptsAreTried implements Invariant {
     const nowUs = this.#ports.nowUs();
     if (nowUs < this.#nextLookUs) return;
     this.#nextLookUs = nowUs + lookUs;
-    if (this.#ports.leaderState() === undefined) this.#unledUs = nowUs;
+    if (this.#ports.leaderState() === undefined) this.#excusedUs = nowUs;
     if (!this.#ports.isCalmSince(nowUs - patienceUs)) return;
     for (const [fence, { appliedUs }] of this.#assigned)
       hold(
-        nowUs - Math.max(appliedUs, this.#unledUs) <= patienceUs,
+        nowUs - Math.max(appliedUs, this.#excusedUs) <= patienceUs,
         this.name,
         () => `no agent has begun what was assigned under fence ${fence}`,
       );

@@ -37,7 +37,9 @@ export function becomeQuiet(world: World): void {
       if (process === undefined || !members(leader.raft.configuration).includes(id)) continue;
       for (const [table, size] of Object.entries(sizesOf(process.node))) {
         const name = `${table} of ${id}`;
-        if (size === 0) emptied.add(name);
+        // A liar can put a counter into a key's vector that its node never wrote. That node then refuses the key's
+        // removal (docs/internals/network.md, "Who is believed").
+        if (size === 0 || (table === 'gossip' && world.observer.attackers.size > 0)) emptied.add(name);
         if (!emptied.has(name)) left.push(`${name}: ${size}`);
       }
     }
