@@ -5,13 +5,13 @@ export interface Repairs {
   readonly tasks: { readonly requeued: number; readonly fenced: readonly unknown[] };
 }
 
-/** Keys of conflicts that are named. */
-const maxNamed = 3;
-
 const counted = (count: number, one: string, many: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : many}`]);
 
-/** The repairs of a heal, as phrases for people. Empty if the split left nothing to repair. */
-export function repairPhrases({ raft, gossip: { conflicts }, tasks }: Repairs): string[] {
+/**
+ * The repairs of a heal, as phrases for people. Empty if the split left nothing to repair. It names the keys of so
+ * many conflicts.
+ */
+export function repairPhrases({ raft, gossip: { conflicts }, tasks }: Repairs, maxNamed = 0): string[] {
   const keys = [...conflicts.slice(0, maxNamed).map(({ key }) => key), ...(conflicts.length > maxNamed ? ['…'] : [])];
   return [
     ...counted(raft.caughtUpEntries, 'entry caught up', 'entries caught up'),
@@ -19,6 +19,8 @@ export function repairPhrases({ raft, gossip: { conflicts }, tasks }: Repairs): 
     ...counted(raft.truncated.length, 'uncommitted entry dropped', 'uncommitted entries dropped'),
     ...counted(tasks.requeued, 'task requeued', 'tasks requeued'),
     ...counted(tasks.fenced.length, 'lease fenced', 'leases fenced'),
-    ...counted(conflicts.length, 'conflict', 'conflicts').map((phrase) => `${phrase} (${keys.join(', ')})`),
+    ...counted(conflicts.length, 'conflict resolved', 'conflicts resolved').map((phrase) =>
+      maxNamed === 0 ? phrase : `${phrase} (${keys.join(', ')})`,
+    ),
   ];
 }

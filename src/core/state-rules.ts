@@ -207,4 +207,6 @@ export const versionWith = {
   locks: 8,
   /** A task may have a `tracestate`. */
   tracestate: 8,
+  /** A node tells the leader its own side of a healed split. An earlier release would not read that message. */
+  toldSides: 9,
 } as const;

@@ -72,6 +72,26 @@ export function classify(
   };
 }
 
+type Sides = View['sides'];
+
+const hasTwoGroups = (sides: Sides): boolean => sides.filter((side) => side.length > 1).length > 1;
+
+/**
+ * Corrects a split after its heal. A node knows only its own side, and takes the nodes that vanished together for
+ * another one. `told` are the sides that those nodes have really been on.
+ */
+export function withToldSides(kind: SplitClass, guessed: Sides, told: Sides): { readonly class: SplitClass; readonly sides: Sides } {
+  let sides = guessed;
+  for (const side of told) {
+    const isPartOf = (whole: readonly NodeId[]): boolean => side.every((node) => whole.includes(node));
+    sides = sides
+      .flatMap((whole, at) => (at > 0 && isPartOf(whole) ? [side, whole.filter((node) => !side.includes(node))] : [whole]))
+      .filter((part) => part.length > 0);
+  }
+  const isClean = kind === 'node-loss' || kind === 'complete';
+  return { class: !isClean ? kind : hasTwoGroups(sides) ? 'complete' : 'node-loss', sides };
+}
+
 function classOf(
   graph: ReachGraph,
   component: readonly NodeId[],
@@ -82,7 +102,7 @@ function classOf(
   if (isFlapping) return 'flapping';
   if (graph.isComplete) return 'none';
   if (hasOneWay) return 'simplex';
-  if ([component, ...others].filter((side) => side.length > 1).length > 1) return 'complete';
+  if (hasTwoGroups([component, ...others])) return 'complete';
   if (component.some((a) => component.some((b) => !graph.isUp(a, b)))) return 'partial';
   return 'node-loss';
 }

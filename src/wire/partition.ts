@@ -169,7 +169,7 @@ function healFields(message: HealMessage): readonly unknown[] {
       return [summary, message.isAnswer];
     }
     case 'Mended':
-      return [message.heal, Math.round(message.forMs), partFields(message.part)];
+      return [message.heal, Math.round(message.forMs), partFields(message.part), ...(message.side === undefined ? [] : [message.side])];
     case 'Settled':
       return [message.heal, reportFields(message.report)];
     default:
@@ -186,8 +186,11 @@ function readHeal(r: FieldReader): HealMessage | undefined {
       return { type, nonce: r.int(), boot: r.int() };
     case 'Summary':
       return { type, summary: nested(r, readSummary), isAnswer: r.boolean() };
-    case 'Mended':
-      return { type, heal: r.int(), forMs: r.int(), part: nested(r, readPart) };
+    case 'Mended': {
+      const mended = { type, heal: r.int(), forMs: r.int(), part: nested(r, readPart) };
+      const side = r.optional(() => nested(r, nodesOf));
+      return side === undefined ? mended : { ...mended, side };
+    }
     case 'Settled':
       return { type, heal: r.int(), report: nested(r, readReport) };
     case undefined:

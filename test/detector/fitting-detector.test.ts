@@ -92,3 +92,15 @@ describe('the detector that fits', () => {
     expect(watcher.detector.state(dead)).to.equal('up');
   });
 });
+
+describe('the detector after a change of the members', () => {
+  it('is the same one while the cluster stays small, with no further time for silent peers', () => {
+    const options = { self: nodeId('self'), tickMs: 20, heartbeatMs: 100, random: new SeededRandom(1), incarnation: 1 };
+    const before = fittingDetector(options, undefined, names(3), 0);
+
+    const after = fittingDetector(options, before, names(4), 0);
+
+    expect(after).to.equal(before);
+    expect(after.silenceMs(nodeId('n1'), 20)).to.equal(20);
+  });
+});

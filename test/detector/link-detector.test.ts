@@ -327,3 +327,186 @@ describe('link detector', () => {
     expect(worst).to.be.lessThan(8);
   });
 });
+
+describe('link detector: probes by other nodes', () => {
+  const stranger = nodeId('stranger');
+  const sentBy = ({ detector }: Listener) => detector.takeReady()?.messages ?? [];
+  const brief = (listener: Listener): string[] => sentBy(listener).map(({ to, message }) => `${message.type} ${to}`);
+
+  function listening(all = peers): Listener {
+    const listener = new Listener(all);
+    listener.run(1000);
+    return listener;
+  }
+
+  /** Closes the connection to the peer, and returns a function for each request that answers it. */
+  function close(listener: Listener, peer = n1) {
+    const { detector } = listener;
+    detector.lost(peer, listener.nowMs);
+    return sentBy(listener).map(
+      ({ to, message: { nonce } }) =>
+        (type: 'Ack' | 'Nack') =>
+          detector.step(to, { type, nonce, updates: [] }, listener.nowMs),
+    );
+  }
+
+  it('answers a probe and nothing more, and probes no stranger for others', () => {
+    const listener = listening();
+
+    listener.detector.step(n1, { type: 'Probe', nonce: 7, updates: [] }, 1000);
+    listener.detector.step(n1, { type: 'ProbeRequest', nonce: 8, target: stranger, updates: [] }, 1000);
+
+    expect(sentBy(listener)).to.deep.equal([{ to: n1, message: { type: 'Ack', nonce: 7, updates: [] } }]);
+  });
+
+  it('gives the target of a request a whole heartbeat to answer', () => {
+    const listener = listening();
+    listener.detector.step(n1, { type: 'ProbeRequest', nonce: 8, target: n2, updates: [] }, 1000);
+
+    listener.run(80);
+    expect(brief(listener)).to.deep.equal(['Probe n2']);
+    listener.run(20);
+
+    expect(brief(listener)).to.deep.equal(['Nack n1']);
+  });
+
+  it('asks three of many peers, and only once for one loss', () => {
+    const listener = listening(names(9));
+
+    const answers = close(listener);
+    expect([answers.length, close(listener).length], 'while they have yet to answer').to.deep.equal([3, 0]);
+    for (const answer of answers) answer('Ack');
+    listener.run(400, [n1]);
+
+    expect([listener.detector.state(n1), brief(listener), close(listener).length]).to.deep.equal(['down', [], 0]);
+    expect(listener.detector.health.score, 'all have answered').to.equal(0);
+  });
+
+  it('asks no one when the connection of a peer closes that is down already', () => {
+    const listener = listening();
+    for (const answer of close(listener)) answer('Nack');
+    listener.run(20, [n1]);
+
+    expect([listener.detector.state(n1), close(listener).length]).to.deep.equal(['down', 0]);
+  });
+
+  it('waits for the last answer before it declares a link lost, and one that reached the peer outweighs the rest', () => {
+    const stateAfter = (...types: readonly ('Ack' | 'Nack')[]) => {
+      const listener = listening();
+      const answers = close(listener);
+      for (const [i, type] of types.entries()) answers[i]?.(type);
+      listener.run(20, [n1]);
+      expect(listener.detector.isReachedByOthers(n1)).to.equal(false);
+      return listener.detector.state(n1);
+    };
+
+    expect([stateAfter('Nack', 'Nack'), stateAfter('Nack', 'Nack', 'Nack'), stateAfter('Ack', 'Nack', 'Nack')]).to.deep.equal([
+      'suspect',
+      'down',
+      'suspect',
+    ]);
+  });
+
+  it('waits for no answer of a helper that is suspect itself, and does not blame itself for its silence', () => {
+    const listener = listening();
+    listener.detector.lost(n1, 1000);
+    const requests = sentBy(listener);
+    for (const answer of close(listener, n2)) answer('Ack');
+
+    for (const { to, message } of requests)
+      if (to !== n2) listener.detector.step(to, { type: 'Nack', nonce: message.nonce, updates: [] }, 1000);
+    listener.run(20, [n1, n2]);
+    expect(listener.detector.state(n1)).to.equal('down');
+    listener.run(300, [n1, n2]);
+
+    expect(listener.detector.health.score).to.equal(0);
+  });
+
+  it('forgets the answers about a peer when it is heard again, and keeps asking about the others', () => {
+    const listener = listening(names(9));
+    for (const answer of close(listener)) answer('Ack');
+    listener.detector.heard(n1, 1000);
+    for (const answer of close(listener)) answer('Nack');
+    const aboutOther = close(listener, n2);
+
+    listener.detector.heard(n1, 1000);
+    const again = close(listener);
+    for (const answer of aboutOther) answer('Nack');
+    listener.run(20, [n1, n2]);
+
+    expect([again.length, listener.detector.state(n1), listener.detector.state(n2)]).to.deep.equal([3, 'suspect', 'down']);
+  });
+
+  it('declares nothing at a late tick, because frames may be waiting', () => {
+    const listener = listening();
+    for (const answer of close(listener)) answer('Nack');
+
+    listener.detector.tick(1500);
+    expect(listener.detector.state(n1)).to.equal('suspect');
+    listener.detector.tick(1520);
+
+    expect(listener.detector.takeReady()?.changes.map(({ to, evidence }) => [to, evidence?.measure])).to.deep.equal([['down', 'probe']]);
+  });
+});
+
+describe('link detector: peers', () => {
+  const self = nodeId('self');
+
+  it('keeps the state of peers that stay, and treats one that has left as down', () => {
+    const listener = new Listener(peers);
+    const { detector } = listener;
+    listener.run(1000);
+    listener.run(500, [n1]);
+
+    detector.setPeers([n1, n2, n3], listener.nowMs);
+    detector.heard(n4, listener.nowMs);
+
+    expect([n1, n2, n4, self].map((peer) => detector.state(peer))).to.deep.equal(['down', 'up', 'down', 'up']);
+    expect([n1, n2, n4, self].map((peer) => detector.isAudible(peer, listener.nowMs))).to.deep.equal([false, true, false, true]);
+    expect([n1, n4].map((peer) => detector.silenceMs(peer, listener.nowMs))).to.deep.equal([500, 0]);
+    expect([...detector.losses().keys()]).to.deep.equal([n1]);
+  });
+
+  it('stops hearing a peer with its silence, before a tick has judged it', () => {
+    const listener = new Listener(peers);
+    listener.run(1000);
+    listener.run(280, [n1]);
+
+    expect([1299, 1300].map((nowMs) => listener.detector.isHeard(n1, nowMs))).to.deep.equal([true, false]);
+  });
+
+  it('takes over lost peers with their evidence, and gives the others a second more', () => {
+    const before = new Listener(peers);
+    before.run(1000);
+    before.run(500, [n1, n2]);
+    const losses = [...before.detector.losses()].map(([peer, loss]) => [peer, { ...loss, isReachedByOthers: peer === n2 }] as const);
+    const listener = new Listener(peers);
+    const { detector } = listener;
+
+    detector.adopt(new Map(losses), 0);
+
+    expect([...detector.losses()]).to.deep.equal(losses);
+    listener.run(1280, peers);
+    expect([n1, n3].map((peer) => detector.silenceMs(peer, 1280))).to.deep.equal([1280, 280]);
+    listener.run(20, peers);
+    expect([detector.state(n3), detector.isReachedByOthers(n3)]).to.deep.equal(['down', false]);
+  });
+
+  it('makes up for its own slowness by the peers that miss the accused too, if it hears those', () => {
+    const lostAfterMs = (missing: readonly NodeId[], silent: readonly NodeId[] = []): number => {
+      const listener = new Listener(peers);
+      const { detector } = listener;
+      listener.run(1000);
+      listener.run(1000, silent);
+      for (let nowMs = 2020; ; nowMs += tickMs) {
+        if (nowMs % heartbeatMs === 0) for (const peer of peers) if (peer !== n1 && !silent.includes(peer)) detector.heard(peer, nowMs);
+        detector.health.onMissedAck();
+        detector.tick(nowMs, () => missing);
+        if (detector.state(n1) === 'down') return nowMs - 2000;
+      }
+    };
+
+    expect([[], [n1], [n2], [n2, n3, n4]].map((missing) => lostAfterMs(missing))).to.deep.equal([2700, 2700, 1500, 300]);
+    expect([[n4], [n2, n3]].map((missing) => lostAfterMs(missing, [n4]))).to.deep.equal([2700, 300]);
+  });
+});

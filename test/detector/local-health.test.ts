@@ -93,3 +93,17 @@ describe('local health (Lifeguard, section 4.A)', () => {
     expect(node.score).to.equal(8);
   });
 });
+
+describe('local health: confirmations (Lifeguard, section 4.B)', () => {
+  it('is patient again like a healthy node once three others confirm, or all if there are fewer', () => {
+    const slow = health();
+    for (let i = 0; i < 4; i++) slow.onMissedAck();
+
+    expect([0, 1, 3, 9].map((confirmations) => slow.patienceWith(confirmations, 9))).to.deep.equal([5, 3, 1, 1]);
+    expect([slow.patienceWith(1, 1), slow.patienceWith(2, 2), slow.patienceWith(0, 0)]).to.deep.equal([1, 1, 5]);
+  });
+
+  it('counts the time before its start as listened', () => {
+    expect(new LocalHealth(20, 100, 5000).listenedMs(4000)).to.equal(-1000);
+  });
+});

@@ -72,3 +72,18 @@ describe('phi-accrual (Hayashibara et al. 2004)', () => {
     expect(phi.phi(nowMs + 400, 4)).to.equal(phi.phi(nowMs + 100, 1));
   });
 });
+
+describe('phi-accrual: the time of frames', () => {
+  it('needs an interval above zero', () => {
+    expect(() => new PhiAccrual(0, 0)).to.throw('beats have an interval');
+  });
+
+  it('begins with the promised interval as its mean, and ignores a frame from before the last', () => {
+    const accrual = new PhiAccrual(100, 1000);
+
+    accrual.heard(1050);
+    accrual.heard(900);
+
+    expect([accrual.meanMs, accrual.silenceMs(1050), accrual.silenceMs(1000)]).to.deep.equal([100, 0, 0]);
+  });
+});

@@ -30,3 +30,16 @@ describe('suspicion (Lifeguard, section 4.B)', () => {
     expect(suspicion.accusers).to.deep.equal([n1, n2]);
   });
 });
+
+describe('suspicion: its bounds', () => {
+  const init = { incarnation: 1, sinceMs: 5000, by: nodeId('n1'), wanted: 1, minMs: 1000, maxMs: 1000 };
+
+  it('counts from its own begin', () => {
+    expect([5999, 6000].map((nowMs) => new Suspicion(init).isOver(nowMs))).to.deep.equal([false, true]);
+  });
+
+  it('refuses bounds with which confirmations would not shorten it', () => {
+    for (const wrong of [{ wanted: 0 }, { minMs: 1001 }])
+      expect(() => new Suspicion({ ...init, ...wrong })).to.throw('a suspicion shortens');
+  });
+});

@@ -80,6 +80,30 @@ describe('end to end: partitions of real processes', function () {
     expect(performance.now() - startMs, 'neither waited for the request timeout').to.be.lessThan(5000);
   });
 
+  it('shows nothing of the other side as known during a split, and afterwards its conflicts and one class', async () => {
+    const leader = await cluster.leader();
+    // No link is lost three times with those of the tests before and after.
+    const alone = ((leader + 2) % 5) + 1;
+    const [here = '', there = ''] = [alone, leader].map((number) => cluster.endpoints[number - 1]);
+    const { generation } = await served(`${here}/v1/agents/box`, body({ capabilities: ['gpu'], ttlMs: 60_000 }, 'PUT'));
+    const publish = (endpoint: string, gpu: string) =>
+      json(`${endpoint}/v1/agents/box/values`, body({ generation, values: { gpu } }, 'POST'));
+
+    await dev('partition', String(alone));
+    const id = await notedSplit(here);
+    await Promise.all([publish(here, 'free'), publish(there, 'busy')]);
+    const status = await until('a silence of a second, and no recent rows', async () => {
+      const { out } = await run('partition', 'status', '--endpoints', here);
+      return out.match(/( +\?){8} .* down \(silent for (\d{4} ms|[\d.]+ s)\)$/gm)?.length === 4 ? out : undefined;
+    });
+    await heal();
+    const split = await until('the report', async () => (await splitsOf(here)).find((each) => each.id === id && each.report !== null));
+
+    expect(status).to.contain(`? is unknown: node-${alone} has no recent row of that node`);
+    expect(split.class).to.equal(split.report?.class);
+    expect((await run('partition', 'history', '--endpoints', here)).out).to.match(/1 conflict resolved \(.*gpu.*\)/);
+  });
+
   it('lets the majority go on, has the minority say so, and loses nothing when the links are back', async () => {
     const leader = await cluster.leader();
     const other = ((leader + 1) % 5) + 1;
@@ -138,29 +162,6 @@ describe('end to end: partitions of real processes', function () {
       expect(read['version']).to.equal(written['version']);
       expect((await json(`${endpoint}/v1/kv/far?consistency=local`))?.['code']).to.equal('not_found');
     }
-  });
-
-  it('shows nothing of the other side as known during a split, and afterwards its conflicts and one class', async () => {
-    const leader = await cluster.leader();
-    const alone = (leader % 5) + 1;
-    const [here = '', there = ''] = [alone, leader].map((number) => cluster.endpoints[number - 1]);
-    const { generation } = await served(`${here}/v1/agents/box`, body({ capabilities: ['gpu'], ttlMs: 60_000 }, 'PUT'));
-    const publish = (endpoint: string, gpu: string) =>
-      json(`${endpoint}/v1/agents/box/values`, body({ generation, values: { gpu } }, 'POST'));
-
-    await dev('partition', String(alone));
-    const id = await notedSplit(here);
-    await Promise.all([publish(here, 'free'), publish(there, 'busy')]);
-    const status = await until('a silence of a second, and no recent rows', async () => {
-      const { out } = await run('partition', 'status', '--endpoints', here);
-      return out.match(/( +\?){8} .* down \(silent for (\d{4} ms|[\d.]+ s)\)$/gm)?.length === 4 ? out : undefined;
-    });
-    await heal();
-    const split = await until('the report', async () => (await splitsOf(here)).find((each) => each.id === id && each.report !== null));
-
-    expect(status).to.contain(`? is unknown: node-${alone} has no recent row of that node`);
-    expect(split.class).to.equal(split.report?.class);
-    expect((await run('partition', 'history', '--endpoints', here)).out).to.match(/1 conflict \(.*gpu.*\)/);
   });
 
   it('keeps no record without a class of a node that pauses for a moment', async () => {

@@ -6,9 +6,10 @@ import { expect } from 'chai';
 const pathOf = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const textOf = (path: string): string => readFileSync(pathOf(path), 'utf8');
 
-for (const core of ['raft', 'byzantine', 'gossip', 'registry'])
+for (const core of ['raft', 'byzantine', 'gossip', 'registry', 'partition'])
   describe(`the README of src/${core}`, () => {
     const readme = textOf(`src/${core}/README.md`);
+    const folders = (core === 'partition' ? [core, 'detector'] : [core]).map((folder) => `src/${folder}`);
 
     it('shows what its example of under 100 lines prints @slow', () => {
       const printed = execFileSync(process.execPath, [pathOf(`dist/examples/cores/${core}.js`)], { encoding: 'utf8' });
@@ -18,14 +19,19 @@ for (const core of ['raft', 'byzantine', 'gossip', 'registry'])
     });
 
     it('names every file and folder of the core', () => {
-      const names = readdirSync(pathOf(`src/${core}`)).filter((name) => name !== 'README.md');
+      const names = folders.flatMap((folder) => readdirSync(pathOf(folder))).filter((name) => name !== 'README.md');
 
       expect(names.filter((name) => !readme.includes(`\`${name}`))).to.deep.equal([]);
     });
 
     it('names only private methods that the core has', () => {
-      const files = readdirSync(pathOf(`src/${core}`), { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
-      const source = files.map((name) => textOf(`src/${core}/${name}`)).join('');
+      const files = folders.flatMap((folder) =>
+        readdirSync(pathOf(folder), { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`),
+      );
+      const source = files
+        .filter((name) => name.endsWith('.ts'))
+        .map(textOf)
+        .join('');
       const named = readme.match(/#\w+(?=`)/g) ?? [];
 
       expect(named).to.not.be.empty;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { majority } from '../../src/core/quorum.ts';
 import type { NodeId } from '../../src/core/ids.ts';
-import { classify } from '../../src/partition/classify.ts';
+import { classify, type SplitClass, withToldSides } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { groups, type Hears, nodes, Observer, row } from './support.ts';
 
@@ -160,5 +160,23 @@ describe('partition: the matrix of rows', () => {
     matrix.put(row(n5, 1, [n5]), 0);
     matrix.keepOnly([n1, n2]);
     expect(matrix.row(n5)).to.equal(undefined);
+  });
+});
+
+describe('partition: the sides after a heal', () => {
+  const sidesOf = (text: string): NodeId[][] => text.split('/').map((side) => all.filter((node) => side.includes(node.slice(1))));
+  const corrected = (kind: SplitClass, guessed: string, told: string): string => {
+    const split = withToldSides(kind, sidesOf(guessed), sidesOf(told));
+    return `${split.class} ${split.sides.map((side) => side.join('').replaceAll('n', '')).join('/')}`;
+  };
+
+  it('divides the nodes that vanished together as they tell it, and names the class by those sides', () => {
+    expect(corrected('node-loss', '1/2345', '23/23/45')).to.equal('complete 1/23/45');
+    expect(corrected('complete', '123/45', '4')).to.equal('node-loss 123/4/5');
+    expect(corrected('simplex', '123/45', '4')).to.equal('simplex 123/4/5');
+  });
+
+  it("keeps this node's own side, and ignores a side that is empty or fits none", () => {
+    expect(corrected('complete', '123/45', '12//34')).to.equal('complete 123/45');
   });
 });

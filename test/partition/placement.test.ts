@@ -84,3 +84,29 @@ describe('partition: relays', () => {
     expect(budget.take(1024, 1)).to.equal(false);
   });
 });
+
+describe('partition: choices among equals', () => {
+  const orders = [all, all.toReversed(), [n3, n1, n5, n2, n4]];
+
+  it('prefers the incumbent as leader, and then the lowest id, in whatever order the voters are listed', () => {
+    for (const voters of orders)
+      expect(preferredLeaders(n1, voters, new ReachGraph(voters, () => true), n4)).to.deep.equal([n4, n1, n2, n3, n5]);
+  });
+
+  it('relays through the next id after the receiver, in whatever order the members are listed', () => {
+    const hears = groups('1,3,4,5/2,3,4,5');
+
+    for (const members of orders) expect(relayFor(n1, n2, new ReachGraph(members, hears), new Matrix())).to.equal(n3);
+  });
+
+  it('takes a relay without a row for healthy', () => {
+    const matrix = new Matrix();
+    matrix.put(row(n3, 1, all, { score: 1 }), 0);
+
+    expect(relayFor(n1, n2, new ReachGraph(all, groups('1,3,4/2,3,4')), matrix)).to.equal(n4);
+  });
+
+  it('delays a campaign by at most one election timeout', () => {
+    expect(campaignDelay(n1, all, new ReachGraph(all, groups('1,2/2,3,4,5')))).to.equal(1);
+  });
+});

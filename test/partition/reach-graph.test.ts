@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { NodeId } from '../../src/core/ids.ts';
 import * as fc from 'fast-check';
 import { nodeId } from '../../src/core/ids.ts';
 import { greedyCliques, ReachGraph } from '../../src/partition/reach-graph.ts';
@@ -71,5 +72,37 @@ describe('partition: the graph of which node hears which', () => {
     const all = nodes(60);
     const graph = new ReachGraph(all, (a, b) => all.indexOf(a) < 20 === all.indexOf(b) < 20);
     expect(graph.cliques().map(({ length }) => length)).to.deep.equal([40, 20]);
+  });
+});
+
+describe('partition: the graph at its edges', () => {
+  it('gives a node that is no member no link and no component, and no node is its own neighbour', () => {
+    const [first, second, stranger] = nodes(3) as [NodeId, NodeId, NodeId];
+    const graph = new ReachGraph([first, second], () => true);
+
+    expect([graph.isUp(first, stranger), graph.isUp(stranger, first), graph.componentOf(stranger)]).to.deep.equal([false, false, []]);
+    expect(graph.neighbours(first)).to.deep.equal([second]);
+  });
+
+  it('finds all cliques of 32 nodes, and one for each node of 33', () => {
+    const cliquesOf = (count: number): number => {
+      const members = nodes(count);
+      // Three pairs are apart, so each of the 8 cliques has one node of each pair.
+      const pairOf = (node: NodeId): number => members.indexOf(node) >> 1;
+      return new ReachGraph(members, (a, b) => pairOf(a) !== pairOf(b) || pairOf(a) > 2).cliques().length;
+    };
+
+    expect([cliquesOf(32), cliquesOf(33)]).to.deep.equal([8, 4]);
+  });
+
+  it('grows greedy cliques from the best connected nodes, so that nodes with one link hide no large clique', () => {
+    for (const large of [
+      [4, 5, 6, 7],
+      [0, 1, 2, 3],
+    ]) {
+      const isAdjacent = (i: number, j: number): boolean => (large.includes(i) && large.includes(j)) || Math.abs(i - j) === 4;
+
+      expect(greedyCliques(8, isAdjacent)).to.have.deep.members([large, [0, 4], [1, 5], [2, 6], [3, 7]]);
+    }
   });
 });

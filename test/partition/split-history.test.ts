@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { SplitHistory } from '../../src/partition/split-history.ts';
-import { nodes } from './support.ts';
+import type { SplitClass } from '../../src/partition/classify.ts';
+import { emptyPart, type HealReport } from '../../src/partition/heal/heal-report.ts';
+import { nodes, row } from './support.ts';
 
 const [n1, n2, n3] = nodes(3) as [NodeId, NodeId, NodeId];
 
@@ -92,11 +94,11 @@ describe('partition: the record of splits', () => {
     expect(history.splits).to.have.length(1);
   });
 
-  it('is bounded: 100 splits, 2000 happenings of each @slow', () => {
+  it('is bounded: 100 splits, 2000 happenings of each', () => {
     const history = new SplitHistory(1);
     for (let i = 0; i < 120; i++) {
       history.begin(i);
-      for (let k = 0; k < 2005; k++) history.note({ kind: 'commit', node: n1, index: k }, i);
+      for (let k = 0; k < (i === 20 ? 2005 : 1); k++) history.note({ kind: 'commit', node: n1, index: k }, i);
       history.classified('partial', [[n1, n2, n3]], i);
       history.end(i);
     }
@@ -104,5 +106,159 @@ describe('partition: the record of splits', () => {
     expect(history.splits[0]?.id).to.equal('1-21');
     expect(history.splits[0]).to.include({ omitted: 5 });
     expect(history.splits[0]?.happenings).to.have.length(2000);
+  });
+});
+
+const reportOf = (fields: Partial<HealReport>): HealReport => ({
+  ...emptyPart,
+  id: '9-1',
+  start: 0,
+  detectedMs: 0,
+  healedMs: 3000,
+  class: 'none',
+  sides: [],
+  leaderBefore: n1,
+  leaderAfter: n1,
+  termBefore: 1,
+  termAfter: 1,
+  reElected: false,
+  durationMs: 200,
+  notes: [],
+  ...fields,
+});
+
+function withLostNode(): SplitHistory {
+  const history = new SplitHistory(1);
+  history.begin(0);
+  history.classified('node-loss', [[n1, n2], [n3]], 400);
+  return history;
+}
+
+describe('partition: a record and its report', () => {
+  it("takes the leader's class and sides", () => {
+    const history = withLostNode();
+    const told = reportOf({ class: 'simplex', sides: [[n3], [n1, n2]] });
+
+    expect(history.reported(told, 3000)).to.equal(told);
+
+    expect(history.splits[0]).to.deep.include({ class: 'simplex', sides: told.sides, endMs: 3000, report: told });
+    expect([history.open, history.unreported]).to.deep.equal([undefined, undefined]);
+  });
+
+  it('gives its own class and sides to the report of a leader that saw no split', () => {
+    const history = withLostNode();
+
+    const kept = history.reported(reportOf({}), 3000);
+
+    expect(kept).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]], detectedMs: 400, durationMs: 200 });
+    expect(history.splits[0]).to.include({ class: 'node-loss', report: kept });
+  });
+
+  it('keeps nothing of a loss that never had a class, and passes on only a report that has one', () => {
+    const told = [reportOf({}), reportOf({ class: 'partial' })];
+
+    const kept = told.map((report) => {
+      const history = new SplitHistory(1);
+      history.begin(0);
+      return [history.reported(report, 500), history.splits.length, history.open];
+    });
+
+    expect(kept).to.deep.equal([
+      [undefined, 0, undefined],
+      [told[1], 0, undefined],
+    ]);
+  });
+
+  it('adds a report to a record that it has closed within the last ten seconds', () => {
+    const hasReport = (afterMs: number): boolean => {
+      const history = withLostNode();
+      history.end(3000);
+      expect(history.unreported?.id).to.equal('1-1');
+      history.reported(reportOf({ class: 'node-loss' }), 3000 + afterMs);
+      expect(history.splits[0]?.endMs).to.equal(3000);
+      return history.splits[0]?.report !== undefined;
+    };
+
+    expect([10_000, 10_001].map(hasReport)).to.deep.equal([true, false]);
+  });
+
+  it('lists a split only once it has a class, and numbers only those', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    expect(history.splits).to.deep.equal([]);
+    history.dismiss();
+    expect(history.open).to.equal(undefined);
+    history.classified('partial', [[n1, n2, n3]], 5);
+
+    history.begin(10);
+    history.classified('partial', [[n1, n2, n3]], 20);
+    history.dismiss();
+
+    expect(history.splits.map(({ id }) => id)).to.deep.equal(['1-1']);
+    expect(history.open?.id).to.equal('1-1');
+  });
+
+  it('takes a worse class, and the newer sides of the same one', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    const sides = [[n1, n2], [n3]];
+    let milder: SplitClass = 'none';
+
+    for (const kind of ['node-loss', 'partial', 'simplex', 'complete', 'flapping'] as const) {
+      history.classified(kind, sides, 10);
+      history.classified(milder, sides, 10);
+      expect(history.open?.class).to.equal(kind);
+      milder = kind;
+    }
+    history.classified('flapping', [[n1, n2, n3]], 20);
+
+    expect(history.open?.sides).to.deep.equal([[n1, n2, n3]]);
+  });
+
+  it('calls a split one-way if the lost node has sent rows meanwhile, and has nothing to heal', () => {
+    const classAfter = (seq: number, more: Parameters<typeof row>[3], kind: 'node-loss' | 'complete' | 'flapping' = 'node-loss') => {
+      const history = withLostNode();
+      history.classified(kind, [[n1, n2], [n3]], 500);
+      history.onReturn(row(n3, seq, [n1, n2, n3], more), row(n3, 10, [n1, n2, n3]));
+      return history.open?.class;
+    };
+
+    expect([classAfter(13, {}), classAfter(13, {}, 'complete'), classAfter(13, {}, 'flapping')]).to.deep.equal([
+      'simplex',
+      'simplex',
+      'flapping',
+    ]);
+    expect(classAfter(12, {}), 'it was paused').to.equal('node-loss');
+    expect(classAfter(13, { boot: 2 }), 'it has restarted').to.equal('node-loss');
+    expect(classAfter(13, { healing: true }), 'it has lost links too').to.equal('node-loss');
+  });
+
+  it('forgets a returning node with each new class, and with each new split', () => {
+    const history = withLostNode();
+    history.classified('partial', [[n1, n2, n3]], 1000);
+    history.classified('complete', [[n1], [n2, n3]], 2000);
+    history.persists('partial', 20_000);
+    expect(history.open?.class).to.equal('complete');
+    const next = withLostNode();
+    next.classified('partial', [[n1, n2, n3]], 1000);
+
+    next.end(2000);
+    next.persists('partial', 20_000);
+    next.begin(30_000);
+    next.persists('partial', 30_000);
+
+    expect([next.splits[0]?.class, next.open?.class]).to.deep.equal(['node-loss', 'none']);
+  });
+
+  it('notes each link that a row has lost or regained', () => {
+    const history = withLostNode();
+
+    history.noteEdges(row(n1, 1, [n1, n2]), [n1, n2], 500);
+    history.noteEdges(row(n1, 2, [n1, n3]), [n1, n2], 600);
+
+    expect(history.open?.happenings).to.deep.equal([
+      { kind: 'edge', node: n1, peer: n2, heard: false, atMs: 600 },
+      { kind: 'edge', node: n1, peer: n3, heard: true, atMs: 600 },
+    ]);
   });
 });

@@ -78,5 +78,6 @@ export const frames: readonly PartitionFrame[] = [
   { kind: 'heal', message: { type: 'EchoReply', nonce: 1, boot: 2 } },
   { kind: 'heal', message: { type: 'Summary', summary, isAnswer: false } },
   { kind: 'heal', message: { type: 'Mended', heal: 1, forMs: 700, part } },
+  { kind: 'heal', message: { type: 'Mended', heal: 1, forMs: 700, part, side: [n1, n2] } },
   { kind: 'heal', message: { type: 'Settled', heal: 1, report } },
 ];

@@ -96,4 +96,4 @@ export type SplitAnswer = z.infer<typeof splitSchema>;
 export const historySchema = z.object({ items: z.array(splitSchema) });
 
 export const mendedText = (healed: NonNullable<SplitAnswer['report']>): string =>
-  [...repairPhrases(healed), ...healed.discarded, ...healed.notes].join(', ') || 'nothing';
+  [...repairPhrases(healed, 3), ...healed.discarded, ...healed.notes].join(', ') || 'nothing';

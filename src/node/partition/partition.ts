@@ -1,6 +1,7 @@
 import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import type { Detector } from '../../detector/detector.ts';
 import { fittingDetector } from '../../detector/fitting-detector.ts';
 import { adoptionHeartbeats } from '../../detector/link-detector.ts';
@@ -280,7 +281,8 @@ export class Partition {
     if (taken !== 'news') return;
     this.history.noteEdges(row, before?.heard ?? row.heard, this.#ports.clock.unixMs());
     if (isRestart) this.#detector.onRestart(row.node, nowMs);
-    if (row.node === from && before !== undefined && !wasFresh) this.history.onReturn(row, before);
+    // In a large cluster, a node may take longer to notice a loss than its row takes to become stale.
+    if (!this.#isLarge && before !== undefined && !wasFresh) this.history.onReturn(row, before);
     if (this.#isLarge && this.#matrix.isFresh(row.node, nowMs)) {
       this.#met.set(row.node, this.#met.get(row.node) ?? nowMs);
       this.#detector.refuted(row.node, incarnationOf(row), nowMs);
@@ -389,7 +391,7 @@ export class Partition {
     this.history.persists(this.#watch.standing.class, clock.unixMs());
     if (!this.#watch.observe(view, nowMs)) return;
     const { standing } = this.#watch;
-    if (standing.state !== 'healthy' && standing.state !== 'healing' && this.history.open === undefined) this.history.begin(clock.unixMs());
+    if (standing.state !== 'healthy' && standing.state !== 'healing' && this.history.open === undefined) this.#openRecord();
     if (isStableSplit(standing.state)) this.history.classified(standing.class, view.sides, clock.unixMs());
     this.history.note({ kind: 'state', ...standing }, clock.unixMs());
     logger.info({ ...standing, sides: view.sides }, 'partition');
@@ -412,7 +414,7 @@ export class Partition {
   #noteLags({ sides: [, ...others] }: View, { commitIndex, matchIndex }: PartitionView): void {
     for (const member of others.flat()) {
       const row = this.#matrix.row(member);
-      if (row !== undefined) this.#notes?.noteLag(member, commitIndex - Math.max(row.commitIndex, matchIndex(member)));
+      if (row !== undefined) this.#notes?.noteLag(member, Math.max(row.commitIndex, matchIndex(member)), commitIndex);
     }
   }
 
@@ -448,8 +450,8 @@ export class Partition {
       if (to === 'down') {
         const closed = evidence?.measure === 'probe';
         this.#ports.onLost?.(peer, closed);
-        this.#notes ??= this.#newNotes();
         this.#begin(peer, Math.round(evidence?.silenceMs ?? 0), closed);
+        this.#notes ??= this.#newNotes();
         this.#ports.gossip.lostPeer(peer);
         this.#heal.onLost(peer, this.#facts(), nowMs);
       } else if (to === 'up' && this.#heal.isLost(peer)) {
@@ -461,7 +463,7 @@ export class Partition {
   /** A split's record begins with the first lost link, which the last row may already have reported. */
   #begin(peer: NodeId, silenceMs: number, closed: boolean): void {
     const [node, atMs, isNew] = [this.#options.self, this.#ports.clock.unixMs(), this.history.open === undefined];
-    if (isNew) this.history.begin(atMs);
+    if (isNew) this.#openRecord();
     this.history.note({ kind: 'lost', peer, silenceMs, closed }, atMs);
     if (isNew && this.#matrix.row(node)?.heard.includes(peer) === false)
       this.history.note({ kind: 'edge', node, peer, heard: false }, atMs);
@@ -488,12 +490,19 @@ export class Partition {
     this.#becomeHealthy();
   }
 
+  /** A node that only watches a split takes notes too, because it may be the leader that reports it. */
+  #openRecord(): void {
+    this.history.begin(this.#ports.clock.unixMs());
+    if (!this.#heal.isActive) this.#notes = this.#newNotes();
+  }
+
   #newNotes(): SplitNotes {
     const view = this.#ports.view();
     // Entries that were replaced before don't belong to this split.
     view.takeTruncated();
     this.#ports.gossip.beginSplit();
-    return new SplitNotes(view, view.leases());
+    // Rows are too rare to say where a member's log has stopped. A leader knows that itself.
+    return new SplitNotes(view, view.leases(), view.leader === this.#options.self ? 0 : view.commitIndex);
   }
 
   #becomeHealthy(): void {
@@ -522,6 +531,7 @@ export class Partition {
       part: () => this.#part(view),
       class: this.history.unreported?.class ?? 'none',
       sides: this.history.unreported?.sides ?? [],
+      mayTellSide: view.stateVersion >= versionWith.toldSides,
       detectedMs: this.history.unreported?.detectedMs ?? 0,
       unixMs: this.#ports.clock.unixMs(),
     };

@@ -27,10 +27,13 @@ export class SplitNotes {
   #truncated: readonly Truncated[] = [];
   #unlisted = 0;
   #requeued = 0;
-  /** The most committed entries that each member has lacked while it was on another side. */
-  readonly #lags = new Map<NodeId, number>();
+  /** The commit index that all members are taken to have had when the split began. */
+  readonly #sharedIndex: LogIndex;
+  /** For each member that has been on another side: how much of the log it had, and the most that it has lacked. */
+  readonly #lags = new Map<NodeId, { readonly index: LogIndex; readonly entries: number }>();
 
-  constructor(before: Tallies, heldBefore: readonly HeldLease[]) {
+  constructor(before: Tallies, heldBefore: readonly HeldLease[], sharedIndex: LogIndex = 0) {
+    this.#sharedIndex = sharedIndex;
     this.#before = before;
     this.heldBefore = heldBefore;
   }
@@ -43,8 +46,11 @@ export class SplitNotes {
     this.#unlisted += all.length - this.#truncated.length;
   }
 
-  noteLag(member: NodeId, entries: number): void {
-    this.#lags.set(member, Math.max(entries, this.#lags.get(member) ?? 0));
+  /** A member on another side is known to have the log up to `knownIndex`. */
+  noteLag(member: NodeId, knownIndex: LogIndex, commitIndex: LogIndex): void {
+    const before = this.#lags.get(member) ?? { index: this.#sharedIndex, entries: 0 };
+    const index = Math.max(before.index, knownIndex);
+    this.#lags.set(member, { index, entries: Math.max(before.entries, commitIndex - index) });
   }
 
   onRequeue(): void {
@@ -57,7 +63,7 @@ export class SplitNotes {
    */
   part(now: Tallies, isLeader: boolean, hold: (task: TaskId) => Hold | undefined): Omit<HealPart, 'gossip'> {
     const { snapshots, lateResults, votes } = this.#before;
-    const caughtUpEntries = isLeader ? [...this.#lags.values()].reduce((sum, entries) => sum + entries, 0) : 0;
+    const caughtUpEntries = isLeader ? [...this.#lags.values()].reduce((sum, { entries }) => sum + entries, 0) : 0;
     const raft = { caughtUpEntries, truncated: this.#truncated, snapshots: now.snapshots - snapshots };
     const discarded = this.#unlisted === 0 ? [] : [`${this.#unlisted} more commands that were not committed`];
     if (!isLeader) return { ...emptyPart, raft, discarded };

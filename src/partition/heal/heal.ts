@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, Term } from '../../core/ids.ts';
 import type { Random } from '../../core/random.ts';
-import type { SplitClass } from '../classify.ts';
+import { type SplitClass, withToldSides } from '../classify.ts';
 import { DialPlan } from './dial-plan.ts';
 import { EdgeCheck } from './edge-check.ts';
 import { type HealPart, type HealReport, mergeParts } from './heal-report.ts';
@@ -40,7 +40,10 @@ export interface HealFacts {
   /** This node's part in the heal since the split began. */
   readonly part: () => HealPart;
   readonly class: SplitClass;
+  /** This node's side comes first. */
   readonly sides: readonly (readonly NodeId[])[];
+  /** False while a member may run a release that can't read a side in `Mended`. */
+  readonly mayTellSide: boolean;
   /** Milliseconds from the first loss to a stable class; 0 before. */
   readonly detectedMs: number;
   readonly unixMs: number;
@@ -113,8 +116,8 @@ export class Heal {
   readonly #boot: number;
   readonly #plan: DialPlan;
   readonly #peers = new Map<NodeId, Peer>();
-  /** On the leader: the nodes that have finished, each with the number of its heal and its part. */
-  readonly #mended = new Map<NodeId, { readonly heal: number; readonly part: HealPart }>();
+  /** On the leader: the nodes that have finished, each with its message. */
+  readonly #mended = new Map<NodeId, Mended>();
   #nonce: number;
   #count = 0;
   #course: Course | undefined;
@@ -237,7 +240,9 @@ export class Heal {
       if (this.#isSettled(course, facts, nowMs)) this.#settle(course, facts, nowMs);
     } else if (facts.leader !== undefined && nowMs - course.toldMs >= resendMs) {
       course.toldMs = nowMs;
-      this.#send(facts.leader, { type: 'Mended', heal: course.number, forMs: nowMs - course.startMs, part: facts.part() });
+      const side = facts.mayTellSide ? facts.sides[0] : undefined;
+      const mended: Mended = { type: 'Mended', heal: course.number, forMs: nowMs - course.startMs, part: facts.part() };
+      this.#send(facts.leader, side === undefined ? mended : { ...mended, side });
     }
   }
 
@@ -341,14 +346,14 @@ export class Heal {
 
   #settle(course: Course, facts: HealFacts, nowMs: number): void {
     const { part, notes } = mergeParts([facts.part(), ...[...this.#mended.values()].map((told) => told.part)]);
+    const toldSides = [...this.#mended.values()].map(({ side = [] }) => side);
     const report: HealReport = {
       ...part,
       id: `${this.#boot}-${course.number}`,
       start: course.startUnixMs,
       detectedMs: facts.detectedMs,
       healedMs: nowMs - course.startMs,
-      class: facts.class,
-      sides: facts.sides,
+      ...withToldSides(facts.class, facts.sides, toldSides),
       leaderBefore: course.leaderBefore,
       leaderAfter: facts.leader,
       termBefore: course.termBefore,
@@ -364,10 +369,10 @@ export class Heal {
   }
 
   /** A follower has finished. If this leader isn't healing itself, or is done, it answers at once. */
-  #onMended(from: NodeId, peer: Peer, message: Extract<HealMessage, { type: 'Mended' }>, facts: HealFacts, nowMs: number): void {
-    const { heal, forMs, part } = message;
+  #onMended(from: NodeId, peer: Peer, message: Mended, facts: HealFacts, nowMs: number): void {
+    const { heal, forMs } = message;
     if (facts.leader !== this.#self) return;
-    this.#mended.set(from, { heal, part });
+    this.#mended.set(from, message);
     if (this.#course !== undefined) return;
     const last = this.#last;
     // A heal that began after the last report belongs to another split.
@@ -414,16 +419,27 @@ function empty() {
   };
 }
 
+/**
+ * Tells the leader that the sender has everything that was committed when the nodes met, and its part in the heal.
+ * Repeated until the leader answers.
+ */
+interface Mended {
+  readonly type: 'Mended';
+  /** Counts the sender's heals. */
+  readonly heal: number;
+  /** The time since this heal began. */
+  readonly forMs: number;
+  readonly part: HealPart;
+  /** The sender's own side of the split. */
+  readonly side?: readonly NodeId[];
+}
+
 export type HealMessage =
   | { readonly type: 'Echo'; readonly nonce: number }
   | { readonly type: 'EchoReply'; readonly nonce: number; readonly boot: number }
   /** Step H2. The receiver answers with its own summary, unless this is an answer. */
   | { readonly type: 'Summary'; readonly summary: Summary; readonly isAnswer: boolean }
-  /**
-   * Tells the leader that the sender has everything that was committed when the nodes met, and its part in the heal.
-   * Repeated until the leader answers. `heal` counts the sender's heals; `forMs` is the time since this one began.
-   */
-  | { readonly type: 'Mended'; readonly heal: number; readonly forMs: number; readonly part: HealPart }
+  | Mended
   /** From the leader: the receiver's heal of that number is finished. */
   | { readonly type: 'Settled'; readonly heal: number; readonly report: HealReport };
 

@@ -46,6 +46,8 @@ describe('node: reports of splits', () => {
   const splits: readonly (readonly [string, Hears, string])[] = [
     ['a node that is cut off', groups('1,2,3,4/5'), 'node-loss n1,n2,n3,n4/n5'],
     ['a leader that is cut off', groups('1/2,3,4,5'), 'node-loss n1/n2,n3,n4,n5'],
+    ['three sides, of which the leader sees only two', groups('1/2,3/4,5'), 'complete n1/n2,n3/n4,n5'],
+    ['nodes that are all cut off', groups('1/2/3/4/5'), 'node-loss n1/n2/n3/n4/n5'],
     ['a bridge', groups('1,2,3/3,4,5'), 'partial n1,n2,n3,n4,n5'],
     ['a node that hears no other', (node) => node !== 'n5', 'simplex n1,n2,n3,n4/n5'],
     ['a node that no other hears', (_, peer) => peer !== 'n5', 'simplex n1,n2,n3,n4/n5'],

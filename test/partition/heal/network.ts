@@ -174,7 +174,8 @@ export class HealNetwork {
       pendingLeases: 0,
       part: () => ({ ...emptyPart, raft: { ...emptyPart.raft, caughtUpEntries: 1 } }),
       class: 'complete',
-      sides: [],
+      sides: [this.ids.slice(0, 3), this.ids.slice(3)],
+      mayTellSide: false,
       detectedMs: 300,
       unixMs: this.nowMs,
     };
