@@ -8,11 +8,15 @@ import { People } from './clients/people.ts';
 import { drill } from './drill/drill.ts';
 import { Court } from './guarded/court.ts';
 import { MajoritiesServe } from './invariants/refusals.ts';
-import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
+import { describeLine } from './plan/lines.ts';
+import { type IneffectiveLine, isBetrayed, type Plan, type Step } from './plan/plan.ts';
+import type { Story } from './story/story.ts';
+import { StoryRecorder } from './story/story-recorder.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, type Held, onSkipped, Unmet } from './world/expectations.ts';
 import { worldOf } from './world/gated-world.ts';
 import { leaderOf } from './world/leader-of.ts';
+import { LineEffects } from './world/line-effects.ts';
 import { Publishers } from './world/publishers.ts';
 import { becomeQuiet } from './world/quiet-again.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
@@ -20,15 +24,16 @@ import { schedule } from './world/steps.ts';
 import { serveCalmly, upgradeAll, useAgain } from './world/still-usable.ts';
 import { awaitWatchers } from './world/still-watching.ts';
 import type { Listeners } from './trace.ts';
-import { countEvaluations, hold, Violation } from './violation.ts';
+import { countEvaluations, hold, isDeadline, Violation } from './violation.ts';
 import { streams } from './world/streams.ts';
 import type { World, WorldOptions } from './world/world.ts';
 
 /**
  * `no-quorum`: the run was safe, but the healed nodes could not recover, because too few of the voters were among them.
- * It is not a failure of the code. `unmet`: an `expect` line of the scenario did not hold.
+ * It is not a failure of the code. `late`: no result was wrong, but something took longer than promised. `unmet`: an
+ * `expect` line of the scenario did not hold, or none of its faults happened.
  */
-export type Verdict = 'ok' | 'unsafe' | 'stuck' | 'no-quorum' | 'crash' | 'unmet';
+export type Verdict = 'ok' | 'unsafe' | 'late' | 'stuck' | 'no-quorum' | 'crash' | 'unmet';
 
 export const isFailure = (verdict: Verdict): boolean => verdict !== 'ok' && verdict !== 'no-quorum';
 
@@ -53,6 +58,9 @@ export interface RunResult {
   readonly invariant: string | undefined;
   /** The scenario's `expect` lines that held. */
   readonly held: readonly Held[];
+  /** The scenario's lines that had no effect, or not each time. Empty if the run failed before its end. */
+  readonly ineffective: readonly IneffectiveLine[];
+  readonly story: Story;
   readonly counts: RunCounts;
   /** How often each invariant was evaluated. With 0 it proves nothing about this run. */
   readonly evaluations: Readonly<Record<string, number>>;
@@ -146,11 +154,14 @@ const outnumberedMs = 20_000;
  *
  * With `people` or `rivals`, call it from a timer and not from a promise: it runs the microtask queue itself.
  */
-export function run(options: RunOptions): RunResult {
-  const { seed, plan } = options;
+export function run(given: RunOptions): RunResult {
+  const { seed, plan } = given;
+  const options = withListener(given, () => story.onEvent());
   const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
   const cells = plan.cells === undefined ? undefined : new Cells(options, plan.cells);
   const world = court?.world ?? cells?.first ?? worldOf({ ...options, ...keyedIds(plan) });
+  const story = new StoryRecorder(world, plan);
+  const effects = new LineEffects(plan);
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
@@ -168,7 +179,7 @@ export function run(options: RunOptions): RunResult {
     cells?.start();
     const publishers = plan.clients.publishers ? new Publishers(world, plan.clients.publishers) : undefined;
     const archivist = hireAdministrator(world, plan);
-    schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
+    scheduleFaults(world, plan, story, effects);
     held = expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
@@ -176,7 +187,7 @@ export function run(options: RunOptions): RunResult {
     cells?.drain();
     publishers?.drain();
     if (!isBetrayed(plan)) {
-      ({ verdict, violation, times } = heal(world));
+      ({ verdict, violation, times } = heal(world, story));
       if (verdict === 'ok') court?.voteAgain();
       if (verdict === 'ok') cells?.end();
       if (verdict === 'ok') publishers?.end();
@@ -187,9 +198,10 @@ export function run(options: RunOptions): RunResult {
       else if (verdict === 'ok') goOn(world, plan, court);
     }
     world.observer.end();
+    if (!isFailure(verdict)) checkEffects(world, effects);
   } catch (error) {
     if (error instanceof Violation) invariant = error.invariant;
-    verdict = error instanceof Violation ? 'unsafe' : error instanceof Unmet ? 'unmet' : 'crash';
+    verdict = verdictOf(error);
     violation = wordsOf(error);
   }
   const result = {
@@ -201,16 +213,52 @@ export function run(options: RunOptions): RunResult {
     violation,
     invariant,
     held,
+    ineffective: isFailure(verdict) ? [] : effects.ineffective,
+    story: story.finish(),
     counts: countsOf(world, court),
     evaluations: evaluations(),
     leaderMs: times?.leaderMs,
     healMs: times?.healMs,
-    transitions: world.observer.transitions.names(),
-    coverage: [...world.observer.transitions.names().map((name) => `raft ${name}`), ...world.observer.coverage.names()],
-    work: [...world.work.seen].toSorted(),
+    ...coverageOf(world),
     ...(meetings && { meetings }),
   };
   return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;
+}
+
+const withListener = (options: RunOptions, onEvent: () => void): RunOptions => ({
+  ...options,
+  onMark: (mark) => {
+    options.onMark?.(mark);
+    onEvent();
+  },
+});
+
+function coverageOf({ observer, work }: World): Pick<RunResult, 'transitions' | 'coverage' | 'work'> {
+  const transitions = observer.transitions.names();
+  return {
+    transitions,
+    coverage: [...transitions.map((name) => `raft ${name}`), ...observer.coverage.names()],
+    work: [...work.seen].toSorted(),
+  };
+}
+
+/** @throws Unmet if a written scenario has faults, and none of them has happened. */
+function checkEffects(world: World, effects: LineEffects): void {
+  effects.onAbandoned(world.counts.abandoned);
+  if (effects.areAllIneffective) throw new Unmet(`no fault happened: ${effects.ineffective.map(describeLine).join('; ')}`);
+}
+
+function scheduleFaults(world: World, plan: Plan, story: StoryRecorder, effects: LineEffects): void {
+  schedule(world, plan, (step, outcome, aimed) => {
+    effects.onStep(step, outcome, world.queue.nowUs / 1000);
+    if (outcome === 'skipped') onSkipped(plan, step);
+    else if (outcome !== 'idle') story.onFault(step, aimed);
+  });
+}
+
+function verdictOf(error: unknown): Verdict {
+  if (error instanceof Violation) return isDeadline(error.invariant) ? 'late' : 'unsafe';
+  return error instanceof Unmet ? 'unmet' : 'crash';
 }
 
 /** Uses a cluster that has healed, and in which no one lies any more. */
@@ -230,7 +278,7 @@ function goOn(world: World, plan: Plan, court: Court | undefined): void {
 const lostDisks = (world: World): readonly string[] => world.machines.filter(({ isWhole }) => !isWhole).map(({ id }) => id);
 
 /** Tests the excuse of a run that lacked disks: the same plan with `crash` in place of each loss must heal. */
-function withDisksKept({ seed, scenario, plan, earlier }: RunOptions, excused: RunResult): RunResult {
+function withDisksKept({ seed, scenario, plan: { lines: _lines, ...plan }, earlier }: RunOptions, excused: RunResult): RunResult {
   const steps = plan.steps.map((step): Step => {
     const { action } = step;
     const isLoss =
@@ -266,7 +314,7 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
     releasesInstalled: counts.releasesInstalled,
     bitFlips: counts.bitFlips,
     rewrittenLogs: counts.rewrittenLogs,
-    faultsLeftOut: counts.faultsLeftOut,
+    faultsLeftOut: counts.faultsLeftOut + counts.abandoned.length,
     repairedDisks: observer.repairedDisks,
     partitions: counts.partitions,
     lostFrames: world.network.lost,
@@ -291,11 +339,15 @@ interface HealTimes {
   readonly healMs: number;
 }
 
-function heal(world: World): { readonly verdict: Verdict; readonly violation: string | undefined; readonly times?: HealTimes | undefined } {
+function heal(
+  world: World,
+  story: StoryRecorder,
+): { readonly verdict: Verdict; readonly violation: string | undefined; readonly times?: HealTimes | undefined } {
   let times: HealTimes = { leaderMs: 0, healMs: 0 };
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   const core = drawCore(world);
+  story.onFaultsEnd(core);
   for (const healed of core.length < world.size ? [core, world.indices] : [core]) {
     world.heal(healed);
     const why = becomeWhole(world, healed);

@@ -19,7 +19,9 @@ export interface Shrunk {
  * @param mayGoOn returns false when the time for shrinking is over.
  */
 export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => RunResult, mayGoOn: () => boolean): Shrunk {
-  let best = plan;
+  // Steps will be dropped, which must not count as lines without an effect.
+  const { lines: _lines, ...bare } = plan;
+  let best: Plan = bare;
   let result = found;
   let runs = 0;
   const attempt = (smaller: Plan): boolean => {

@@ -12,6 +12,26 @@ export class Violation extends Error {
   }
 }
 
+/** Invariants which promise that something happens within some time. */
+const deadlines: ReadonlySet<string> = new Set([
+  'a-lost-region-is-replaced',
+  'answered-in-time',
+  'attempts-are-tried',
+  'heals-in-time',
+  'majorities-serve',
+  'relays-bridge',
+  'starts-in-time',
+  'the-dead-go-down',
+  'upgrades-are-finished',
+  'waits-end-in-time',
+  'watchers-catch-up',
+  'watchers-move-on',
+  'winners-are-followed',
+]);
+
+/** True if a violation of the invariant means that something was late, and not that it was wrong. */
+export const isDeadline = (invariant: string): boolean => deadlines.has(invariant);
+
 /** The bug that a caught error is or wraps, if any. No fault of a disk or a network throws these. */
 export function bugIn(error: unknown): Error | undefined {
   if (error instanceof Violation || error instanceof InvariantError || error instanceof TypeError) return error;

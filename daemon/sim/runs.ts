@@ -16,6 +16,7 @@ export interface SimFlags extends JobFlags {
   readonly html?: string;
   readonly tla?: string;
   readonly junit?: string;
+  readonly verbose?: boolean;
 }
 
 /**
@@ -28,13 +29,13 @@ export async function chosen(name: string, { nodes, steps }: Pick<SimFlags, 'nod
   const { ScenarioError } = await import('../../sim/plan/line-reader.ts');
   const known = scenarios.get(name);
   if (known === undefined && name !== 'all' && !/[./]/.test(name))
-    throw usageError(`there is no scenario ${name}`, '`quorate sim list` names them all');
+    throw usageError(`there is no scenario ${name}`, '`quorate sim list --all` names them all');
   try {
     const found = name === 'all' ? scenarios : new Map([[name, known ?? scenarioOf(readSettingsSync(name))]]);
     for (const { plan } of found.values()) plan(0, nodes, steps);
     return found;
   } catch (error) {
-    if (error instanceof ScenarioError) throw usageError(`${name}: ${error.message}`, 'docs/internals/simulator.md describes the language');
+    if (error instanceof ScenarioError) throw usageError(`${name}: ${error.message}`, 'docs/reference/scenarios.md describes the language');
     throw usageError(`${name} can't be read (${messageOf(error)})`, '`quorate sim list` names the built-in scenarios');
   }
 }

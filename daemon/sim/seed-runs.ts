@@ -109,9 +109,15 @@ interface Judged {
 }
 
 /** Severity of each verdict. The worst run is reported. */
-const rank: Readonly<Record<Verdict, number>> = { ok: 0, 'no-quorum': 0, unmet: 1, stuck: 2, unsafe: 3, crash: 4 };
+const rank: Readonly<Record<Verdict, number>> = { ok: 0, 'no-quorum': 0, unmet: 1, late: 2, stuck: 3, unsafe: 4, crash: 5 };
 
-const exitCodeOf = { stuck: exitCodes.stuck, unsafe: exitCodes.unhealthy, crash: exitCodes.crashed, unmet: exitCodes.unmet } as const;
+const exitCodeOf = {
+  late: exitCodes.stuck,
+  stuck: exitCodes.stuck,
+  unsafe: exitCodes.unhealthy,
+  crash: exitCodes.crashed,
+  unmet: exitCodes.unmet,
+} as const;
 
 /** Returns the worse of two runs; the first if they are equal. */
 export const worse = <R extends Judged>(one: R | undefined, other: R): R | undefined =>

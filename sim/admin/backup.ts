@@ -54,7 +54,7 @@ export class Backup implements Invariant {
   }
 
   atEnd(): void {
-    if (this.#saved === undefined) this.#world.counts.faultsLeftOut++;
+    if (this.#saved === undefined) this.#world.counts.abandoned.push('recover');
     else restoreAndUse(this.#world, this.#saved, this.#aftermath);
   }
 

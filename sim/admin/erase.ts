@@ -10,7 +10,7 @@ export function eraseSecret(world: World, machine: Machine): void {
   world.trace.event('erase', machine.index);
   world.observer.add(new DeletedSecretsAreGone((node) => world.machines.find(({ id }) => id === node)?.replica?.state.secrets));
   beginChore(world, async () => {
-    if ((await persist(world, () => machine, erase)) === undefined) world.counts.faultsLeftOut++;
+    if ((await persist(world, () => machine, erase)) === undefined) world.counts.abandoned.push('erase');
   });
 }
 

@@ -46,7 +46,7 @@ export function joinByToken(world: World, machines: readonly Machine[], ttlMs: n
   beginChore(world, async () => {
     const newSeed = (): Uint8Array => Uint8Array.from({ length: 32 }, () => random.below(256));
     const issued = await persist(world, anyVoter, (service) => issue(world, service, newSeed(), Math.max(leastTtlMs, ttlMs)));
-    if (issued === undefined) world.counts.faultsLeftOut++;
+    if (issued === undefined) world.counts.abandoned.push('join');
     else await Promise.all(machines.map((each) => join(each, issued, afterMs).then(() => join(each, issued, random.below(repeatMs)))));
   });
 }

@@ -99,11 +99,11 @@ export function recordingOf(
 }
 
 /**
- * A run ends at its violation. The message of an unsafe run starts with the name of the invariant; others have none.
+ * A run ends at its violation. The message of an unsafe or late run starts with the name of the invariant.
  */
 function violationOf(message: string, verdict: Verdict, nodes: number, atUs: number): NonNullable<Recording['violation']> {
   const [line = ''] = message.split('\n');
-  const colon = verdict === 'unsafe' ? line.indexOf(': ') : -1;
+  const colon = verdict === 'unsafe' || verdict === 'late' ? line.indexOf(': ') : -1;
   const named = Number(/\bn(\d+)\b/.exec(line)?.[1] ?? 0);
   return {
     atUs,

@@ -1,4 +1,4 @@
-import type { Plan, Target } from './plan.ts';
+import { maxNodes, type Plan, type Target } from './plan.ts';
 import { nodesIn } from './regions.ts';
 
 /** Thrown for a text that is not a scenario. The message names the line and the expected word. */
@@ -6,9 +6,12 @@ export class ScenarioError extends Error {
   override readonly name = 'ScenarioError';
 }
 
+/** More than any list of nodes has. */
+const maxParts = 1000;
+
 /** The words of one line. */
 export class LineReader {
-  readonly #words: readonly string[];
+  readonly #words: string[];
   readonly #line: number;
   readonly #names: readonly string[];
   readonly #regions: Plan['regions'];
@@ -17,7 +20,7 @@ export class LineReader {
   constructor(words: readonly string[], line: number, { names = [], regions }: Pick<Plan, 'names' | 'regions'>) {
     this.#regions = regions;
     this.#names = names;
-    this.#words = words;
+    this.#words = [...words];
     this.#line = line;
   }
 
@@ -26,8 +29,18 @@ export class LineReader {
   }
 
   get isAtTarget(): boolean {
+    this.#separate();
     const word = this.#words[this.#at] ?? '';
-    return isTarget(word) || this.#names.includes(word) || nodesIn(this.#regions, word).length > 0;
+    return isTarget(word) || numberOf(word) !== undefined || this.#names.includes(word) || nodesIn(this.#regions, word).length > 0;
+  }
+
+  /** Takes a word like `1,2/3` apart. A comma between nodes is the same as a space. */
+  #separate(): void {
+    while (this.#words[this.#at] === ',') this.#at++;
+    const word = this.#words[this.#at] ?? '';
+    if (word.length < 2 || !/[,|/>]/.test(word)) return;
+    const parts = word.split(/([,|/>])/).filter((part) => part !== '' && part !== ',');
+    this.#words.splice(this.#at, 1, ...parts.slice(0, maxParts));
   }
 
   /** True if the next word has this unit. */
@@ -122,6 +135,35 @@ export class LineReader {
       this.fail(`expected ${min === max ? min : `${min} or more`} groups with ${separator} between them`);
     return groups;
   }
+
+  /**
+   * The sides of a split. With `/` between them, they mean what they do for `quorate dev partition`: the nodes that
+   * none names are one more side.
+   */
+  sides(): Target[][] {
+    const first = this.targets();
+    if (this.maybe('|')) return this.apart([first, ...this.groups('|', 1, maxNodes - 1)]);
+    if (this.maybe('>')) this.fail('a split cuts both directions; for one direction write, for example: cut n1 > n2');
+    if (!this.maybe('/')) this.fail('expected 2 or more groups with | between them, as in: split n1 n2 | others');
+    const sides = [first, ...this.groups('/', 1, maxNodes - 1)];
+    return this.apart(sides.flat().includes('others') ? sides : [...sides, ['others']]);
+  }
+
+  /** Returns the groups, unless a node is in two of them. */
+  apart(groups: Target[][]): Target[][] {
+    // Each `follower` is another one.
+    const named = groups.flatMap((group) => [...new Set(group)]).filter((target) => target !== 'follower');
+    const twice = named.find((target, at) => named.indexOf(target) < at);
+    if (twice === undefined) return groups;
+    const name = typeof twice === 'number' ? (this.#names[twice] ?? `n${twice + 1}`) : twice;
+    return this.fail(`${name} is on two sides; a node that both sides hear is the middle of a bridge, as in: bridge n1 | n2 | n3`);
+  }
+}
+
+/** The node of `3` or `node-3`, as the `dev` commands call it, counted from 0. */
+function numberOf(word: string): number | undefined {
+  const number = Number(/^(?:node-)?([1-9]\d?)$/.exec(word)?.[1]);
+  return number <= maxNodes ? number - 1 : undefined;
 }
 
 export const isTarget = (word: string): boolean => /^(n[1-9]\d?|leader|follower|others|all|it)$/.test(word);
@@ -129,5 +171,5 @@ export const isTarget = (word: string): boolean => /^(n[1-9]\d?|leader|follower|
 function targetOf(word: string): Target {
   return word === 'leader' || word === 'follower' || word === 'others' || word === 'all' || word === 'it'
     ? word
-    : Number(word.slice(1)) - 1;
+    : (numberOf(word) ?? Number(word.slice(1)) - 1);
 }

@@ -1,16 +1,19 @@
 import { defaultPolicy } from '../../src/placement/policy.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { checkPlan, targetsOf } from './check-plan.ts';
+import { formatClients, readClients } from './clients-text.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
+import { HeaderLines, tooLate } from './lines.ts';
 import { readBurst } from './load.ts';
 import {
   type Action,
   calmPlan,
-  type Clients,
   cues,
   type DiskSpeed,
   type Expectation,
+  type FaultLine,
   leastLimits,
+  type Line,
   type LinkDelay,
   maxNodes,
   type Plan,
@@ -54,43 +57,54 @@ const plainKinds = [
 /** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
 const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray', 'forge'] as const;
 
+/** Reads a plan. The language is described in docs/reference/scenarios.md. @throws ScenarioError */
+export function parsePlan(text: string): Plan {
+  const { lines: _lines, ...plan } = parseScenario(text);
+  return plan;
+}
+
 /**
- * Reads a scenario: header lines (`title`, `nodes`, `seconds`, `network`, `disk`, `storage`, `clients`, `snapshot`,
- * `append`, `state`, `audit`, `reads`, `mixed settings`, `names`, `timeouts`, `link`, `exact faults`, `regions`),
- * then steps (`at 2s for 3s split n1 n2 | others`, `every 6s for 3s …`, `on election …`) and `expect` lines. `#` begins
- * a comment. The whole language is described in docs/internals/simulator.md and docs/guide/testing.md#what-if.
+ * Reads a plan with its `lines`, so that a run can name those that have no effect. `overrides` are header lines that
+ * replace those of the text.
  *
  * @throws ScenarioError
  */
-export function parsePlan(text: string): Plan {
+export function parseScenario(text: string, overrides: readonly string[] = []): Plan {
   let plan: Plan = { ...calmPlan, founders: maxNodes };
-  const stepping: ReturnType<typeof readSteps>[] = [];
+  const written = text.split('\n');
+  const stepping: (ReturnType<typeof readSteps> & Line)[] = [];
   const expecting: LineReader[] = [];
-  for (const [number, line] of text.split('\n').entries()) {
-    const words = line.replace(/#.*/, '').trim().split(/\s+/);
+  const headers = new HeaderLines();
+  for (const [at, whole] of [...written, ...overrides].entries()) {
+    const words = whole.replace(/#.*/, '').trim().split(/\s+/);
     if (words[0] === '') continue;
-    const reader = new LineReader(words, number + 1, plan);
+    const line = { number: at + 1, text: words.join(' ') };
+    const reader = new LineReader(words, line.number, plan);
     const word = reader.word();
     if (word === 'expect') {
       // Read last, because its times depend on `seconds`.
       if (expecting.push(reader) > maxExpectations) reader.fail(`more than ${maxExpectations} expectations`);
       continue;
     }
-    if (word === 'at' || word === 'every' || word === 'on') stepping.push(readSteps(word, reader));
+    if (word === 'at' || word === 'every' || word === 'on') stepping.push({ ...line, ...readSteps(word, reader) });
     else if (word === 'link') plan = { ...plan, links: withLink(plan.links ?? [], reader) };
     else if (word === 'regions') plan = { ...plan, ...readRegions(reader) };
     else if (word === 'lead') plan = { ...plan, regions: readLeadLast(reader, plan) };
-    else plan = { ...plan, ...readHeader(word, reader, line) };
+    else {
+      const settings = readHeader(word, reader, whole);
+      if (at < written.length) headers.add(line, settings);
+      plan = { ...plan, ...settings };
+    }
     reader.end();
   }
   const steps: Step[] = [];
-  for (const stepsUntil of stepping) steps.push(...stepsUntil(plan.faultyMs, maxSteps - steps.length));
-  const late = expecting.length === 0 ? undefined : steps.find(({ atMs }) => atMs > plan.faultyMs);
-  if (late !== undefined)
-    throw new ScenarioError(`a step begins at ${late.atMs / 1000}s, and the scenario ends at ${plan.faultyMs / 1000}s; raise seconds`);
+  for (const { stepsUntil } of stepping) steps.push(...stepsUntil(plan.faultyMs, maxSteps - steps.length));
+  const late = expecting.length === 0 ? undefined : stepping.find(({ firstMs }) => firstMs > plan.faultyMs);
+  if (late !== undefined) throw new ScenarioError(`line ${late.number}: a step ${tooLate(late.firstMs, plan.faultyMs)}`);
   if (expecting.length > 0) plan = { ...plan, expectations: expecting.map((reader) => readExpectation(reader, plan.faultyMs)) };
   checkPlan({ ...plan, steps });
-  return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
+  const lines = { faults: stepping.map(({ stepsUntil: _stepsUntil, ...line }) => line), replaced: headers.replaced };
+  return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs), lines };
 }
 
 /** Formats a plan as text that `parsePlan` reads back as the same plan. */
@@ -129,41 +143,6 @@ export function formatPlan(plan: Plan): string {
     ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
   ];
   return `${lines.join('\n')}\n`;
-}
-
-function formatClients({
-  writers,
-  readers,
-  agents,
-  deciders,
-  people,
-  areLagging,
-  areSleepy,
-  arePatient,
-  areQuick,
-  areChatty,
-  areStepping,
-  rivals,
-  areImpatient,
-  ...more
-}: Clients): string {
-  const count = (name: string, value: number | undefined): string => (value === undefined ? '' : ` ${name} ${value}`);
-  return [
-    `clients writers ${writers} readers ${readers} agents ${agents}`,
-    deciders === 0 ? '' : ` deciders ${deciders}`,
-    people === 0 ? '' : ` people ${people}`,
-    areLagging ? ' lagging' : '',
-    areSleepy ? ' sleepy' : '',
-    arePatient ? ' patient' : '',
-    areQuick ? ' quick' : '',
-    areChatty ? ' chatty' : '',
-    areStepping ? ' stepping' : '',
-    more.areLocking === true ? ' locking' : '',
-    count('rivals', rivals),
-    areImpatient ? ' impatient' : '',
-    ...(['tenants', 'sessions', 'publishers', 'claimers', 'models', 'keys'] as const).map((name) => count(name, more[name])),
-    more.areJoined === true ? ' joined' : '',
-  ].join('');
 }
 
 const formatDisk = ({ minWriteUs, maxWriteUs, byteUs, snapshotMs }: DiskSpeed): string =>
@@ -240,33 +219,6 @@ export function formatAction(action: Action, own?: readonly string[]): string {
 
 const isPlain = (action: Action): action is Extract<Action, { readonly kind: (typeof plainKinds | typeof lyingKinds)[number] }> =>
   [...plainKinds, ...lyingKinds].some((kind) => kind === action.kind);
-
-function readClients(r: LineReader): Plan['clients'] {
-  const count = (name: keyof Plan['clients']): number => (r.maybe(name) ? r.number('', 0, 100) : 0);
-  return {
-    writers: count('writers'),
-    readers: count('readers'),
-    agents: count('agents'),
-    deciders: count('deciders'),
-    people: count('people'),
-    ...(r.maybe('lagging') ? { areLagging: true } : {}),
-    ...(r.maybe('sleepy') ? { areSleepy: true } : {}),
-    ...(r.maybe('patient') ? { arePatient: true } : {}),
-    ...(r.maybe('quick') ? { areQuick: true } : {}),
-    ...(r.maybe('chatty') ? { areChatty: true } : {}),
-    ...(r.maybe('stepping') ? { areStepping: true } : {}),
-    ...(r.maybe('locking') ? { areLocking: true } : {}),
-    ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
-    ...(r.maybe('impatient') ? { areImpatient: true } : {}),
-    ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
-    ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
-    ...(r.maybe('publishers') ? { publishers: r.whole(0, 100) } : {}),
-    ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
-    ...(r.maybe('models') ? { models: r.whole(0, 100) } : {}),
-    ...(r.maybe('keys') ? { keys: r.whole(1, 10_000) } : {}),
-    ...(r.maybe('joined') ? { areJoined: true } : {}),
-  };
-}
 
 function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
   switch (word) {
@@ -426,7 +378,10 @@ function readLimits(r: LineReader): SmallLimits {
 }
 
 /** The steps of a line depend on `seconds`, which may follow it. `room` is the number that may still be added. */
-function readSteps(word: 'at' | 'every' | 'on', r: LineReader): (faultyMs: number, room: number) => readonly Step[] {
+function readSteps(
+  word: 'at' | 'every' | 'on',
+  r: LineReader,
+): Pick<FaultLine, 'action' | 'firstMs' | 'forMs' | 'cue'> & { stepsUntil: (faultyMs: number, room: number) => readonly Step[] } {
   const firstMs = word === 'on' ? 0 : r.duration();
   const cued = word === 'on' || r.maybe('on') ? { on: readCue(r, word === 'on') } : undefined;
   const forMs = r.maybe('for') ? r.duration() : 0;
@@ -435,11 +390,12 @@ function readSteps(word: 'at' | 'every' | 'on', r: LineReader): (faultyMs: numbe
   if ('who' in action && action.who.includes('others'))
     r.fail('`others` needs a fault with groups, as in: split leader | others; name the nodes');
   if (word === 'every' && firstMs < 10) r.fail('the shortest interval is 0.01s');
-  return (faultyMs, room) => {
+  const stepsUntil = (faultyMs: number, room: number): readonly Step[] => {
     const length = word === 'every' ? Math.ceil(faultyMs / firstMs) - 1 : 1;
     if (length > room) r.fail(`more than ${maxSteps} steps`);
     return Array.from({ length }, (_, i) => ({ atMs: (i + 1) * firstMs, forMs, action, ...cued }));
   };
+  return { action, firstMs, forMs, cue: cued?.on.cue, stepsUntil };
 }
 
 function readCue(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
@@ -466,9 +422,9 @@ function readAction(r: LineReader): Action {
       return { kind, frames };
     }
     case 'split':
-      return { kind, groups: r.groups('|', 2, maxNodes) };
+      return { kind, groups: r.sides() };
     case 'bridge':
-      return { kind, groups: r.groups('|', 3, 3) };
+      return { kind, groups: r.apart(r.groups('|', 3, 3)) };
     case 'cut':
     case 'clog':
       return { kind, groups: r.groups('>', 2, 2) };

@@ -160,6 +160,31 @@ export interface Step {
   readonly on?: { readonly cue: Cue; readonly afterUs: number; readonly repeats: boolean };
 }
 
+/** A line of a scenario, counted from 1, without its comment. */
+export interface Line {
+  readonly number: number;
+  readonly text: string;
+}
+
+/** A line that makes steps. They all have its very `action`, and there may be none. */
+export interface FaultLine extends Line {
+  readonly action: Action;
+  readonly firstMs: number;
+  readonly forMs: number;
+  readonly cue: Cue | undefined;
+}
+
+/** A line that had no effect, or not each time. */
+export interface IneffectiveLine extends Line {
+  readonly why: string;
+}
+
+export interface ScenarioLines {
+  readonly faults: readonly FaultLine[];
+  /** Header lines that a later one replaces. */
+  readonly replaced: readonly IneffectiveLine[];
+}
+
 /** The behaviour of the links. Chances are per 10,000 frames. */
 export interface NetworkFaults {
   readonly minDelayUs: number;
@@ -361,6 +386,8 @@ export interface Plan {
   readonly watch?: 'on' | 'off';
   /** Sorted by start time. */
   readonly steps: readonly Step[];
+  /** The lines of a written scenario. A drawn plan has none, and may leave faults out. */
+  readonly lines?: ScenarioLines;
 }
 
 /** True if members lie in fields that Raft has to believe. */

@@ -5,7 +5,7 @@ import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './dr
 import { drawRandomPlan } from './draw-random.ts';
 import { drawRegionsPlan } from './draw-regions.ts';
 import { ScenarioError } from './line-reader.ts';
-import { parsePlan } from './plan-text.ts';
+import { parseScenario } from './plan-text.ts';
 import type { Plan } from './plan.ts';
 
 /** A named kind of run. Its plan may depend on the seed. */
@@ -64,6 +64,22 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map<string, Scenario
   ...texts(),
 ]);
 
+/** The scenarios that `quorate sim list` shows without `--all`, in its order. */
+export const firstScenarios: readonly string[] = [
+  'split-brain',
+  'even-split',
+  'isolate-leader',
+  'one-way',
+  'bridge',
+  'flapping',
+  'kill-leader',
+  'paused-leader',
+  'power-loss',
+  'lost-disk',
+  'three-cities',
+  'random',
+];
+
 /** Cells need the newest state version, and have clients of their own, who count on the usual limits. */
 function withCells({ stateVersion: _version, release: _release, limits: _limits, ...plan }: Plan, seed: number): Plan {
   const clients = { writers: 1, readers: 0, agents: 0, deciders: 0, people: 0 };
@@ -73,16 +89,15 @@ function withCells({ stateVersion: _version, release: _release, limits: _limits,
 /** Makes a scenario of a text. The number of nodes and the duration can be overridden; the steps stay. */
 export function scenarioOf(text: string): Scenario {
   if (text.replaceAll(/#.*/g, '').trim() === '') throw new ScenarioError('the scenario is empty');
-  const plan = parsePlan(text);
+  const plan = parseScenario(text);
   return {
     title: plan.title,
     plan(_seed, nodes, faultyMs) {
-      // A later line replaces an earlier one.
-      const lines = [
+      const overrides = [
         ...(nodes === undefined ? [] : [`nodes ${nodes}${plan.founders < plan.nodes ? ` founders ${plan.founders}` : ''}`]),
         ...(faultyMs === undefined ? [] : [`seconds ${faultyMs / 1000}`]),
       ];
-      return lines.length === 0 ? plan : parsePlan([text, ...lines].join('\n'));
+      return overrides.length === 0 ? plan : parseScenario(text, overrides);
     },
   };
 }

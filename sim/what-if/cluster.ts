@@ -1,7 +1,8 @@
 import { ScenarioError } from '../plan/line-reader.ts';
 import { flawOfTimeouts, formatExpectation } from '../plan/plan-text.ts';
-import { calmNetwork, calmPlan, defaultTimeouts, type Expectation, hasDeadline, type Plan } from '../plan/plan.ts';
+import { calmNetwork, calmPlan, defaultTimeouts, type Expectation, type IneffectiveLine, hasDeadline, type Plan } from '../plan/plan.ts';
 import { expectAll, workingLeader } from '../world/expectations.ts';
+import { LineEffects } from '../world/line-effects.ts';
 import { schedule } from '../world/steps.ts';
 import { type Spread, spreadOf, upperMean } from './figures.ts';
 import { NeverWhole, Trial, type Writes } from './trial.ts';
@@ -175,6 +176,10 @@ export function stayCalm(plan: Plan, seed: number, simulatedMs: number): Calm {
 export interface Relived extends Outages {
   /** Faults that didn't happen, in all trials together. */
   readonly faultsLeftOut: number;
+  /** The scenario's lines that had no effect, or not each time, in all trials together. */
+  readonly ineffective: readonly IneffectiveLine[];
+  /** True if the scenario has faults, and none happened in any trial. */
+  readonly hadNoFault: boolean;
   /** Each `expect` line, and the number of trials in which it held. */
   readonly expectations: readonly { readonly line: string; readonly held: number }[];
 }
@@ -187,12 +192,13 @@ export function relive(plan: Plan, seeds: Seeds): Relived {
     .map((step) => (hasDeadline(step) ? step : { ...step, forMs: Math.min(step.forMs, plan.faultyMs - step.atMs) }));
   const lastMs = steps.reduce((last, { atMs, forMs }) => Math.max(last, atMs + forMs), 0);
   const unmet = new Map<Expectation, number>();
+  const effects = new LineEffects(plan);
   let faultsLeftOut = 0;
   const outages = outagesOf(seeds, (seed) => {
     const trial = new Trial(plan, seed);
     const { world, nowMs: fromMs } = trial;
     const before = world.observer.elections;
-    schedule(world, { ...plan, steps });
+    schedule(world, { ...plan, steps }, (step, outcome) => effects.onStep(step, outcome, trial.nowMs - fromMs));
     expectAll(world, plan, (_words, one) => unmet.set(one, (unmet.get(one) ?? 0) + 1));
     const lookUs = trial.timeouts.heartbeatMs * 50;
     let withoutLeaderMs = 0;
@@ -204,7 +210,8 @@ export function relive(plan: Plan, seeds: Seeds): Relived {
     trial.pass(lastMs + 1);
     const healMs = trial.timeUntil(trial.healing());
     trial.pass(Math.max(0, fromMs + plan.faultyMs - trial.nowMs));
-    faultsLeftOut += world.counts.faultsLeftOut;
+    effects.onAbandoned(world.counts.abandoned);
+    faultsLeftOut += world.counts.faultsLeftOut + world.counts.abandoned.length;
     return {
       withoutLeaderMs,
       withoutWritesMs: longestGapMs(trial, fromMs),
@@ -218,5 +225,5 @@ export function relive(plan: Plan, seeds: Seeds): Relived {
     line: formatExpectation(one, plan.names),
     held: seeds.count - (unmet.get(one) ?? 0),
   }));
-  return { ...outages, faultsLeftOut, expectations };
+  return { ...outages, faultsLeftOut, ineffective: effects.ineffective, hadNoFault: effects.areAllIneffective, expectations };
 }

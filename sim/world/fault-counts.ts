@@ -1,3 +1,5 @@
+import type { Action } from '../plan/plan.ts';
+
 /** How many faults of each kind the machines of a world had. */
 export const noFaults = () => ({
   crashes: 0,
@@ -13,4 +15,6 @@ export const noFaults = () => ({
   /** Snapshots taken and installed by processes that have ended. */
   snapshots: 0,
   installs: 0,
+  /** The kind of each step that began, and later found nothing to act on. */
+  abandoned: [] as Action['kind'][],
 });

@@ -22,8 +22,11 @@ export function fromItsCopy(step: Step): Step {
 export function restoreLater(world: World, machine: Machine, agoMs: number, forMs: number): void {
   const { queue, counts } = world;
   const putBack = copyOf(machine);
+  // Until its time has come, which may be after the faults have ended.
+  counts.abandoned.push('restore');
   queue.after(agoMs * 1000, () => {
     if (world.isHealed) return;
+    counts.abandoned.splice(counts.abandoned.indexOf('restore'), 1);
     const nodes = [machine.index];
     const witnesses = world.machines.flatMap(({ process, isPaused }) => {
       // A paused node still believes that it hears what it heard before.
@@ -34,7 +37,7 @@ export function restoreLater(world: World, machine: Machine, agoMs: number, forM
     // A liar may have spoiled the signatures by which it would know its own later rows.
     const isHonest = !machine.isRewritten && !world.observer.attackers.has(machine.id);
     if (putBack === undefined || !isSurvivable || witnesses.length === 0 || !isHonest) {
-      counts.faultsLeftOut++;
+      counts.abandoned.push('restore');
       return;
     }
     world.trouble(forMs);

@@ -10,25 +10,36 @@ import { beginInstall, finishUpgrade, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
 
-/** `skipped`: the cluster could not have survived the fault. `idle`: it touched no node or link. */
-type Outcome = 'begun' | 'skipped' | 'idle';
+/**
+ * `skipped`: the cluster could not have survived the fault. `idle`: it touched no node or link. `struck`: an ambush,
+ * which has begun before, has hit a leader.
+ */
+export type Outcome = 'begun' | 'skipped' | 'idle' | 'struck';
+
+/** `aimed` is the fault itself, with nodes in place of roles. */
+type OnStep = (written: Step, outcome: Outcome, aimed: Step) => void;
 
 interface Scheduled extends Step {
   readonly isExact: boolean;
   /** The newest release of its plan, which may be older than this build. */
   readonly lastRelease?: number;
-  readonly report?: (outcome: Outcome) => void;
+  readonly report?: (outcome: Outcome, aimed: Step) => void;
 }
 
 /** Schedules the steps of a plan. `onStep` is called whenever the time of one has come. */
-export function schedule(world: World, { steps, release, isExact = false }: Plan, onStep?: (step: Step, outcome: Outcome) => void): void {
+export function schedule(world: World, { steps, release, isExact = false }: Plan, onStep?: OnStep): void {
   if (release !== undefined || steps.some(({ action }) => action.kind === 'install')) upgradeStragglers(world);
   const lastRelease = Math.max(
     release ?? newestVersion,
     ...steps.flatMap(({ action }) => (action.kind === 'install' ? action.release : [])),
   );
   for (const written of steps) {
-    const step: Scheduled = { ...fromItsCopy(written), isExact, lastRelease, report: (outcome) => onStep?.(written, outcome) };
+    const step: Scheduled = {
+      ...fromItsCopy(written),
+      isExact,
+      lastRelease,
+      report: (outcome, aimed) => onStep?.(written, outcome, aimed),
+    };
     world.queue.after(step.atMs * 1000, () => (step.on === undefined ? begin(world, step) : follow(world, step, step.on, true)));
   }
 }
@@ -62,15 +73,24 @@ function begin(world: World, step: Scheduled): void {
   world.trouble(forMs);
   const [events, leftOut] = [world.trace.count, world.counts.faultsLeftOut];
   const isProlonging = prolongs(world, step);
+  const aimed = { ...step, action: aim(world, action) };
   const end = act(world, step);
   const isSkipped = world.counts.faultsLeftOut > leftOut;
   const isIdle = !isSkipped && !isProlonging && world.trace.count === events && !needsNoEvent(world, action);
   if (isIdle) leaveOut(world);
-  report?.(isSkipped ? 'skipped' : isIdle ? 'idle' : 'begun');
+  report?.(isSkipped ? 'skipped' : isIdle ? 'idle' : 'begun', aimed);
   if (end === undefined) return;
   world.queue.after(Math.max(1, forMs * 1000), () => {
     if (!world.isHealed) end();
   });
+}
+
+/** The action with the nodes that its roles stand for now. */
+function aim(world: World, action: Action): Action {
+  if ('who' in action) return { ...action, who: resolve(world, action.who, []) };
+  if (!('groups' in action)) return action;
+  const groups = resolveGroups(world, action.groups, action.kind === 'cut' || action.kind === 'clog');
+  return { ...action, groups: groups.map((group) => group.toSorted((a, b) => a - b)) };
 }
 
 /** True if an exact step finds a node down or paused, and keeps it so for longer than the earlier steps. */
@@ -94,7 +114,7 @@ function needsNoEvent(world: World, action: Action): boolean {
 }
 
 /** Applies the fault and returns the function that ends it. */
-function act(world: World, { action, forMs, isExact, lastRelease = newestVersion }: Scheduled): (() => void) | undefined {
+function act(world: World, { action, forMs, isExact, lastRelease = newestVersion, report }: Scheduled): (() => void) | undefined {
   if ('groups' in action) return actOnLinks(world, action);
   switch (action.kind) {
     case 'shatter':
@@ -104,7 +124,8 @@ function act(world: World, { action, forMs, isExact, lastRelease = newestVersion
     case 'silence':
       return world.load.silence(forMs);
     case 'ambush':
-      world.onElected = (leader) => ambush(world, leader, action.frames);
+      world.onElected = (leader) =>
+        ambush(world, leader, action.frames, (outcome, aimed) => (outcome === 'begun' ? report?.('struck', aimed) : undefined));
       return () => {
         world.onElected = undefined;
       };
@@ -366,14 +387,14 @@ function leaveOut(world: World): undefined {
   world.counts.faultsLeftOut++;
 }
 
-function ambush(world: World, leader: number, frames: number): void {
+function ambush(world: World, leader: number, frames: number, report: NonNullable<Scheduled['report']>): void {
   const { ambushRandom: random } = world;
   // Cut off for long enough that it steps down; killed only briefly, so that it may lead again.
   const step: Step =
     random.below(3) > 0
       ? { atMs: 0, forMs: 1000 + random.below(2500), action: { kind: 'split', groups: [[leader], ['others']] } }
       : { atMs: 0, forMs: 50 + random.below(1500), action: { kind: 'crash', who: [leader] } };
-  world.machine(leader).limitFrames(random.below(frames + 1), () => begin(world, { ...step, isExact: world.isExact }));
+  world.machine(leader).limitFrames(random.below(frames + 1), () => begin(world, { ...step, isExact: world.isExact, report }));
 }
 
 type Link = readonly [from: number, to: number];

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Recording } from '../../sim/picture/recording.ts';
+import { describeLine } from '../../sim/plan/lines.ts';
 import type { RunResult, Verdict } from '../../sim/run.ts';
 import { Brand, Card, Command, Heading, textIn, type Tone } from '../parts/basics.tsx';
 import { number, sentence } from '../words.ts';
@@ -11,9 +12,10 @@ import { draft, go, link, progress, source, stop, title } from './runner.ts';
 
 const verdicts: Readonly<Record<Verdict, readonly [Tone, string]>> = {
   ok: ['good', 'Every invariant held, and the cluster recovered.'],
-  unmet: ['warn', 'An expectation of the scenario did not hold.'],
+  unmet: ['warn', 'An expectation of the scenario did not hold, or none of its faults happened.'],
   'no-quorum': ['warn', 'Every invariant held. Too few voters were left to recover.'],
   unsafe: ['bad', 'An invariant broke.'],
+  late: ['bad', 'No result was wrong, but something took longer than promised.'],
   stuck: ['bad', 'The cluster did not recover.'],
   crash: ['bad', 'The program threw an exception.'],
 };
@@ -168,6 +170,9 @@ function Ended({ result, recording }: { readonly result: RunResult; readonly rec
             {words}
           </p>
           {violation !== undefined && <pre tabIndex={0}>{violation}</pre>}
+          {result.ineffective.map((line) => (
+            <p>{describeLine(line)}</p>
+          ))}
           <p class="quiet">{[...recording.facts, `${number(counts.events)} events`].map(unbroken).join(' · ')}</p>
           <p>
             <span class="quiet">Trace</span> <code class="trace">{traceHash}</code>

@@ -13,25 +13,26 @@ export function evaluationLines(totals: Evaluations): string[] {
   ];
 }
 
-/** The same for these runs, and how long they took to heal. */
+/** The same for these runs, and how long they took to recover when their faults had ended. */
 export function checkLines(results: readonly RunResult[]): string[] {
   const led = spreadOf(results.flatMap(({ leaderMs }) => leaderMs ?? []));
   const whole = spreadOf(results.flatMap(({ healMs }) => healMs ?? []));
   return [
     ...evaluationLines(sumEvaluations(results)),
-    ...(results.some(({ meetings }) => meetings !== undefined) ? [meetingsLine(results)] : []),
-    ...(led === undefined ? [] : [`time to heal: one leader after ${led}; whole after ${whole}`]),
+    ...(led === undefined ? [] : [`after the scenario's end: one leader after ${led}; all tasks done and all states equal after ${whole}`]),
   ];
 }
 
 /** Pairs that a summary names. */
 const maxNamedPairs = 30;
 
-function meetingsLine(results: readonly RunResult[]): string {
+/** After a drill: how many pairs of features have met. */
+export function meetingsLines(results: readonly RunResult[]): string[] {
+  if (results.every(({ meetings }) => meetings === undefined)) return [];
   const unmet = neverMet(results);
   const more = unmet.length > maxNamedPairs ? `, and ${unmet.length - maxNamedPairs} more` : '';
   const named = unmet.length === 0 ? '' : `; never met: ${unmet.slice(0, maxNamedPairs).join(', ')}${more}`;
-  return `pairs of features that met: ${pairs.length - unmet.length} of ${pairs.length}${named}`;
+  return [`pairs of features that met: ${pairs.length - unmet.length} of ${pairs.length}${named}`];
 }
 
 function spreadOf(timesMs: readonly number[]): string | undefined {

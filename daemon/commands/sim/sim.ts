@@ -4,7 +4,7 @@ import { seconds, seedNumber, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { openSession, wantsJson } from '../../cli/session.ts';
+import { openSession, type Session, wantsJson } from '../../cli/session.ts';
 import { addMutantsCommand } from './sim-mutants.ts';
 import { runSeeds } from './runs.ts';
 import { simulate } from '../../sim/seed-runs.ts';
@@ -27,8 +27,9 @@ const withWorld = (command: Command): Command =>
 const withBuilds = (command: Command): Command =>
   withWorld(command).option('--earlier <dir>', 'another build of Quorate, which every second node runs: a compiled checkout or a package');
 
-const withPictures = (command: Command): Command =>
+const withReports = (command: Command): Command =>
   command
+    .option('--verbose', 'tell every fault, count what happened, and name the invariants')
     .option('--svg <file>', 'SVG file to draw the first failed run to, or the first one if none fails')
     .option('--html <file>', 'HTML file for the same picture with a list of events');
 
@@ -40,15 +41,15 @@ export function addSimCommands(program: Command, context: Context): void {
   const sim = program.command('sim').description('run the cluster in a deterministic simulator with faults');
   const run = withJobs(withSeeds(sim.command('run').optionsGroup('Runs:'), 'run', 'seeds', 1));
   withBuilds(run.optionsGroup('The simulated cluster:'));
-  withPictures(run.optionsGroup('Reports:'))
+  withReports(run.optionsGroup('Reports:'))
     .argument('[scenario]', 'name from `quorate sim list`, file of a scenario, or all', 'random')
-    .description('run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed, 11 if unmet')
+    .description('run a scenario, and tell what its faults did; exit 8 if unsafe, 9 if stuck or late, 10 if crashed, 11 if unmet')
     .option('--junit <file>', 'file for a JUnit report, with a test case for each run')
     .optionsGroup('Runs:')
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
-    .addHelpText('after', example('quorate sim run random --seeds 100 --jobs 4'))
+    .addHelpText('after', example('quorate sim run split-brain --seed 42'))
     .action((name: string, flags: SimFlags, command: Command) => runSeeds(context, name, flags, wantsJson(command, context)));
-  withPictures(withBuilds(sim.command('replay')))
+  withReports(withBuilds(sim.command('replay')))
     .argument(...seedArgument)
     .argument('[scenario]', 'scenario of the run', 'random')
     .description('run one seed again and print every event')
@@ -78,13 +79,19 @@ export function addSimCommands(program: Command, context: Context): void {
   addMutantsCommand(sim, context);
   sim
     .command('list')
-    .description('list the scenarios')
+    .description('list the scenarios to begin with')
+    .option('--all', 'list all scenarios, as JSON always does')
     .addHelpText('after', example('quorate sim list'))
-    .action(async (_flags: unknown, command: Command) => {
-      const { scenarios } = await import('../../../sim/plan/scenarios.ts');
-      const items = [...scenarios].map(([name, { title }]) => ({ name, title }));
-      openSession(command, context).printer.rows({ items }, items, ['SCENARIO', 'WHAT HAPPENS'], ({ name, title }) => [name, title]);
-    });
+    .action(({ all = false }: { readonly all?: boolean }, command: Command) => listScenarios(openSession(command, context), all));
+}
+
+async function listScenarios({ printer }: Session, all: boolean): Promise<void> {
+  const { firstScenarios, scenarios } = await import('../../../sim/plan/scenarios.ts');
+  const items = [...new Set([...firstScenarios, ...scenarios.keys()])].map((name) => ({ name, title: scenarios.get(name)?.title ?? '' }));
+  const shown = all || printer.format !== 'table' ? items : items.slice(0, firstScenarios.length);
+  printer.rows({ items }, shown, ['SCENARIO', 'WHAT HAPPENS'], ({ name, title }) => [name, title]);
+  if (shown.length < items.length)
+    printer.line(`\n\`quorate sim run NAME\` runs one. \`quorate sim list --all\` lists ${items.length - shown.length} more.`);
 }
 
 interface ShrinkFlags extends Pick<SimFlags, 'nodes' | 'steps' | 'earlier'> {

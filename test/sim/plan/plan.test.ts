@@ -100,6 +100,8 @@ describe('simulator: shrinking', () => {
     counts: {} as RunResult['counts'],
     evaluations: {},
     held: [],
+    ineffective: [],
+    story: { title: '', nodes: [], isWatched: true, episodes: [], otherFaults: {}, end: undefined },
     leaderMs: undefined,
     healMs: undefined,
     transitions: [],

@@ -1,3 +1,4 @@
+import { describeLine } from '../../../../sim/plan/lines.ts';
 import { ScenarioError } from '../../../../sim/plan/line-reader.ts';
 import { defaultTimeouts, type Plan } from '../../../../sim/plan/plan.ts';
 import { scenarioOf } from '../../../../sim/plan/scenarios.ts';
@@ -120,6 +121,8 @@ function compare(plan: Plan, flags: WhatIfFlags, printer: Printer): void {
   const other = surroundingFlags.some((flag) => flags[flag] !== undefined) ? changed(plan, flags) : undefined;
   const run = (one: Plan) => ({ settings: settingsOf(one), ...relive(one, seeds) });
   const [asWritten, ifChanged] = [run(plan), other && run(other)];
+  const ineffective = asWritten.ineffective.map(describeLine);
+  if (asWritten.hadNoFault) throw new CliError(exitCodes.unmet, `no fault happened: ${ineffective.join('; ')}`);
   const columns = { 'AS WRITTEN': asWritten, ...(ifChanged && { 'WHAT IF': ifChanged }) };
   const rows: readonly Row<typeof asWritten>[] = [
     ['heartbeat, election timeout', ({ settings }) => `${settings.heartbeatMs} ms, ${settings.electionTimeoutMs} ms`],
@@ -130,6 +133,6 @@ function compare(plan: Plan, flags: WhatIfFlags, printer: Printer): void {
     ...asWritten.expectations.map(({ line }, i): Row<Relived> => [line, (one) => `held in ${one.expectations[i]?.held} of ${one.trials}`]),
   ];
   printer.value({ title: plan.title, seed: seeds.first, asWritten, whatIf: ifChanged ?? null }, () =>
-    [`${plan.title}\n`, sideBySide(columns, rows, printer), ...sampleNotes(Object.values(columns))].join('\n'),
+    [`${plan.title}\n`, sideBySide(columns, rows, printer), ...ineffective, ...sampleNotes(Object.values(columns))].join('\n'),
   );
 }

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect } from 'chai';
+import { scenarios } from '../../../../sim/plan/scenarios.ts';
 import { run } from '../../run.ts';
 import { executable } from '../../../end-to-end/dev-cluster.ts';
 
@@ -43,12 +44,34 @@ describe('daemon: sim @slow', () => {
     expect(await once(replay, 'exit')).to.deep.equal([null, 'SIGINT']);
   });
 
-  it('says how often each invariant was evaluated, which never were, and how long the cluster took to heal', async () => {
-    const { out } = await run('sim', 'run', 'random', '--seed', '2', '--steps', '300');
+  it('says how many invariants held, and with --verbose how often each was evaluated', async () => {
+    const args = ['sim', 'run', 'random', '--seed', '2', '--steps', '300'];
 
-    expect(out).to.match(/^invariants evaluated: .*election-safety [1-9]/m);
+    const { out: short } = await run(...args);
+    const { out } = await run(...args, '--verbose');
+
+    const named = /^invariants evaluated: (.*)$/m.exec(out)?.[1]?.split(', ') ?? [];
+    expect(short).to.contain(`\n${named.length} invariants held;`).and.not.contain('election-safety');
+    expect(named.join()).to.match(/election-safety [1-9]/);
     expect(out).to.match(/^never evaluated: .*audits-agree/m);
-    expect(out).to.match(/^time to heal: one leader after \d+ ms; whole after \d+ ms$/m);
+    expect(out).to.match(/^after the scenario's end: one leader after \d+ ms; all tasks done and all states equal after \d+ ms$/m);
+  });
+
+  it('exits with 11 and names the line, if the flags leave no time for any fault', async () => {
+    const { code, out } = await run('sim', 'run', 'split-brain', '--steps', '500');
+
+    expect(code).to.equal(11);
+    expect(out).to.match(/line 4 .* had no effect: it begins at 6s, and the scenario ends at 0.5s/);
+  });
+
+  it('lists a dozen scenarios that exist, and the rest with --all and in JSON', async () => {
+    const namesIn = async (...flags: string[]) => (await run('sim', 'list', ...flags)).out.match(/^[a-z][\w-]+(?= {2,}\S)/gm) ?? [];
+
+    const all = await namesIn('--all');
+
+    expect(await namesIn()).to.deep.equal(all.slice(0, 12));
+    expect(all).to.have.members([...scenarios.keys()]);
+    expect(JSON.parse((await run('sim', 'list', '-o', 'json')).out).items).to.have.length(scenarios.size);
   });
 
   it('runs as many nodes as a plan may have', async () => {
