@@ -9,6 +9,7 @@ import { fillDirectory, makeDirectory } from '../cli/files.ts';
 import { advertisedAddresses } from '../node/addresses.ts';
 import { createAuthority } from '../node/certificates.ts';
 import { settingsOf } from '../node/config.ts';
+import { markUnused } from '../node/founding-files.ts';
 import { createKey, privateMode, withChecksum } from '../node/genesis.ts';
 import { nodeToml } from '../node/keys.ts';
 import { clusterOf } from '../node/new-cluster.ts';
@@ -50,7 +51,8 @@ export async function foundOwnCluster(choices: FoundingChoices, devFolder: strin
             stateVersion: newestStateVersion,
           })
         : clusterOf(founder, guardMembership);
-    if (devFolder !== undefined) await takeOverDev(devFolder, { dataDir: draft.node, genesis, nodeId }, context);
+    if (devFolder === undefined) await markUnused(draft.node);
+    else await takeOverDev(devFolder, { dataDir: draft.node, genesis, nodeId }, context);
     const { cert, key } = await createAuthority(Date.now());
     await writeDurably(join(draft.node, authorityFile), cert + key);
     await writeDurably(draft.ca, cert, 0o644);

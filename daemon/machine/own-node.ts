@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { machineTokenAnswer } from '../../src/contract/answers/machines.ts';
 import { isThere, writeDurably } from '../../src/storage/files.ts';
@@ -11,6 +12,7 @@ import { usualTimeoutMs, withoutSettings } from '../cli/settings.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { bareHostOf, localUrl } from '../node/addresses.ts';
 import { mergedKeys, settingsOf } from '../node/config.ts';
+import { awaitMembersFile } from '../node/founding-files.ts';
 import { type NodeKeys, withKeys } from '../node/keys.ts';
 import { Background, pollMs } from './background.ts';
 import type { Vantage } from './cluster-survey.ts';
@@ -19,6 +21,9 @@ import { advertisingKeys, authorityFile, openKeys } from './node-plan.ts';
 
 /** Time for an election, or for a change of the members, on a busy machine. */
 const settleMs = 30_000;
+
+const withoutData =
+  'this machine has lost its data; name another machine with `quorate up --endpoints https://HOST:7400`, or run `quorate leave --force` to begin again\n';
 
 interface Move {
   readonly httpPort?: number | undefined;
@@ -76,8 +81,10 @@ export class OwnNode {
         `${node} lacks ${authorityFile}, so it is no node of \`quorate up\``,
         'if it is a restored snapshot, copy it to DIR, and run `quorate leave --force` and `quorate up --from-dev DIR`',
       );
-    if ((await this.process.pid()) === undefined)
-      await this.process.start([executable, 'start', '--data-dir', node, ...flags], node, withoutSettings(env));
+    if ((await this.process.pid()) !== undefined) return;
+    // Any cluster of `up` may have grown. A node whose disk is full must still start.
+    await writeFile(join(node, awaitMembersFile), withoutData).catch(() => {});
+    await this.process.start([executable, 'start', '--data-dir', node, ...flags], node, withoutSettings(env));
   }
 
   stop(): Promise<boolean> {

@@ -20,7 +20,7 @@ const maxRoutes = 8;
 const atOtherPorts =
   'the members know this node by other ports than its settings name; unless those are forwarded, set advertise-http and advertise-peer';
 
-interface AnnouncerParts {
+export interface AnnouncerParts {
   readonly node: Pick<Node, 'service' | 'peers'>;
   readonly dataDir: string;
   readonly settings: NodeSettings;

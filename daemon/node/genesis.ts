@@ -27,8 +27,8 @@ import type { RegionPlan } from '../cli/regions.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { hostPort } from './addresses.ts';
 import { recordOf, writeCells } from './cells.ts';
+import { markUnused } from './founding-files.ts';
 import { nodeToml } from './keys.ts';
-import { unusedFile } from './moved-aside.ts';
 
 const name = z.string().refine(isName, 'must be a name: letters, digits and . _ : @ -, at most 128');
 
@@ -284,7 +284,7 @@ export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> 
         const place = hosts === undefined ? number > 0 && { genesis: `../${genesisFileOf(number)}` } : onItsOwn(node.host);
         await mkdir(dataDir, { mode: privateMode });
         await writeDurably(join(dataDir, 'key'), node.key);
-        await writeDurably(join(dataDir, unusedFile), 'This node has never run. Never put this file on a later disk of it.\n', 0o644);
+        await markUnused(dataDir);
         await writeDurably(join(dataDir, 'node.toml'), nodeToml({ ...keys, ...place }), 0o644);
         if (hosts !== undefined) await writeDurably(join(dataDir, 'genesis.json'), textOf(genesis), 0o644);
         if (of > 1) await writeCells(dataDir, geneses.map(recordOf));

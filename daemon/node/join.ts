@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import {
   hasNoOtherVoter,
@@ -23,7 +23,7 @@ import { readSettings } from '../cli/user-file.ts';
 import { checkFree, hostPort, joiningAddresses } from './addresses.ts';
 import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
-import { createKey, makePrivate, parseGenesis, privateMode } from './genesis.ts';
+import { createKey, makePrivate, parseGenesis, privateMode, readGenesis } from './genesis.ts';
 import { type NodeKeys, nodeToml, withKeys } from './keys.ts';
 import { isInRepair } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
@@ -58,6 +58,7 @@ const maxAnswerBytes = 16 * 2 ** 20;
  */
 export async function joinCluster(dataDir: string, { url, token, tls }: JoinOptions, keys: NodeKeys, context: Context): Promise<boolean> {
   if (await hasJoined(dataDir, token !== undefined)) return false;
+  if (token === undefined && (await isFounder(dataDir, keys))) return false;
   if (token === undefined) throw usageError('a new node needs --token', 'create one with `quorate member token`');
   const joinToken = readJoinToken(token);
   if (joinToken === undefined) throw usageError('--token is not a join token', 'create one with `quorate member token`');
@@ -100,6 +101,15 @@ async function hasJoined(dataDir: string, hasToken: boolean): Promise<boolean> {
   const roster = await readRoster(join(dataDir, rosterFile));
   if (!hasToken) return roster !== undefined || isThere(join(dataDir, 'started'));
   return roster !== undefined && !hasNoOtherVoter(roster.members, loadIdentity(await readKey(join(dataDir, 'key'))).nodeId);
+}
+
+/** A founder is a member already, so it needs no token if it has lost all but its key and settings. */
+async function isFounder(dataDir: string, keys: NodeKeys): Promise<boolean> {
+  const keyPath = join(dataDir, 'key');
+  const genesisPath = resolve(dataDir, keys.genesis);
+  if (!(await isThere(keyPath)) || !(await isThere(genesisPath))) return false;
+  const { nodeId: id } = loadIdentity(await readKey(keyPath));
+  return (await readGenesis(genesisPath)).members.some(({ nodeId }) => nodeId === id);
 }
 
 const tokenOutdated = 'if the voters have changed, start again with a new token of `quorate member token`; otherwise check the URL';

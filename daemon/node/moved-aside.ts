@@ -30,6 +30,3 @@ export async function checkInPlace(dataDir: string): Promise<void> {
 
 /** File in a data directory with the promotion that has ended its cluster. */
 export const supersededFile = 'superseded.json';
-
-/** File that `cluster init` leaves in a data directory, and the first start deletes. */
-export const unusedFile = 'unused';

@@ -16,7 +16,6 @@ import {
   version,
   writeDurably,
 } from '../../src/index.ts';
-import { isThere } from '../../src/storage/files.ts';
 import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
@@ -24,23 +23,24 @@ import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { bareHostOf, cannotListen, hostPort, localUrl, ownHostNames } from './addresses.ts';
 import { urlFile } from '../cli/operator-token.ts';
-import { Announcer } from './announcer.ts';
+import { Announcer, type AnnouncerParts } from './announcer.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
+import { awaitRepair, readFounding, type RepairParts } from './empty-founder.ts';
 import { Faults } from './faults/faults.ts';
 import { faultsFile, followFaults } from './faults/link-faults.ts';
+import { unusedFile } from './founding-files.ts';
 import { readGenesis } from './genesis.ts';
 import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
 import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
-import { unusedFile } from './moved-aside.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { asOwner, deniedCodes, readKey } from './node-key.ts';
 import { startedChannel, type StartedNode } from './started.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
-import { readTls, renewOnHangup, renewWhenReissued } from './tls.ts';
+import { followTls, readTls } from './tls.ts';
 import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 
@@ -89,6 +89,7 @@ export async function runNode(
     ...(await identityIn(dataDir, crashes, (id) => runningAt(id, (roster ?? genesis).members, ask, context.interrupt))),
     genesis,
     roster,
+    ...(await readFounding({ dataDir, peerHost: settings.peerHost, joinUrl: joining?.url })),
     rttMs,
     onRoster: (latest) => keeper.keep(latest),
     telemetry: await readTelemetry(dataDir, keys, context.env, logger),
@@ -116,9 +117,8 @@ export async function runNode(
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
     const rollCalls = Promise.all([
-      callRoll(node, ask, 2 * settings.electionTimeoutMs, rollCall.signal),
+      followMembers({ node, dataDir, settings, joinUrl: joining?.url, ask, logger }, rollCall.signal),
       followCells(rollCall.signal),
-      new Announcer({ node, dataDir, settings, ask, logger }).run(rollCall.signal),
       succession.run(reachOf(dataDir, settings, rollCall.signal), rollCall.signal),
       findTwin(node, ask, rollCall.signal).then((url) => url !== undefined && end.fail(runsTwice(dataDir, url))),
     ]);
@@ -138,6 +138,14 @@ export async function runNode(
   logger.info({}, 'stopped');
   return isRestart(reason) || reason === superseded ? { promotion: succession.promotion } : 'stopped';
 }
+
+/** Keeps a node and the members informed of each other, until the signal aborts. */
+const followMembers = (parts: AnnouncerParts & RepairParts, signal: AbortSignal): Promise<unknown> =>
+  Promise.all([
+    callRoll(parts.node, parts.ask, 2 * parts.settings.electionTimeoutMs, signal),
+    awaitRepair(parts, signal),
+    new Announcer(parts).run(signal),
+  ]);
 
 /** A node with a full disk must still start. Its operator can then name the URL. */
 const noteUrl = (dataDir: string, url: string): Promise<void> => writeDurably(join(dataDir, urlFile), `${url}\n`).catch(() => {});
@@ -180,14 +188,13 @@ const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, ht
 /** The parts of a node's configuration that say which node it is, and that it runs once. */
 async function identityIn(dataDir: string, crashes: Crashes, findRunning: (node: NodeId) => Promise<string | undefined>) {
   const privateKey = await readKey(join(dataDir, 'key'));
-  const unused = join(dataDir, unusedFile);
   const beforeLinks = async (): Promise<void> => {
-    await rm(unused, { force: true });
+    await rm(join(dataDir, unusedFile), { force: true });
     const url = await findRunning(loadIdentity(privateKey).nodeId);
     if (url !== undefined) throw runsTwice(dataDir, url);
     crashes.noteStart();
   };
-  return { dataDir, privateKey, mayHaveRun: !(await isThere(unused)), beforeLinks };
+  return { dataDir, privateKey, beforeLinks };
 }
 
 const runsTwice = (dataDir: string, url: string): CliError =>
@@ -229,7 +236,8 @@ async function serveClients(
   });
   channel(startedChannel).publish({ agents: () => node.service.state().registry.size } satisfies StartedNode);
   if (tls === undefined) return api;
-  const endRenewals = (tls.authority === undefined ? renewOnHangup : renewWhenReissued)(
+  const endRenewals = followTls(
+    tls,
     () => readTls(dataDir, settings),
     (renewed) => api.renewTls(renewed),
     parts.logger,
@@ -273,6 +281,8 @@ const rosterSource =
  */
 async function findMembers(node: Node, url: string, ask: AskRoster, signal: AbortSignal, logger: Logger): Promise<void> {
   const found = await ask(url, signal);
+  // A founder without a log keeps asking, and has its own warning.
+  if (found === undefined && node.foundingObjection !== undefined) return undefined;
   if (found === undefined)
     return logger.warn(
       { url },

@@ -29,7 +29,7 @@ export interface StartOptions extends Omit<RunOptions, 'keys' | 'starting'> {
  * @throws CliError if it can't start or continue.
  */
 export async function startDaemon(options: StartOptions, context: Context): Promise<void> {
-  // A hangup asks for the new certificate (`renewOnHangup`), also of a node that has none or is starting. By default it
+  // A hangup asks for the new certificate (`followTls`), also of a node that has none or is starting. By default it
   // would end the process, and a service manager would take that for a normal end.
   const stay = (): void => {};
   if (!context.stdinIsTerminal) process.on('SIGHUP', stay);

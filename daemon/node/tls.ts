@@ -29,35 +29,35 @@ export async function readTls(dataDir: string, settings: Pick<NodeSettings, 'htt
   }
 }
 
-/** Reads the files again at each SIGHUP. If they are not valid, keeps the old ones. The returned function ends it. */
-export function renewOnHangup(read: () => Promise<Tls | undefined>, renew: (tls: Tls) => void, logger: Logger): () => void {
-  const renewNow = async (): Promise<void> => {
-    try {
-      const tls = await read();
-      if (tls !== undefined) renew(tls);
-      logger.info({}, 'read the certificate of the client port again');
-    } catch (error) {
-      logger.error({ error: messageOf(error) }, 'kept the old certificate of the client port');
-    }
-  };
-  const onHangup = (): void => void renewNow();
-  process.on('SIGHUP', onHangup);
-  return () => void process.off('SIGHUP', onHangup);
-}
-
-/** A machine's address may change at any time. */
+/** A machine's address may change at any time, and Kubernetes replaces the files of a Secret without a signal. */
 const lookMs = 2000;
 
-/** Like `renewOnHangup`, for a node that issues its own certificate: it uses each new one at once. */
-export function renewWhenReissued(read: () => Promise<Tls | undefined>, renew: (tls: Tls) => void, logger: Logger): () => void {
-  let last: Tls | string | undefined;
-  const look = async (): Promise<void> => {
-    const found = await read().catch(messageOf);
-    if (found === last) return;
-    last = found;
-    if (typeof found === 'object') renew(found);
-    else logger.error({ error: found }, 'kept the old certificate of the client port');
+const textOf = ({ cert, key, clientCa }: Tls): string => [cert, key, clientCa ?? ''].join('\n');
+
+/**
+ * Uses each new certificate: within `lookMs`, or at once after a SIGHUP. If the files are not valid, keeps the old
+ * certificate. The returned function ends it.
+ */
+export function followTls(first: Tls, read: () => Promise<Tls | undefined>, renew: (tls: Tls) => void, logger: Logger): () => void {
+  /** The certificate or the error of the last look. */
+  let last = textOf(first);
+  const look = async (isAsked: boolean): Promise<void> => {
+    try {
+      const tls = (await read()) ?? first;
+      if (textOf(tls) === last && !isAsked) return;
+      renew(tls);
+      last = textOf(tls);
+      logger.info({}, 'read the certificate of the client port again');
+    } catch (error) {
+      if (messageOf(error) !== last || isAsked) logger.error({ error: messageOf(error) }, 'kept the old certificate of the client port');
+      last = messageOf(error);
+    }
   };
-  const timer = setInterval(() => void look(), lookMs);
-  return () => clearInterval(timer);
+  const onHangup = (): void => void look(true);
+  const timer = setInterval(() => void look(false), lookMs);
+  process.on('SIGHUP', onHangup);
+  return () => {
+    clearInterval(timer);
+    process.off('SIGHUP', onHangup);
+  };
 }

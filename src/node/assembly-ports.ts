@@ -15,6 +15,7 @@ import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from '.
 import type { PeerTransport } from '../transport/libp2p-transport.ts';
 import type { VotePorts } from '../voting/context.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
+import type { FoundingTerms } from './members/founding-gate.ts';
 import type { Genesis, Roster } from './members/genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
 import type { Metrics } from './telemetry/metrics.ts';
@@ -30,6 +31,8 @@ export interface AssemblyOptions extends Start {
   readonly genesis: Genesis;
   /** The latest `onRoster`, or what a joining node received. */
   readonly roster: Roster | undefined;
+  /** By default those of a first start. */
+  readonly foundingTerms?: FoundingTerms | undefined;
   /** Without them, the node leaves its labels as they are. */
   readonly labels?: OwnLabels | undefined;
   readonly gossip: GossipSettings;

@@ -1,6 +1,8 @@
 import type { NodeId } from '../core/ids.ts';
 import { TaskHistory } from '../history/history.ts';
 import { Budgets } from '../intake/budgets.ts';
+import { members as membersOf } from '../raft/configuration.ts';
+import { mayBeNew, rejoinStateOf } from '../raft/rejoin-state.ts';
 import { Promotions } from '../replica/leader/promotions.ts';
 import { Replica } from '../replica/replica.ts';
 import type { VoteRecord } from '../storage/store.ts';
@@ -16,6 +18,7 @@ import { isPartitionFrame } from '../wire/partition.ts';
 import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from './assembly-ports.ts';
 import { splitOf } from './placement/autopilot.ts';
 import { Broadcasts, recipientsAt } from './work/broadcasts.ts';
+import { firstStart, FoundingGate, type FoundingObjection } from './members/founding-gate.ts';
 import { layoutOf } from './members/genesis.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { HistoryService } from './history/history-service.ts';
@@ -47,6 +50,7 @@ export class Assembly {
   readonly #ports: AssemblyPorts;
   /** For all frames but those of the replica, which has its own: votes and gossip can't hold up heartbeats. */
   readonly #budgets: Budgets<NodeId>;
+  readonly #foundingGate: FoundingGate;
   readonly #epochs: VoteEpochs | undefined;
   readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
@@ -58,6 +62,8 @@ export class Assembly {
     const { clock, files, logger } = ports;
     this.#budgets = new Budgets<NodeId>(clock, undefined, (peer) => this.#connections?.rest(peer));
     this.startCount = new StartCount({ files, boot: options.boot, logger, onFatal: (error) => ports.onFatal(error) });
+    this.#foundingGate = new FoundingGate(options.foundingTerms ?? firstStart, rejoinStateOf(contents.stored.hardState.rejoining), clock);
+    if (options.roster !== undefined) this.#foundingGate.onRoster(options.roster);
     this.history = this.#makeHistory();
     this.replica = this.#makeReplica(contents);
     this.storeCheck = this.#makeStoreCheck();
@@ -83,6 +89,7 @@ export class Assembly {
 
   /** From now on, call `tick` `ticksPerHeartbeat` times in a heartbeat. */
   start(): void {
+    this.#foundingGate.start();
     this.storeCheck.start();
     this.gossip.start();
     this.partition.start();
@@ -136,6 +143,18 @@ export class Assembly {
     if (this.#options.isUnwatched !== true) this.gossip.driver.onLink(peer, up);
   }
 
+  onStranger(): void {
+    this.#foundingGate.onStranger();
+  }
+
+  /** The reason why this founder founds no cluster. Undefined if it has a log or a leader, or may found. */
+  get foundingObjection(): FoundingObjection | undefined {
+    const { verdict } = this.#foundingGate;
+    if (verdict.is !== 'refused' || !membersOf(this.#options.replica.founding).includes(this.replica.id)) return undefined;
+    const { rejoining, lastIndex, leader } = this.replica.raft.status();
+    return mayBeNew(rejoining) && lastIndex === 0 && leader === undefined ? verdict.objection : undefined;
+  }
+
   /** Passes on a frame that doesn't wait for a turn, unless its sender has spent its budget. */
   #serve(from: NodeId, frame: Uint8Array, part: { onFrame(from: NodeId, frame: Uint8Array): void }): void {
     const isServed = this.#budgets.serve(from, priceOfUrgent(frame), () => part.onFrame(from, frame));
@@ -183,6 +202,7 @@ export class Assembly {
         random: ports.randomOf('replica'),
         keys,
         mayLead: (candidate) => this.partition.protocol.mayLead(candidate),
+        mayFound: () => this.#foundingGate.verdict.is === 'permitted',
         isVoter: (node) => this.peers.isVoter(node),
         campaignDelay: () => this.partition.protocol.campaignDelay,
         campaignPlace: () => this.#placement.campaignPlace,
@@ -273,7 +293,10 @@ export class Assembly {
       roster,
       replica: this.replica,
       farewellMs: replica.electionTimeoutMs,
-      onRoster: (next) => ports.onRoster(next),
+      onRoster: (next) => {
+        this.#foundingGate.onRoster(next);
+        ports.onRoster(next);
+      },
       sign: ports.keys.sign,
       isNodeId: (text) => ports.isNodeId(text),
       timers: ports.timers,
@@ -418,6 +441,7 @@ export class Assembly {
       clock,
       timers,
       votes: () => this.votes,
+      foundingObjection: () => this.foundingObjection?.reason,
     });
   }
 }

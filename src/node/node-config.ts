@@ -1,4 +1,5 @@
 import type { Logger } from '../core/logger.ts';
+import type { FoundingTerms } from './members/founding-gate.ts';
 import type { Genesis, Roster } from './members/genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
 import type { OwnLabels } from './placement/node-placement.ts';
@@ -14,6 +15,8 @@ export interface NodeConfig {
   readonly onRoster?: (roster: Roster) => void;
   /** Set unless this is known to be the node's first start: its volume may be empty because it was lost. */
   readonly mayHaveRun?: boolean;
+  /** The terms on which a founder without a log may found the cluster. By default it may at once. */
+  readonly foundingTerms?: FoundingTerms;
   /** Called once the data directory is locked, and before any link. If it rejects, the node doesn't start. */
   readonly beforeLinks?: () => Promise<void>;
   readonly name: string;

@@ -17,11 +17,13 @@ export interface StatusParts {
   readonly disk: Pick<DiskSpace, 'status' | 'detail' | 'memoryShortage' | 'memoryDetail' | 'refusalOf'>;
   /** Undefined if this node is not a member of the epoch. */
   readonly votes: () => Voting | undefined;
+  /** Why this node has no log and founds no cluster, if that is so. */
+  readonly foundingObjection: () => string | undefined;
 }
 
 /** A node's report on itself and its place in the cluster. */
 export function statusOf(
-  { name, clusterId, version, replica, peers, partition, disk, votes }: StatusParts,
+  { name, clusterId, version, replica, peers, partition, disk, votes, foundingObjection }: StatusParts,
   nowMs: number,
   cell?: Cell,
 ): NodeStatus {
@@ -53,7 +55,7 @@ export function statusOf(
       reachable: members.filter(({ nodeId }) => links.isReachable(nodeId, nowMs)).map((member) => member.name),
     },
     durability: 'sync',
-    lost: lostOf(raft.status()),
+    lost: foundingObjection() === undefined ? lostOf(raft.status()) : 'store',
     hasGuardLapsed: replica.guard?.hasLapsed === true,
     mayVote: votes()?.mayVote ?? false,
     logEnd,
@@ -85,10 +87,14 @@ function roleOf(role: string, isLearner: boolean): NodeStatus['role'] {
   return 'candidate';
 }
 
-const awaitsFounders = ', and a node with an empty volume elects one only once all founders run and are empty too';
+function withoutLeader({ rejoining }: RaftStatus, objection: string | undefined): string {
+  if (objection !== undefined) return `no leader is known, and this node has no log and founds no cluster: ${objection}`;
+  if (rejoining.kind !== 'empty-volume') return 'no leader is known';
+  return 'no leader is known, and a node with an empty volume elects one only once all founders run and are empty too';
+}
 
 /** Whether a node can serve requests, and the reason if not. */
-export function readinessOf({ replica, peers, disk }: StatusParts): Health {
+export function readinessOf({ replica, peers, disk, foundingObjection }: StatusParts): Health {
   const { raft, appliedIndex, isInstalling, divergence, requests } = replica;
   const { isRemoved } = peers;
   const lost = lostOf(raft.status());
@@ -102,10 +108,7 @@ export function readinessOf({ replica, peers, disk }: StatusParts): Health {
     {
       name: 'leader',
       ok: raft.leader !== undefined,
-      detail:
-        raft.leader === undefined
-          ? `no leader is known${raft.status().rejoining.kind === 'empty-volume' ? awaitsFounders : ''}`
-          : `leader is ${raft.leader}`,
+      detail: raft.leader === undefined ? withoutLeader(raft.status(), foundingObjection()) : `leader is ${raft.leader}`,
     },
     {
       name: 'store',

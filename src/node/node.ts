@@ -22,6 +22,7 @@ import { autopilotMetrics } from './placement/autopilot.ts';
 import { capacityMetrics } from './telemetry/capacity-metrics.ts';
 import { DiskSpace, heapWatch } from './disk/disk-space.ts';
 import { keepFounding } from './members/founding-file.ts';
+import type { FoundingObjection } from './members/founding-gate.ts';
 import { checkKey, clusterTag, foundingConfiguration, guardOf, hasNoOtherVoter } from './members/genesis.ts';
 import type { LocalService } from './local-service.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
@@ -60,6 +61,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
     isAlone: hasNoOtherVoter((config.roster ?? config.genesis).members, id),
     mustHaveStore: isFounderWithPast(config, id),
     awaitsFounders: config.mayHaveRun,
+    awaitsMembers: config.foundingTerms !== undefined,
     nonce: () => randomInt(1, 2 ** 47),
     identity: { clusterId: config.genesis.clusterId, nodeId: id },
     logger: config.logger,
@@ -118,7 +120,8 @@ function optionsOf({ config, identity, boot, lastBoot }: NodeOrigin): AssemblyOp
     countPauses,
   };
   const history = { ...usualHistoryLimits, maxBytes: config.historyBytes ?? usualHistoryLimits.maxBytes };
-  return { replica, name, version, genesis, roster, labels: config.labels, boot, lastBoot, gossip, autoApprove, storeCheckMs, history };
+  const { labels, foundingTerms } = config;
+  return { replica, name, version, genesis, roster, foundingTerms, labels, boot, lastBoot, gossip, autoApprove, storeCheckMs, history };
 }
 
 /**
@@ -268,6 +271,11 @@ export class Node {
     await this.#history.close();
     await this.#store.close();
     await farewell;
+  }
+
+  /** Why this node has no log and founds no cluster, if that is so. */
+  get foundingObjection(): FoundingObjection | undefined {
+    return this.#assembly.foundingObjection;
   }
 
   /** For demonstrations and tests: impairs exactly these links. */

@@ -61,6 +61,11 @@ export interface RaftOptions {
    * members get at most one message per tick with only a commit index. By default true.
    */
   readonly hasClients?: (member: NodeId) => boolean;
+  /**
+   * Whether a node that can't tell a first start from a lost disk may take part in a first election. While this is
+   * false, the node doesn't campaign, and ignores candidates that know of no commit. By default true.
+   */
+  readonly mayFound?: () => boolean;
 }
 
 /** The saved state with which a node starts. */

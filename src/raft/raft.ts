@@ -24,7 +24,7 @@ import { Outbox } from './outbox.ts';
 import { isAsNew, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
 import { OwnLoss } from './rejoin.ts';
-import { knowsItsVotes } from './rejoin-state.ts';
+import { knowsItsVotes, mayBeNew } from './rejoin-state.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
 import { type ChunkFilter, isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
@@ -192,7 +192,15 @@ export class Raft {
   }
 
   get #mayVote(): boolean {
-    return this.#loss.allowsCampaign(this.#log.last) && isVoter(this.#configuration, this.id);
+    return !this.#abstainsFromFounding && this.#loss.allowsCampaign(this.#log.last) && isVoter(this.#configuration, this.id);
+  }
+
+  /**
+   * True while this node may have lost its disk, and a member that is no founder may have the log. Even a refused
+   * pre-vote would tell the other founders that this node is empty, and they would then found a second cluster.
+   */
+  get #abstainsFromFounding(): boolean {
+    return mayBeNew(this.#loss.state) && this.#options.mayFound?.() === false;
   }
 
   #becomePreCandidate(): void {
@@ -325,6 +333,8 @@ export class Raft {
   /** Handles a message from a peer, or from this node itself (see `Ready`). No message can crash the node. */
   step(from: NodeId, message: RaftMessage, maySave?: ChunkFilter): void {
     if (message.term > maxNumber) return undefined;
+    const isElection = message.type === 'RequestVote' || message.type === 'RequestVoteResponse';
+    if (isElection && message.commitIndex === 0 && this.#abstainsFromFounding) return undefined;
     // A node that has promised a lease ignores candidates. This comes before the terms are compared, because the
     // promise must outlast a change of term (docs/internals/raft.md).
     if (message.type === 'RequestVote' && message.term >= this.#term && !message.transfer && this.#timer.isBound) return undefined;

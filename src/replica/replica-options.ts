@@ -146,6 +146,8 @@ export interface ReplicaPorts {
   hasWatchers?(): boolean;
   /** Returns false if the candidate reports that it can't reach a majority. Its pre-vote requests are then ignored. */
   mayLead?(candidate: NodeId): boolean;
+  /** Returns false while a node without a log must leave a first election alone. See `RaftOptions.mayFound`. */
+  readonly mayFound?: () => boolean;
   /** Returns true if the voters say that this node is one, although this log, which may be behind, doesn't. */
   isVoter?(node: NodeId): boolean;
   /**
@@ -224,7 +226,7 @@ export const newCounters = (): ReplicaCounters => ({
   badGuards: 0,
 });
 
-type RaftPorts = Pick<ReplicaPorts, 'random' | 'campaignDelay' | 'campaignPlace'> & Pick<RaftOptions, 'hasClients'>;
+type RaftPorts = Pick<ReplicaPorts, 'random' | 'campaignDelay' | 'campaignPlace' | 'mayFound'> & Pick<RaftOptions, 'hasClients'>;
 
 /** Creates a replica's Raft from the contents of its store. */
 export function makeRaft(options: ReplicaOptions, ports: RaftPorts, stored: StoredState): Raft {
@@ -237,7 +239,7 @@ export function makeRaft(options: ReplicaOptions, ports: RaftPorts, stored: Stor
 
 function raftOptions(
   { id, heartbeatMs, electionTimeoutMs, appendBytes, snapshotBytes, readMode }: ReplicaOptions,
-  { random, campaignDelay, campaignPlace = () => undefined, hasClients = () => true }: RaftPorts,
+  { random, campaignDelay, campaignPlace = () => undefined, hasClients = () => true, mayFound = () => true }: RaftPorts,
 ): RaftOptions {
   const electionTicks = Math.round((electionTimeoutMs / heartbeatMs) * ticksPerHeartbeat);
   return {
@@ -258,6 +260,7 @@ function raftOptions(
     leaseMs: readMode === 'lease' ? leaseMsOf(heartbeatMs, electionTicks) : 0,
     random,
     hasClients,
+    mayFound,
     campaignPlace,
     campaignDelay: () => Math.round((campaignDelay?.() ?? 0) * electionTicks),
   };

@@ -2,7 +2,7 @@ import { access, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, isDiskFull } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
-import { isCertainLoss } from '../raft/rejoin-state.ts';
+import { isCertainLoss, mayBeNew, rejoinStateOf } from '../raft/rejoin-state.ts';
 import { readIfThere, syncPath, writeDurably } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
 import { isFailedWrite, openingError, lockDirectory, openLevelStore } from './level-store.ts';
@@ -27,6 +27,8 @@ interface NodeStoreOptions {
   readonly mustHaveStore?: boolean;
   /** If nothing says that there was a store, the node takes itself for new only once all other founders are. */
   readonly awaitsFounders?: boolean | undefined;
+  /** The node may have members that it doesn't know of, so a new store isn't whole even if the node seems alone. */
+  readonly awaitsMembers?: boolean;
   /** Draws the number that identifies a disk loss: a positive integer below 2^47, never the same twice. */
   readonly nonce: () => number;
   readonly logger?: Logger | undefined;
@@ -67,7 +69,7 @@ export async function openNodeStore(options: NodeStoreOptions): Promise<OpenedSt
 }
 
 async function openLocked(
-  { dataDir, identity, isAlone, mustHaveStore = false, awaitsFounders, nonce, logger }: NodeStoreOptions,
+  { dataDir, identity, isAlone, mustHaveStore = false, awaitsFounders, awaitsMembers = false, nonce, logger }: NodeStoreOptions,
   release: () => Promise<void>,
 ): Promise<OpenedStore> {
   const directory = join(dataDir, 'store');
@@ -75,7 +77,7 @@ async function openLocked(
   const open = async (kept?: Kept): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
     await tryOnCopy({ directory, identity, last }, isAlone);
-    const rejoining = lossOf(hadStore || mustHaveStore, isAlone, nonce, awaitsFounders);
+    const rejoining = lossOf(hadStore || mustHaveStore, isAlone && !awaitsMembers, nonce, awaitsFounders);
     return openLevelStore({ directory, identity, logger, rejoining, kept, last }, release);
   };
   if (await isThere(join(directory, mountedMoving))) await moveContents(directory);
@@ -109,8 +111,7 @@ async function openLocked(
     return open(kept);
   });
   const { rejoining } = opened.state.hardState;
-  const isWhole = rejoining === 0;
-  if (isAlone && !isWhole) {
+  if (isAlone && rejoining !== 0 && !mayBeNew(rejoinStateOf(rejoining))) {
     await opened.store.close();
     throw lost(dataDir);
   }
@@ -363,7 +364,7 @@ function lost(dataDir: string): StorageError {
     'if the cluster has other voters, start this node with --join and a token of `quorate member token`',
     'if it has only learners, run `quorate dr promote` on one of them',
     `if it has no other node and a file is left in ${join(store, snapshotsDirectory)}, \`quorate dr promote --data-dir ${dataDir}\` saves that snapshot`,
-    `otherwise restore ${store} from a backup, or, if \`cluster init\` made this node, remove ${['store', ...traces, 'peers.json'].join(', ')} in ${dataDir} to start with an empty cluster`,
+    `otherwise restore ${store} from a backup, or, if \`cluster init\` made this node, remove ${['store', ...traces, 'peers.json'].join(', ')} in ${dataDir}, and create an empty file unused there, to start with an empty cluster`,
   ];
   return new StorageError('damaged', `the store ${store} is lost, and ${alone}: ${steps.join('; ')}.`);
 }

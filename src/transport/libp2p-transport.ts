@@ -430,6 +430,7 @@ export class PeerTransport {
     const member = this.#addresses.told(peer);
     if (member !== undefined && member.dialOnly !== true) return this.#isImpaired(peer);
     this.#counters.strangersRefused++;
+    this.#init.handlers.onStranger?.();
     const nowMs = performance.now();
     if (nowMs - this.#strangersLoggedMs >= strangerLogIntervalMs) {
       this.#strangersLoggedMs = nowMs;

@@ -11,6 +11,8 @@ export interface TransportHandlers {
   onHeard?(from: NodeId, isRest: boolean): void;
   /** A link to a member came up (frames can flow both ways) or was lost (closed, reset or timed out). */
   onLink(peer: NodeId, up: boolean): void;
+  /** A node that is no member has completed a handshake with this one, and was refused. */
+  onStranger?(): void;
 }
 
 export interface TransportStats {

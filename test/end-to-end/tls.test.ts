@@ -108,6 +108,12 @@ describe('end to end: TLS at the client port', function () {
     expect(child?.exitCode).to.equal(null);
   });
 
+  it('shows a renewed certificate without a signal too, as Kubernetes sends none', async () => {
+    certify('third');
+
+    await until('the new certificate', async () => ((await shownName()) === 'third' ? true : undefined));
+  });
+
   it('is reached by its operator at an address that its certificate lacks', async () => {
     await stop();
     start('--http-host', '127.0.0.2');

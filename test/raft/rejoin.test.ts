@@ -366,6 +366,22 @@ describe('raft: a founder with an empty volume', () => {
       expect(voters.filter((id) => network.at(id).role === 'leader')).to.have.length(leaders);
     });
 
+  it('keeps all founders from founding while it may not found, and founds with them once it may', () => {
+    const network = new Network(three, product);
+    let mayFound = false;
+    const hardState = { ...emptyDisk.hardState, rejoining: uncertainLoss('empty-volume', 9) };
+    wipe(network, n2, n3);
+    network.nodes.set(n1, makeRaft(n1, three, { hardState }, { ...product, mayFound: () => mayFound }));
+
+    network.tick(8 * electionTicks);
+    const terms = three.map((id) => network.at(id).term);
+    mayFound = true;
+    network.tick(8 * electionTicks);
+
+    expect(terms).to.deep.equal([0, 0, 0]);
+    expect(three.map((id) => network.at(id).role)).to.include('leader');
+  });
+
   it('founds no second cluster with a majority like it, while the node with the log is away', () => {
     const network = new Network(three, product);
     network.elect(n1).propose(new Uint8Array([1]));

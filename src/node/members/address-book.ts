@@ -65,6 +65,11 @@ export class AddressBook {
     return true;
   }
 
+  /** Believes this roster without a confirmation. */
+  adopt(roster: Roster): void {
+    this.#told = roster;
+  }
+
   /** Forgets all rosters. */
   forget(): void {
     this.#told = undefined;

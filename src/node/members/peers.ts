@@ -126,6 +126,18 @@ export class Peers {
     if (this.#book.hear(by, roster, this.#ownView(), isNamed)) this.follow();
   }
 
+  /**
+   * Believes a roster until this node has caught up, as a node that joins does. It is for a node without a log, which
+   * knows no voter that could confirm the roster.
+   */
+  adopt(roster: Roster): void {
+    this.#book.adopt(roster);
+    this.#isStarting = true;
+    // Saved also if it names only the founders, because it proves that the cluster has run.
+    this.#kept = '';
+    this.follow();
+  }
+
   /** True if this node's log or a voter says that the node is a voter. */
   isVoter(node: NodeId): boolean {
     return this.#book.isVoter(node, this.#ownView());
