@@ -87,6 +87,8 @@ export class Machine {
   /** Difference between the version of its program and that of the others. */
   #skew = 0;
   #isRewritten = false;
+  /** The voters by the roster that the node has adopted with an empty volume. */
+  #adoptedVoters: readonly NodeId[] = [];
   /** Set by an ambush: the number of frames that the node may still send, and the action that follows. */
   #allowance: { left: number; readonly spent: () => void } | undefined;
 
@@ -230,7 +232,7 @@ export class Machine {
         send: (to, frame) => this.#send(to, frame),
         quietMs: (peer) => (this.#clock.nowUs - (this.#reachedUs.get(peer) ?? 0)) / 1000,
         approvalOf: (action, mayAsk) => this.#world.approvalOf(id, action, mayAsk),
-        isVoter: (node) => isVouchedFor(this.#world, this.replica, node),
+        isVoter: (node) => this.#adoptedVoters.includes(node) || isVouchedFor(this.#world, this.replica, node),
         wasHistoryHarmed: () => this.historyDisk.wasHarmed,
         upIds: () => machines.filter(({ isUp }) => isUp).map((machine) => machine.id),
       },
@@ -242,9 +244,20 @@ export class Machine {
       () => this.#tickUs,
       (lateUs) => {
         process.node.tick(lateUs / 1000);
+        if (process.node.foundingObjection !== undefined) this.#askForMembers(process);
         if (process.connections.openCount < machines.length - 1) for (const peer of machines) this.#connect(peer);
       },
     );
+  }
+
+  /** Like an empty founder of the chart, which asks the Service for the members. That leads to any ready node. */
+  #askForMembers({ node }: NodeProcess): void {
+    const isReady = (peer: Machine): boolean => !peer.isPaused && peer.process?.node.service.readiness().ok === true;
+    const asked = this.#world.machines.find((peer) => this.#world.mayConnect(this.index, peer.index) && isReady(peer));
+    if (asked?.process === undefined) return;
+    const { roster } = asked.process.node.peers.answer('');
+    this.#adoptedVoters = roster.members.flatMap(({ nodeId, voter }) => (voter ? nodeId : []));
+    node.peers.adopt(roster);
   }
 
   /** Records in the trace how the node has changed. */

@@ -6,6 +6,7 @@ import { type HistoryLimits, usualHistoryLimits } from '../../src/history/limits
 import type { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
 import { Shortage } from '../../src/node/disk/shortage.ts';
+import type { FoundingTerms } from '../../src/node/members/founding-gate.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
@@ -126,6 +127,15 @@ export interface ProcessParts
 
 const nameOf = (index: number): string => `n${index + 1}`;
 
+/**
+ * Like a pod of the chart, the first founder knows if there are more machines than founders. The others don't, as in
+ * another region, so a world shows that one such founder keeps all from founding.
+ */
+function foundingTermsOf({ ids, founding }: NodeSettings, index: number): FoundingTerms {
+  const mayHaveGrown = ids.length > founding.voters.length + founding.learners.length;
+  return { objection: index === 0 && mayHaveGrown ? 'there are more machines than founders' : undefined, listenMs: 0 };
+}
+
 function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release }: ProcessParts): AssemblyOptions {
   const { ids, founding, regions, snapshotBytes, appendBytes, readMode, auditEveryMs, heartbeatMs, electionTimeoutMs } = settings;
   // Operators add nodes without their records, so the genesis has the addresses of all machines.
@@ -167,6 +177,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
       votes: { guardMembership: settings.hasVotes },
     },
     roster,
+    foundingTerms: foundingTermsOf(settings, index),
     boot,
     lastBoot,
     gossip: { carrier: 'mesh' },

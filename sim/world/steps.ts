@@ -259,6 +259,12 @@ function spoil(world: World, nodes: readonly number[]): void {
   else for (const node of nodes) world.machine(node).damage('spoil');
 }
 
+/** False if a majority would lose its votes and log: no cluster can recover from that. */
+function survivesLoss(world: World, kind: MachineFault['kind'], nodes: readonly number[]): boolean {
+  if (world.isChanging || (kind === 'blank' && world.mayFound(nodes))) return false;
+  return world.canSpare(nodes) || (kind === 'wipe' && world.hasOutgrown(nodes));
+}
+
 /** Makes the jobs that begin and end a fault of these nodes. */
 function jobsOn(world: World, nodes: readonly number[], forMs: number, isExact: boolean) {
   const { faultEndsUs, queue } = world;
@@ -293,8 +299,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
     case 'blank':
     case 'flip':
     case 'revert':
-      // Skip it if a majority would lose its votes and log: no cluster can recover from that.
-      if (world.isChanging || !world.canSpare(nodes) || (action.kind !== 'wipe' && world.mayFound(nodes))) return leaveOut(world);
+      if (!survivesLoss(world, action.kind, nodes)) return leaveOut(world);
       each((machine) => machine.damage(action.kind))();
       return restart();
     case 'spoil':

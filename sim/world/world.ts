@@ -276,8 +276,19 @@ export class World implements MachineWorld {
   }
 
   /**
-   * True if a majority of the founders would be without their disks. They could take themselves for a new cluster, also
-   * if they have been removed from this one.
+   * Like `canSpare`, but only by the newest configuration, and only with the nodes that have saved its commit. The one
+   * before it may need the founders, however far the cluster has grown.
+   */
+  hasOutgrown(nodes: readonly number[]): boolean {
+    const { changeIndex, newestConfigurations } = this.observer.agreed;
+    const left = this.machines.filter(({ index, isUp, isWhole, isSkewed }) => !nodes.includes(index) && isUp && isWhole && !isSkewed);
+    const ids = new Set(left.flatMap(({ id, disk }) => (disk.durable.hardState.commitIndex >= changeIndex ? id : [])));
+    return newestConfigurations.slice(-1).every((configuration) => isQuorum(configuration, (id) => ids.has(id)));
+  }
+
+  /**
+   * True if a majority of the founders would be without their disks. With copies of their first directories they could
+   * take themselves for a new cluster, also if they have been removed from this one.
    */
   mayFound(nodes: readonly number[]): boolean {
     const founders = this.machines.slice(0, this.#options.plan.founders);

@@ -17,6 +17,7 @@ const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
   cut: 'partitions',
   crash: 'crashes',
   lose: 'lostDisks',
+  wipe: 'lostDisks',
   restore: 'restores',
   install: 'releasesInstalled',
   flip: 'bitFlips',
