@@ -5,6 +5,7 @@ import { interrupted, messageOf } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { writeNewFile } from '../cli/files.ts';
 import type { Http } from '../cli/http.ts';
+import { noteIfOutside } from '../cli/member-names.ts';
 import { openSession, wayTo } from '../cli/session.ts';
 
 /** `debug bundle`: everything that a bug report needs, in one file. */
@@ -20,6 +21,7 @@ export function addDebugCommands(program: Command, context: Context): void {
       const session = openSession(command, context);
       const { http, settings, printer } = session;
       const { members } = statusSchema.parse(await http.request('GET', '/v1/status'));
+      await noteIfOutside(members, printer);
       const nodes = await Promise.all(
         members.map(async ({ name, http: url, voter }) => ({
           name,

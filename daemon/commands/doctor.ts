@@ -1,8 +1,11 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Context } from '../cli/context.ts';
 import { exitCodes, interrupted } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { openSession } from '../cli/session.ts';
+import { isOfThisMachine } from '../cli/operator-token.ts';
+import { openSession, type Session } from '../cli/session.ts';
 import { type Check, failOn } from '../doctor/cluster-checks.ts';
 import { runtimeCheck } from '../doctor/runtime-check.ts';
 import { examineCluster } from '../doctor/examination.ts';
@@ -18,8 +21,9 @@ export function addDoctorCommand(program: Command, context: Context): void {
     .description('check the cluster, and with --data-dir a local node; exit 8 if something is wrong')
     .option('--data-dir <dir>', "a node's data directory (env QUORATE_DATA_DIR)")
     .addHelpText('after', example('quorate doctor --data-dir /var/lib/quorate'))
-    .action(async ({ dataDir = context.env['QUORATE_DATA_DIR'] }: { readonly dataDir?: string }, command: Command) => {
+    .action(async (flags: { readonly dataDir?: string }, command: Command) => {
       const session = openSession(command, context);
+      const dataDir = flags.dataDir ?? nodeOfVariable(session);
       const checks = [
         runtimeCheck(),
         ...(dataDir === undefined ? [] : await (await machine()).nodeChecks(dataDir, context.env, session)),
@@ -30,6 +34,13 @@ export function addDoctorCommand(program: Command, context: Context): void {
       showChecks(session.printer, checks);
       failOn(checks, exitCodes.unhealthy);
     });
+}
+
+/** The image sets QUORATE_DATA_DIR in every container, also in one without a node that asks a cluster elsewhere. */
+function nodeOfVariable({ context, settings }: Session): string | undefined {
+  const dataDir = context.env['QUORATE_DATA_DIR'] || undefined;
+  if (dataDir === undefined || ['node.toml', 'key'].some((name) => existsSync(join(dataDir, name)))) return dataDir;
+  return settings.endpoints.some(isOfThisMachine) ? dataDir : undefined;
 }
 
 function showChecks(printer: Printer, checks: readonly Check[]): void {

@@ -12,7 +12,7 @@ import { ApiError, type Http, pause } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { cellHealth, statusOfCells } from '../doctor/cell-checks.ts';
-import { chaosOf, type Check, damageOf, failOn, healthChecks, stateDivergence } from '../doctor/cluster-checks.ts';
+import { chaosOf, type Check, damageOf, failOn, healthChecks, namesRemark, stateDivergence } from '../doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from '../doctor/member-view.ts';
 import { withoutTls } from '../doctor/security-checks.ts';
 import { awaitingThird, surveyMachines } from '../doctor/tolerance.ts';
@@ -113,7 +113,7 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
   }
 }
 
-function healthOf({ status, misplaced, voter, isStarting, wantsToken, tlsRefusal, labels }: MemberView): string {
+function healthOf({ status, misplaced, voter, isStarting, wantsToken, hasUnknownName, tlsRefusal, labels }: MemberView): string {
   if (status?.disk.isHung === true) return "disk doesn't answer";
   if (status?.isDraining === true) return 'draining';
   // A node that has just joined can't tell yet that it had nothing to lose.
@@ -123,6 +123,7 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken, tlsRefusal
   if (status !== undefined) return status.partition.state;
   if (isStarting === true) return 'starting';
   if (tlsRefusal !== undefined) return 'TLS fails';
+  if (hasUnknownName === true) return 'runs; its name is unknown here';
   if (wantsToken === true) return hasAutoRole({ labels }) ? 'runs' : 'runs; name it in --endpoints for more';
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
@@ -152,16 +153,18 @@ const allChecks = async ({ status, views, cells }: Found, session: Session): Pro
 
 function showStatus({ printer }: Session, { answer, status, views, cells }: Found): void {
   const checks = healthChecks(status, views);
-  const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, tlsRefusal, ...member }) => ({
+  const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, hasUnknownName, tlsRefusal, ...member }) => ({
     ...member,
     machine: machineOf(member, views),
     role: !member.voter && member.spare === true ? 'spare' : (own?.role ?? (member.voter ? 'voter' : 'learner')),
-    health: healthOf({ status: own, misplaced, isStarting, wantsToken, tlsRefusal, ...member }),
+    health: healthOf({ status: own, misplaced, isStarting, wantsToken, hasUnknownName, tlsRefusal, ...member }),
     term: own?.term,
     commitIndex: own?.commitIndex,
     appliedIndex: own?.appliedIndex,
   }));
   const { losses, critical, verdict } = surveyMachines(views);
+  const remark = namesRemark(views);
+  if (remark !== undefined) printer.note(remark);
   if (printer.format !== 'table') {
     printer.value({ ...z.looseObject({}).parse(answer), nodes: rows, machineTolerance: { losses, critical } }, () => '');
     return;

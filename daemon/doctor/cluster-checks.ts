@@ -1,8 +1,9 @@
 import type { Status } from '../cli/answers/status.ts';
 import { CliError, type ExitCode, exitCodes } from '../cli/errors.ts';
+import { outsideRemark } from '../cli/member-names.ts';
 import { quoted } from '../cli/suggestions.ts';
 import { largePacketsHint } from './large-packets.ts';
-import { lostStores, type MemberView, turnoutOf } from './member-view.ts';
+import { isUnchecked, lostStores, type MemberView, turnoutOf } from './member-view.ts';
 import { awaitingThird, surveyMachines } from './tolerance.ts';
 
 /** Result of one check. */
@@ -190,10 +191,16 @@ function startOrRemove(asked: Status, views: readonly MemberView[]): string {
     : 'start them, or remove them with `quorate member remove`';
 }
 
+/** Says that members were not asked because their names are unknown here; undefined if there are none. */
+export function namesRemark(views: readonly MemberView[]): string | undefined {
+  const unknown = views.filter(({ hasUnknownName }) => hasUnknownName === true);
+  return unknown.length === 0 ? undefined : outsideRemark(unknown);
+}
+
 /** Checks whether all members are healthy. */
 function memberChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
   const misplaced = views.flatMap((view) => view.misplaced ?? []);
-  const silent = views.filter((view) => view.status === undefined && view.misplaced === undefined && view.wantsToken !== true);
+  const silent = views.filter((view) => view.status === undefined && view.misplaced === undefined && !isUnchecked(view));
   const heard = silent.filter(({ name }) => asked.partition.reachable.includes(name)).map(({ name }) => name);
   const [refusal] = silent.flatMap((view) => view.tlsRefusal ?? []);
   const unsettled = views.filter(({ status }) => status !== undefined && status.partition.state !== 'healthy');
@@ -211,7 +218,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       ok: silent.length === 0,
       detail:
         silent.length === 0
-          ? `all ${misplaced.length === 0 ? views.length : 'others'} answer`
+          ? (namesRemark(views) ?? `all ${misplaced.length === 0 ? views.length : 'others'} answer`)
           : `no answer from ${silent.map(({ name, http }) => `${name} (${http})`).join(', ')}${refusal === undefined ? '' : `: ${refusal.message}`}`,
       next: silent.some((view) => view.isStarting === true)
         ? `wait for ${silent.flatMap((view) => (view.isStarting === true ? view.name : [])).join(', ')}: starting, which takes long with a large store`
@@ -271,14 +278,15 @@ export function setupChecks(views: readonly MemberView[]): readonly Check[] {
 
 function toleranceCheck(views: readonly MemberView[]): Check {
   const voters = views.filter(({ voter }) => voter);
-  const unchecked = voters.filter(({ wantsToken }) => wantsToken === true).length;
+  const unchecked = voters.filter(isUnchecked).length;
   const silent = voters.filter(({ status }) => status === undefined).length - unchecked;
   const lost = voters.filter(({ status }) => (status?.lost ?? null) !== null).length;
   const { machines, losses, verdict } = surveyMachines(views);
   // On one machine, as in development, only single nodes can fail without stopping the cluster.
   const mayFail = machines > 1 ? losses : Math.max(0, Math.ceil(voters.length / 2) - 1 - silent - lost);
   const missing = `${silent === 0 ? '' : `, ${silent} without an answer`}${lost === 0 ? '' : `, ${lost} to be repaired`}`;
-  const tolerate = unchecked > 0 ? `, ${unchecked} not checked with this token, tolerate at most` : `${missing === '' ? '' : ','} tolerate`;
+  const why = namesRemark(views) === undefined ? 'with this token' : 'from here';
+  const tolerate = unchecked > 0 ? `, ${unchecked} not checked ${why}, tolerate at most` : `${missing === '' ? '' : ','} tolerate`;
   const isShared = machines < voters.length;
   const where = isShared ? ` on ${machines} machine${machines === 1 ? '' : 's'}` : '';
   const failures = `${isShared ? (machines === 1 ? 'node ' : 'machine ') : ''}failure${mayFail === 1 ? '' : 's'}`;

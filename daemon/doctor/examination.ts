@@ -6,7 +6,7 @@ import type { Session } from '../cli/session.ts';
 import { isUnguarded } from '../cli/answers/secrets.ts';
 import { ballotChecks } from './ballot-checks.ts';
 import { cellChecks } from './cell-checks.ts';
-import { chaosChecks, type Check, healthChecks, missedRemoval, setupChecks } from './cluster-checks.ts';
+import { chaosChecks, type Check, healthChecks, missedRemoval, namesRemark, setupChecks } from './cluster-checks.ts';
 import { historyChecks } from './history-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { askStatus, isStarting, refusalOf, viewsOf } from './member-view.ts';
@@ -60,7 +60,7 @@ export async function examineCluster(session: Session): Promise<readonly Check[]
   const views = await viewsOf(asked, session, answers);
   // The members that such a node knows say nothing about the cluster.
   if (missedRemoval(asked, views) !== undefined) return [endpoints, ...healthChecks(asked, views)];
-  return [
+  const checks = [
     endpoints,
     ...chaosChecks(views),
     ...healthChecks(asked, views),
@@ -74,7 +74,11 @@ export async function examineCluster(session: Session): Promise<readonly Check[]
     ...(await historyChecks(views, session)),
     ...(await cellChecks(asked, session)),
   ];
+  return namesRemark(views) === undefined ? checks : checks.filter(({ name }) => !atOwnAddresses.has(name));
 }
+
+/** Checks that ask each member at its own address. They would pass without a look if no name is known here. */
+const atOwnAddresses: ReadonlySet<string> = new Set(['addresses', 'client ports', 'clocks']);
 
 /** The status of a voter that was learned for the context, whose own endpoints may be gone for good. */
 async function statusOfStandIn(session: Session): Promise<Status | undefined> {

@@ -3,6 +3,7 @@ import { certificateQuorum } from '../../src/placement/survey.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { exitCodes, isInterruption } from '../cli/errors.ts';
 import { ApiError } from '../cli/http.ts';
+import { isOutside } from '../cli/member-names.ts';
 import { type Session, wayTo } from '../cli/session.ts';
 
 /** A member with its own status, if it answers. */
@@ -19,11 +20,16 @@ export interface MemberView {
   readonly isStarting?: boolean | undefined;
   /** It runs, and tells its status only for a token. A learner gets none, and no other node gets an operator's. */
   readonly wantsToken?: boolean | undefined;
+  /** The asked node hears it, but no member's name is known on this machine. */
+  readonly hasUnknownName?: boolean | undefined;
   /** Its port is open, but one side refuses the other's certificate. */
   readonly tlsRefusal?: ApiError | undefined;
   /** The reason why it isn't found: another node answers at its address, or it answers elsewhere. */
   readonly misplaced?: string | undefined;
 }
+
+/** True for a member that runs, although this command can't get its status. */
+export const isUnchecked = ({ wantsToken, hasUnknownName }: MemberView): boolean => wantsToken === true || hasUnknownName === true;
 
 /** Time for an answer. On a busy machine, a healthy node may need more than a second. */
 const patienceMs = 2_000;
@@ -70,11 +76,20 @@ export interface Answer {
 }
 
 /** Asks all members that a node knows for their status. `answers` may show where a member is that can't be found. */
-export const viewsOf = (
+export async function viewsOf(
   asked: Status,
   session: Pick<Session, 'at' | 'atLearner'>,
   answers?: readonly Answer[],
-): Promise<readonly MemberView[]> =>
+): Promise<readonly MemberView[]> {
+  const views = await askEach(asked, session, answers);
+  const others = views.filter(({ nodeId }) => nodeId !== asked.nodeId);
+  if (others.length === 0 || others.some(({ status }) => status !== undefined) || !(await isOutside(asked.members))) return views;
+  return views.map((view) =>
+    others.includes(view) ? { ...view, misplaced: undefined, hasUnknownName: asked.partition.reachable.includes(view.name) } : view,
+  );
+}
+
+const askEach = (asked: Status, session: Pick<Session, 'at' | 'atLearner'>, answers?: readonly Answer[]): Promise<readonly MemberView[]> =>
   Promise.all(
     asked.members.map(async ({ nodeId, name, http, peer, voter, spare, labels }) => {
       const isMember = (status: Status | undefined): boolean => status?.nodeId === nodeId && status.clusterId === asked.clusterId;

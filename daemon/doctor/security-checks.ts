@@ -116,7 +116,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
       name: 'TLS',
       ok: unencrypted === undefined,
       detail: unencrypted ?? 'clients reach all members by https or on their own machine',
-      next: 'set http-tls-cert and http-tls-key, make advertise-http https if it is set, and restart the node; see docs/security.md',
+      next: 'set http-tls-cert and http-tls-key, make advertise-http https if it is set, and restart the node (with the chart: tls.secretName); see docs/security.md',
     },
     {
       name: 'client ports',

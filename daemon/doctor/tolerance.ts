@@ -1,9 +1,9 @@
 import { majority } from '../../src/core/quorum.ts';
 import { hasAutoRole } from '../../src/placement/auto-roles.ts';
 import { machineOf, type MachineTolerance, toleranceOf } from '../../src/placement/machines.ts';
-import type { MemberView } from './member-view.ts';
+import { isUnchecked, type MemberView } from './member-view.ts';
 
-const isWorking = ({ status, wantsToken }: MemberView): boolean => wantsToken === true || status?.lost === null;
+const isWorking = (view: MemberView): boolean => isUnchecked(view) || view.status?.lost === null;
 
 /** The losses of machines that the cluster survives now, with the voters that work. */
 export interface MachineSurvey extends MachineTolerance {

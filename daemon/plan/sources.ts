@@ -8,6 +8,7 @@ import { CliError, exitCodes, interrupted, messageOf, usageError } from '../cli/
 import { ApiError, pause } from '../cli/http.ts';
 import { noteTo } from '../cli/output.ts';
 import { readRecord } from '../cli/record-file.ts';
+import { checkInside } from '../cli/member-names.ts';
 import { type Session, wayTo } from '../cli/session.ts';
 import { bytesWithin, type Reader } from '../cli/user-file.ts';
 import type { Observations } from './forecast.ts';
@@ -54,6 +55,7 @@ const membersSchema = z.object({ members: z.array(pickFields(memberAnswer, 'http
 /** Reads the metrics of all members once a second, or 300 times in a longer span. A member that is down is left out. */
 export async function fromCluster(session: Session, durationMs: number): Promise<readonly Scrape[]> {
   const { members } = membersSchema.parse(await session.http.request('GET', '/v1/status'));
+  await checkInside(members);
   const nodes = members.map((member) => wayTo(member, session).at(member.http));
   const { interrupt } = session.context;
   const stepMs = Math.max(1000, durationMs / 300);

@@ -3,12 +3,17 @@ import { pickFields } from '../../../src/contract/lenient.ts';
 import { regionOf } from '../../../src/placement/layout.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { checkInside } from '../../cli/member-names.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import { faultsOf } from '../../doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from '../../doctor/member-view.ts';
 
-export const askMembers = async (session: Session): Promise<readonly MemberView[]> =>
-  viewsOf(statusSchema.parse(await session.http.request('GET', '/v1/status')), session);
+/** @throws CliError if the names of the members are unknown here. */
+export async function askMembers(session: Session): Promise<readonly MemberView[]> {
+  const status = statusSchema.parse(await session.http.request('GET', '/v1/status'));
+  await checkInside(status.members);
+  return await viewsOf(status, session);
+}
 
 /** The members that these words name. @throws CliError for a word that names none. */
 export function chosen(words: readonly string[], members: readonly MemberView[]): readonly MemberView[] {

@@ -9,6 +9,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
+import { checkInside } from '../../cli/member-names.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { orMissing } from '../../cli/watch.ts';
@@ -155,7 +156,9 @@ async function showLock(session: Session, name: string): Promise<void> {
 }
 
 async function memberAt(session: Session, id: string): Promise<Session['http']> {
-  const member = memberNamed(statusSchema.parse(await session.http.request('GET', '/v1/status')).members, id);
+  const { members } = statusSchema.parse(await session.http.request('GET', '/v1/status'));
+  const member = memberNamed(members, id);
+  await checkInside(members);
   const http = wayTo(member, session).at(member.http, session.settings.timeoutMs);
   await http.request('GET', '/v1/status').catch((cause: unknown) => {
     if (!(cause instanceof ApiError) || cause.status !== 0) throw cause;

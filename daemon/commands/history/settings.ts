@@ -6,6 +6,7 @@ import { durationFrom, durationText } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
+import { noteIfOutside } from '../../cli/member-names.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { damageAt, historyAt, historySettingsSchema, lossAt } from '../../doctor/history-checks.ts';
 import { pastTime } from './filter.ts';
@@ -48,6 +49,7 @@ async function showStatus(session: Session): Promise<void> {
   const asked = historySettingsSchema.parse(await http.request('GET', '/v1/history/settings', { query: { consistency: 'local' } }));
   const { status: own, ...settings } = asked;
   const { members } = statusSchema.parse(await http.request('GET', '/v1/status'));
+  await noteIfOutside(members, printer);
   const nodes = await Promise.all(
     members.map(async (member) => ({ name: member.name, found: member.name === own.node ? asked : await historyAt(member, session) })),
   );

@@ -5,6 +5,7 @@ import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
+import { noteIfOutside } from '../../cli/member-names.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { ms } from '../explain/explanations.ts';
 import { historySchema, mendedText, type PartitionAnswer, partitionSchema, type SplitAnswer } from '../../cli/answers/partition.ts';
@@ -97,6 +98,7 @@ async function draw(session: Session, file: string, id: string | undefined): Pro
     const what = id === undefined ? 'this node has seen no split' : `this node knows no split ${id}`;
     throw new CliError(exitCodes.notFound, what, '`quorate dev partition 1,2/3,4,5` makes one in a dev cluster');
   }
+  await noteIfOutside(members, printer);
   const lanes = await Promise.all(
     members.map(async ({ name, http: url, voter }) => ({ name, splits: await historyOf(url, wayTo({ voter }, session)) })),
   );
