@@ -4,18 +4,18 @@ import { leftAnswer, memberDrainedAnswer, tokenAnswer, transferAnswer } from '..
 import { replicationAnswer } from '../../src/contract/answers/replication.ts';
 import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
-import { isTemporaryCode } from '../../src/core/retry.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import { membersSchema } from '../cli/answers/status.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { ApiError, pause } from '../cli/http.ts';
+import { ApiError } from '../cli/http.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { surveyCluster } from '../machine/cluster-survey.ts';
 import { after, toleranceIn } from '../machine/consequences.ts';
 import { announce, toleranceNow, vantageOf, warnOf } from '../machine/departure.ts';
+import { untilPermitted } from '../upgrade/permit-wait.ts';
 import { readCertificate } from './decision.ts';
 
 type Member = z.infer<typeof membersSchema>['items'][number];
@@ -181,7 +181,8 @@ function addDrain(member: Command, context: Context): void {
             timeoutMs: withinMs + session.settings.timeoutMs,
           })
           .catch(withStopAdvice);
-      const permitted = flags.permit === undefined ? undefined : await untilPermitted(session, flags.permit, () => drain({ permit: true }));
+      const permitted =
+        flags.permit === undefined ? undefined : await untilPermitted({ ...session, http }, flags.permit, () => drain({ permit: true }));
       const answer = permitted ?? (await drain({}));
       const drained = pickFields(memberDrainedAnswer, 'name', 'clientsGone').parse(answer);
       session.printer.value(answer, () =>
@@ -189,28 +190,6 @@ function addDrain(member: Command, context: Context): void {
       );
     });
 }
-
-/** Repeats a request while the permit can't be had. Returns undefined when the time is up. */
-async function untilPermitted({ printer, context }: Session, withinMs: number, request: () => Promise<unknown>): Promise<unknown> {
-  const endMs = performance.now() + withinMs;
-  let told = '';
-  do {
-    try {
-      return await request();
-    } catch (error) {
-      // Without a status, the node itself is gone.
-      if (!(error instanceof ApiError) || error.status === 0 || !isUnsettled(error.code)) throw error;
-      if (error.message !== told) printer.note(`waiting: ${error.message}`);
-      told = error.message;
-    }
-    await pause(Math.min(500, endMs - performance.now()), context.interrupt);
-  } while (performance.now() < endMs);
-  printer.note('the time to wait for the permit is up; going on without it');
-  return undefined;
-}
-
-const isUnsettled = (code: string): boolean =>
-  isTemporaryCode(code, 'overload') || code === 'change_pending' || code === 'would_lose_quorum';
 
 /** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
 async function operated(name: string | undefined, command: Command, context: Context, verb: string) {

@@ -1,3 +1,4 @@
+import { permitMs } from '../../src/core/permit.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
@@ -63,7 +64,10 @@ async function whenBack(session: Session, without: readonly string[], withinMs: 
     });
     if (found !== undefined) {
       checkNames(found, without);
-      const awaited = unreadyOf(found, without).find(({ name }) => name === found.permit?.node);
+      // The node ends its permit once it is ready. Its name may lead to its old address for a while longer.
+      const { permit, round } = found;
+      const restarted = permit?.node ?? (round !== undefined && Date.now() < round.atMs + permitMs ? round.node : undefined);
+      const awaited = unreadyOf(found, without).find(({ name }) => name === restarted);
       if (awaited === undefined || spentMs >= withinMs) return found;
       if (!isTold) session.printer.note(`Waiting up to ${Math.ceil(withinMs / 1000)} s for ${awaited.name} to be ready.`);
       isTold = true;

@@ -1,4 +1,4 @@
-import { majority } from '../../src/core/quorum.ts';
+import { type HeardNames, objectionToRestart } from '../../src/placement/restart.ts';
 
 /** A member, as far as it matters for the order of an upgrade. */
 export interface Member {
@@ -18,6 +18,8 @@ export interface Picture<M extends Member = Member> {
   readonly stateVersion: number;
   /** The ids of the nodes that were restarted in this round; undefined if none is under way. */
   readonly upgraded: readonly string[] | undefined;
+  /** Which members hear each other. */
+  readonly rows: readonly HeardNames[];
 }
 
 export interface Wish {
@@ -69,7 +71,7 @@ export const flawsOf = (members: readonly Member[]): string => members.map(({ na
 
 /** Why it is not safe to restart the node now, if it isn't. Without a node: why the round isn't complete. */
 export function objectionTo(node: Member | undefined, picture: Picture, { isBack, without, release }: Wish): string | undefined {
-  const { members, stateVersion } = picture;
+  const { members, stateVersion, rows } = picture;
   const counted = members.filter(({ name }) => !without.includes(name));
   const newest = Math.max(release, ...counted.map(({ knows }) => knows));
   if (!isBack && newest > stateVersion + 1)
@@ -81,7 +83,6 @@ export function objectionTo(node: Member | undefined, picture: Picture, { isBack
   // The restart of a node that is down takes nothing away.
   if (node?.voter !== true || node.knows === 0) return undefined;
   const voters = members.filter(({ voter }) => voter);
-  const left = voters.filter((voter) => voter !== node && voter.flaw === undefined).length;
-  const needed = majority(voters.length);
-  return left >= needed ? undefined : `without ${node.name}, ${left} of ${voters.length} voters would be ready; ${needed} required`;
+  const remaining = voters.filter((voter) => voter !== node && voter.flaw === undefined).map(({ name }) => name);
+  return objectionToRestart({ leaving: node.name, voters: voters.length, remaining, rows });
 }

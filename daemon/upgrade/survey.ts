@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { indexAnswer } from '../../src/contract/answers/general.ts';
+import { partitionAnswer } from '../../src/contract/answers/partition.ts';
 import { replicationAnswer } from '../../src/contract/answers/replication.ts';
 import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { upgradeAnswer } from '../../src/contract/answers/upgrade.ts';
@@ -9,6 +10,7 @@ import { keySchema } from '../cli/answers/keys.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, type Http, pause } from '../cli/http.ts';
+import { checkInside } from '../cli/member-names.ts';
 import { type Session, wayTo } from '../cli/session.ts';
 import { type Finding, trafficSchema, type Vitals, vitalsSchema } from './judge.ts';
 import type { Member, Picture } from './order.ts';
@@ -36,6 +38,7 @@ const roundSchema = z.object({
 export type Round = z.infer<typeof roundSchema>;
 
 const lagSchema = z.object({ members: z.array(pickFields(replicationAnswer.shape.members.element, 'nodeId', 'lagMs')) });
+const linksSchema = z.object({ rows: z.array(pickFields(partitionAnswer.shape.rows.element, 'node', 'fresh', 'hears')) });
 const auditSchema = z.object({ audit: pickFields(statusAnswer.shape.audit.unwrap(), 'index', 'differing', 'silent').nullable() });
 
 export interface Seen extends Member {
@@ -83,11 +86,12 @@ export async function survey(session: Session): Promise<Survey> {
   const { http } = session;
   // The permit comes first: its version then shows whether another node was restarted while the members were asked.
   const permitted = await keyOf(session, permitKey);
-  const [noted, status, upgrade, replication] = await Promise.all([
+  const [noted, status, upgrade, replication, links] = await Promise.all([
     keyOf(session, roundKey),
     http.request('GET', '/v1/status').then((answer) => statusSchema.parse(answer)),
     http.request('GET', '/v1/upgrade').then((answer) => upgradeSchema.parse(answer)),
     http.request('GET', '/v1/replication', { timeoutMs: askMs }).then((answer) => lagSchema.parse(answer), unanswered),
+    http.request('GET', '/v1/partition').then((answer) => linksSchema.parse(answer), unanswered),
   ]);
   const members = await Promise.all(
     status.members.map(async (member): Promise<Seen> => {
@@ -98,6 +102,7 @@ export async function survey(session: Session): Promise<Survey> {
       return { ...member, url: member.http, http: own, knows, holds, flaw };
     }),
   );
+  if (members.every(({ flaw }) => flaw !== undefined)) await checkInside(status.members);
   const round = roundSchema.safeParse(fieldsIn(noted?.value)).data;
   const given = permitIn(permitted?.value, Date.now());
   // A release that doesn't end its permit is known by its other state version.
@@ -117,6 +122,7 @@ export async function survey(session: Session): Promise<Survey> {
     leader: status.leader?.nodeId,
     stateVersion: upgrade.version,
     upgraded,
+    rows: links?.rows ?? [],
     permit,
     permitVersion: permitted?.version ?? 0,
     round,

@@ -42,6 +42,8 @@ export const permitOf = (keys: { get(key: string): { readonly value: string } | 
 
 /** The key in which `upgrade next` notes how far it has come. */
 export const roundKey = `${upgradeKeys}round`;
+/** The permit and the round need no room, because a cluster that is full is restarted to get more. */
+export const needsNoRoom = (key: string): boolean => key === permitKey || key === roundKey;
 /** A round without a step for this long is over. */
 export const roundMs = 24 * 3_600_000;
 

@@ -209,4 +209,6 @@ export const versionWith = {
   tracestate: 8,
   /** A node tells the leader its own side of a healed split. An earlier release would not read that message. */
   toldSides: 9,
+  /** The permit to restart and the round of an upgrade are written also beyond the limits on keys. */
+  permitNeedsNoRoom: 9,
 } as const;

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { permitKey } from '../../src/core/permit.ts';
 import * as fc from 'fast-check';
 import { maxExpiredKeys, maxKeyLength } from '../../src/state/bounds.ts';
 import type { Command } from '../../src/state/commands.ts';
@@ -86,6 +87,16 @@ describe('tasks: keys', () => {
     expect([missing, missingGuarded, stale]).to.deep.equal(['not_found', 'version_mismatch', 'version_mismatch']);
     expect(log.state.keys.size).to.equal(0);
     expect(log.events.at(-1)).to.deep.include({ kind: 'key', key: 'k', version: undefined });
+  });
+
+  it('takes the permit to restart also when it is full, from state version 9 on', () => {
+    const outcomes = [8, 9].map((version) => {
+      const log = new Log({ maxKeys: 1 }, version);
+      log.must(put('a', ''));
+      return log.apply(put(permitKey, '{}')).ok;
+    });
+
+    expect(outcomes).to.deep.equal([false, true]);
   });
 
   it('has room for so many keys and so much text, and writing over a key needs only what it grows by', () => {

@@ -4,6 +4,7 @@ import { memberDrainBody, memberParams } from '../../contract/requests/members.t
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { NodeDrain } from '../port/node-drain.ts';
+import { checkQuorumWithout, takePermit } from '../port/restart-permit.ts';
 import { route, type Route } from '../route.ts';
 
 /** @param onDrained called when this node should stop. */
@@ -26,9 +27,9 @@ export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained:
         const detail = `this is ${name}, and a node drains only itself; ask ${other.name} at ${other.http}, with the token of its operator`;
         throw new QuorateError(failure('wrong_state', detail));
       }
-      if (permit) await drain.takePermit();
+      if (!drain.hasBegun && (permit || !force)) await (permit ? takePermit : checkQuorumWithout)(node);
       // The drain goes on if the client stops waiting.
-      const clientsGone = await drain.run(withinMs, force);
+      const clientsGone = await drain.run(withinMs);
       onDrained();
       return { body: { name, clientsGone } };
     },

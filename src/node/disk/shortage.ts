@@ -1,4 +1,5 @@
 import { failure, type Failure } from '../../core/errors.ts';
+import { needsNoRoom } from '../../core/permit.ts';
 import { type Command, growthOf } from '../../state/commands.ts';
 
 export interface ShortageParts {
@@ -78,6 +79,7 @@ export class Shortage {
         'unavailable',
         `the store of ${this.#parts.name} is damaged, so it takes no new keys and tasks: see \`quorate doctor\``,
       );
+    if (command.op === 'PutKey' && needsNoRoom(command.key)) return undefined;
     const least = growth === 'data' ? 1 : 2;
     const why = this.shortage >= least ? this.detail : this.memoryShortage >= least ? this.memoryDetail : undefined;
     if (this.#parts.clusterShortage() >= least) return failure('overloaded', why ?? othersShort);

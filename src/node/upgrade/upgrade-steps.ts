@@ -8,7 +8,7 @@ import { Vitals } from './vitals.ts';
 
 /** The part of the node's service that is used here. */
 interface Service {
-  status(): { readonly name: string };
+  status(): { readonly name: string; readonly members: readonly { readonly name: string }[] };
   readiness(): { readonly ok: boolean };
   logTs(): number;
   now(): number;
@@ -17,6 +17,7 @@ interface Service {
 
 /** Pause between two looks at the readiness, and between two tries. */
 const pauseMs = 50;
+const holderLookMs = 500;
 
 /** A node's part in the steps of a rolling upgrade (docs/upgrades.md). The leader's part is `Upgrade`. */
 export class UpgradeSteps {
@@ -26,6 +27,9 @@ export class UpgradeSteps {
   /** The version of the permit that is to be ended; 0 if there is none, undefined until the node has caught up. */
   #permit: number | undefined;
   #nextMs = 0;
+  /** The version of the last permit whose holder this node has known as a member. */
+  #memberPermit = 0;
+  #nextHolderLookMs = 0;
 
   constructor(replica: Replica, clock: Clock, node: Service) {
     this.vitals = new Vitals(replica, clock);
@@ -36,6 +40,7 @@ export class UpgradeSteps {
   tick(): void {
     this.vitals.tick();
     this.#endPermit();
+    this.#endOrphanedPermit();
   }
 
   /** Makes all nodes hash their states. Returns the index of the audit. @throws QuorateError unless this node leads. */
@@ -72,5 +77,19 @@ export class UpgradeSteps {
     this.#nextMs = Infinity;
     const again = (): void => void (this.#nextMs = node.now() + pauseMs);
     node.submit({ op: 'DeleteKey', key: permitKey, ifVersion: version }).then(again, again);
+  }
+
+  /** A node that is removed while it has the permit never comes back, so the leader ends that permit. */
+  #endOrphanedPermit(): void {
+    const node = this.#node;
+    const { state, raft } = this.#replica;
+    const version = state.keys.get(permitKey)?.version;
+    if (version === undefined || node.now() < this.#nextHolderLookMs) return;
+    this.#nextHolderLookMs = node.now() + holderLookMs;
+    const holder = permitOf(state.keys, node.logTs())?.node;
+    if (holder === undefined) return;
+    if (node.status().members.some(({ name }) => name === holder)) this.#memberPermit = version;
+    else if (this.#memberPermit === version && raft.role === 'leader')
+      node.submit({ op: 'DeleteKey', key: permitKey, ifVersion: version }).catch(() => {});
   }
 }

@@ -1,5 +1,6 @@
 import type { LogIndex } from '../../core/ids.ts';
-import { upgradeKeys } from '../../core/permit.ts';
+import { needsNoRoom, upgradeKeys } from '../../core/permit.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { accepted, type CommandOutcome, lackOfKeyRoom, refused } from '../machine.ts';
 import { keyTtlMs, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -36,7 +37,8 @@ export const putKey = command({
     const version = before?.version ?? 0;
     if (ifVersion !== undefined && ifVersion !== version) return versionMismatch(version);
     const growth = before === undefined ? key.length + value.length : value.length - before.value.length;
-    const lack = lackOfKeyRoom(machine, before === undefined ? 1 : 0, growth);
+    const isExempt = needsNoRoom(key) && machine.version >= versionWith.permitNeedsNoRoom;
+    const lack = isExempt ? undefined : lackOfKeyRoom(machine, before === undefined ? 1 : 0, growth);
     if (lack !== undefined) return lack;
     keys.put(key, value, index, ttlMs);
     events.push({ kind: 'key', index, ts, key, version: index });

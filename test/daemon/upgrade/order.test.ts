@@ -18,7 +18,8 @@ function cluster(changes: Readonly<Record<string, Partial<Member>>> = {}, upgrad
       ...changes[name],
     }),
   );
-  return { members, leader: 'a', stateVersion: 4, upgraded };
+  const rows = members.map(({ name }) => ({ node: name, fresh: true, hears: Object.keys(zones) }));
+  return { members, leader: 'a', stateVersion: 4, upgraded, rows };
 }
 
 const dead = { knows: 0, flaw: 'no answer' };
@@ -57,6 +58,13 @@ describe('upgrade next: the order', () => {
     expect(objection(cluster({ learner: dead, b: dead, d: dead }), { ...forward, without: ['b', 'd'] })).to.equal(
       'without c, 2 of 5 voters would be ready; 3 required',
     );
+  });
+
+  it('names no voter while the others are ready, but hear only that one', () => {
+    const picture = cluster({}, ['learner']);
+    const rows = picture.rows.map((row) => (row.node === 'c' ? row : { ...row, hears: [row.node, 'c'] }));
+
+    expect(objection({ ...picture, rows })).to.contain('without c, 1 of 5 voters would hear one leader');
   });
 
   it('refuses a release that is two state versions ahead, but lets it go back', () => {

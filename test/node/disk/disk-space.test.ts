@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { agentId, taskId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import { permitKey } from '../../../src/core/permit.ts';
 import { DiskSpace, heapWatch } from '../../../src/node/disk/disk-space.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
@@ -12,6 +13,7 @@ import { settings } from '../../state/work-log.ts';
 const task = taskId('t');
 const commands: readonly Command[] = [
   { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined },
+  { op: 'PutKey', key: permitKey, value: '{}', ifVersion: undefined },
   { op: 'CompleteTask', task, fence: 1, result: '1' },
   { op: 'PutSchedule', name: 's', cron: '@daily', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [], nextTs: undefined },
   { op: 'RetryTask', task },
@@ -67,7 +69,7 @@ describe('node: a disk or a heap that fills up', () => {
     heapBytes = 100;
     for (others = 0; others <= 2; others++) expect(refused('overloaded'), `those of others: ${others}`).to.deep.equal(wanted[others]);
     [others, damage] = [0, 'a table is damaged'];
-    expect(refused('unavailable'), 'a damaged store').to.deep.equal(wanted[1]);
+    expect(refused('unavailable'), 'a damaged store, which must not restart').to.deep.equal(['PutKey', ...(wanted[1] ?? [])]);
   });
 
   /** A heap of 1000 MB. The returned function sets the megabytes of keys and of all that is used, and looks for room. */
