@@ -3,9 +3,13 @@ import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { keyFingerprintOf } from '../../src/api/port/authority.ts';
 import { dialFailureOf, dialMs } from '../../src/api/port/closed-port.ts';
+import { codeOf } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
 import { bareHostOf } from '../node/addresses.ts';
 import type { Invitation } from './invitation.ts';
+
+/** Time limit of a request of a machine that joins. The cluster may have to wait for two closed ports. */
+export const answerMs = 20_000;
 
 /** A node that shows the authority which an invitation names. */
 export interface Contact {
@@ -37,8 +41,15 @@ export async function findContact({ addresses, fingerprint }: Invitation): Promi
 async function contactAt(url: string, fingerprint: string): Promise<Contact> {
   const socket = connect({ host: bareHostOf(url), port: Number(new URL(url).port || 443), rejectUnauthorized: false });
   try {
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(dialMs) }).catch((error: unknown) => {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(dialMs) }).catch((error: unknown) => {
       throw new Error(dialFailureOf(error), { cause: error });
+    });
+    // The system has accepted the connection, so no firewall is in the way. The node itself may be busy.
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(answerMs) }).catch((error: unknown) => {
+      const isSilent = codeOf(error) === 'ABORT_ERR';
+      throw new Error(isSilent ? `the port is open, but no node has answered within ${answerMs / 1000} s` : dialFailureOf(error), {
+        cause: error,
+      });
     });
     const { issuerCertificate: issuer }: { readonly issuerCertificate?: { readonly raw: Buffer } } = socket.getPeerCertificate(true);
     const authority = issuer && new X509Certificate(issuer.raw);

@@ -19,7 +19,7 @@ import { noteTo } from '../cli/output.ts';
 import { bareHostOf } from '../node/addresses.ts';
 import { nodeToml } from '../node/keys.ts';
 import { checkClock } from './clock-check.ts';
-import { type Contact, findContact } from './first-contact.ts';
+import { answerMs, type Contact, findContact } from './first-contact.ts';
 import { clusterFiles, type ClusterFiles, commitDraft, type Membership } from './home.ts';
 import type { Invitation } from './invitation.ts';
 import { advertisingKeys, authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeChoices, openKeys } from './node-plan.ts';
@@ -39,9 +39,6 @@ interface Joiner {
   readonly draft: ClusterFiles;
 }
 
-/** The cluster may have to wait for two closed ports. */
-const timeoutMs = 20_000;
-
 /**
  * Makes this machine a part of the inviting cluster. All that can be checked is checked while the invitation is unused.
  * If the command is interrupted after that, its draft stays, and the same line completes it.
@@ -50,7 +47,7 @@ const timeoutMs = 20_000;
  */
 export async function acceptInvitation(invitation: Invitation, choices: JoinChoices, context: Context): Promise<Membership> {
   const contact = await findContact(invitation);
-  const http = new Http({ endpoints: [contact.url], tls: { ca: contact.ca }, timeoutMs, signal: context.interrupt });
+  const http = new Http({ endpoints: [contact.url], tls: { ca: contact.ca }, timeoutMs: answerMs, signal: context.interrupt });
   const warning = await checkClock(http, invitation);
   if (warning !== undefined) noteTo(context, warning);
   const draft = clusterFiles(context.env, `draft-${createHash('sha256').update(invitation.secret).digest('hex').slice(0, 12)}`);

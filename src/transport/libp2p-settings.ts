@@ -114,7 +114,9 @@ function sharedTcp(doorkeeper: Doorkeeper): TcpFactory {
     const transport = tcp({ inboundSocketInactivityTimeout: 0, outboundSocketInactivityTimeout: 0 })(components);
     const createListener = transport.createListener.bind(transport);
     transport.createListener = (options) => {
-      const listener = createListener(options);
+      // On `::` libp2p would take only IPv6, unlike the client port. It passes unknown options on to `listen`.
+      const dualStack = { ...options, ipv6Only: false };
+      const listener = createListener(dualStack);
       // libp2p's types don't mention the server. Without it, the port is libp2p's alone.
       if (!('server' in listener && listener.server instanceof Server)) return listener;
       const { server } = listener;

@@ -23,6 +23,12 @@ describe('api: the guard for browsers', () => {
     ["the node's own page at the default port", { host: 'localhost:80', origin: 'http://localhost' }, undefined],
     ['a page at another port', { host: 'localhost:7401', origin: 'http://localhost:3000' }, 403],
     ['a page of another scheme', { host: 'localhost:7401', origin: 'https://localhost:7401' }, 403],
+    [
+      "the node's own page behind a proxy with TLS",
+      { host: 'quorate.example', origin: 'https://quorate.example', 'x-forwarded-proto': 'https' },
+      undefined,
+    ],
+    ['a plain page beside that proxy', { host: 'quorate.example', origin: 'http://quorate.example', 'x-forwarded-proto': 'https' }, 403],
     ['a page without an origin of its own', { host: 'localhost:7401', origin: 'null' }, 403],
     ['an image in a page of another site', { host: 'localhost:7401', 'sec-fetch-site': 'cross-site' }, 403],
     ['an image in a page at another port', { host: 'localhost:7401', 'sec-fetch-site': 'same-site' }, 403],

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
+import { createAuthority, issueCertificate } from '../../daemon/node/certificates.ts';
+import { secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { createClient, createWorker } from '../../src/index.ts';
 import { runWith } from '../daemon/run.ts';
 import { DevCluster, freePorts, json, steady, until } from './dev-cluster.ts';
@@ -45,6 +47,32 @@ describe('end to end: deploy/haproxy in front of three nodes', () => {
     stop.abort();
     haproxy.kill();
     await cluster.down();
+  });
+
+  it('with its line for TLS, serves the dashboard its own requests, and the A2A card names https', async () => {
+    const port = await freePorts(2);
+    const pem = join(cluster.directory, 'quorate.pem');
+    const file = join(cluster.directory, 'haproxy-tls.cfg');
+    const { cert, key } = await issueCertificate(await createAuthority(Date.now()), ['127.0.0.1'], Date.now());
+    writeFileSync(pem, `${cert.toString()}\n${key.toString()}`);
+    writeFileSync(file, configurationFor(cluster.endpoints, port).replace(`bind 127.0.0.1:${port}`, `$& ssl crt ${pem}`));
+    const secure = spawn('haproxy', ['-db', '-f', file], { stdio: 'ignore' });
+    const origin = `https://127.0.0.1:${port}`;
+    const get = (path: string) =>
+      until(path, () =>
+        secureFetch({ rejectUnauthorized: false })(origin + path, { method: 'GET', headers: { origin }, signal: stop.signal }).catch(
+          () => undefined,
+        ),
+      );
+
+    try {
+      expect((await get('/v1/status')).status).to.equal(200);
+      expect(await (await get('/.well-known/agent-card.json')).text())
+        .to.contain(origin)
+        .and.not.to.contain('http://127');
+    } finally {
+      secure.kill();
+    }
   });
 
   it('all kinds of clients and workers go on without an error when their node, the leader, is killed', async () => {

@@ -18,6 +18,13 @@ const maxSeen = 100;
 /** Returns undefined if the request may be served. */
 export type BrowserGuard = (request: IncomingMessage) => Problem | undefined;
 
+/** The scheme that the client has used. A proxy that speaks TLS says so, in a header that no foreign page can set. */
+export function schemeOf({ socket, headers }: IncomingMessage): 'http' | 'https' {
+  const forwarded = headers['x-forwarded-proto'];
+  if (forwarded === 'http' || forwarded === 'https') return forwarded;
+  return socket instanceof TLSSocket ? 'https' : 'http';
+}
+
 /** The longest name in DNS, with a port. Parsing a longer one takes quadratic time. */
 export const maxHostLength = 260;
 
@@ -32,11 +39,13 @@ export function browserGuard({ allowedHosts, allowedOrigins, ui }: BrowserRules)
   const isKnown = (hostname: string): boolean => knownNames.has(hostname) || isIP(hostname.replace(/^\[(.+)\]$/, '$1')) !== 0;
   /** Hosts that programs have named. */
   const seen = new Set<string | undefined>();
-  return ({ socket, method, url, headers: { host, origin, 'sec-fetch-site': site, 'sec-fetch-dest': destination } }) => {
+  return (request) => {
+    const { method, url, headers } = request;
+    const { host, origin, 'sec-fetch-site': site, 'sec-fetch-dest': destination } = headers;
     if (origin === undefined && site === undefined && seen.has(host)) return undefined;
     if (host !== undefined && host.length > maxHostLength)
       return problem(421, 'foreign_host', 'the header Host is longer than a host name');
-    const own = host === undefined ? undefined : urlOf(`${socket instanceof TLSSocket ? 'https' : 'http'}://${host}`);
+    const own = host === undefined ? undefined : urlOf(`${schemeOf(request)}://${host}`);
     if (host !== undefined && (own === undefined || host.includes('@') || !isKnown(own.hostname)))
       return problem(
         421,

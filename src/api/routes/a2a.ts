@@ -6,6 +6,7 @@ import type { NodeService } from '../../node/service.ts';
 import { a2aVersion, agentCard } from '../a2a/card.ts';
 import { a2aMethods, noPushes } from '../a2a/methods.ts';
 import { A2aError } from '../a2a/rpc-error.ts';
+import { schemeOf } from '../port/access.ts';
 import { route, type Route } from '../route.ts';
 
 const rpcId = z.union([z.string().max(256), z.number()]);
@@ -30,9 +31,9 @@ export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
     summary: 'The A2A card of the cluster; its skills are the capabilities of the agents that are up',
     query: z.looseObject({}),
     answers: { 200: cardAnswer },
-    handle: ({ header, reply }) => {
-      const { protocol, host } = reply().request;
-      return { body: agentCard(node, `${header('x-forwarded-proto') === 'https' ? 'https' : protocol}://${host}`, asksTokens) };
+    handle: ({ reply }) => {
+      const { raw, host } = reply().request;
+      return { body: agentCard(node, `${schemeOf(raw)}://${host}`, asksTokens) };
     },
   }),
   route({
