@@ -16,6 +16,12 @@ x-node: &node
   depends_on:
     init: { condition: service_completed_successfully }
 
+# A node that joins has no settings yet. Give a node others in `nodes.env` or `node-N.env`.
+x-settings: &settings
+  QUORATE_AUTH: token
+  QUORATE_HTTP_HOST: 0.0.0.0
+  QUORATE_PEER_HOST: 0.0.0.0
+
 x-client: &client
   QUORATE_ENDPOINTS: http://node-1:7401,http://node-2:7401,http://node-3:7401
 
@@ -26,31 +32,76 @@ services:
     build: .
     entrypoint: [sh, -ec]
     command:
-      - '[ -e cluster/genesis.json ] || quorate cluster init --nodes 3 --hosts node-1,node-2,node-3 --dir cluster'
+      - |
+        [ -e cluster/genesis.json ] || [ -e cluster/node-1/started ] || quorate cluster init --nodes 3 --hosts node-1,node-2,node-3 --dir cluster
+        # The cluster may have grown, so no later directory of a founder founds it again.
+        for node in cluster/node-*; do touch "$$node/await-members" || true; done
     healthcheck: { disable: true }
 
   node-1:
     <<: *node
     command: [start, --data-dir, cluster/node-1, --metrics-open, 'true']
+    environment:
+      <<: *settings
+      QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-1
+      QUORATE_ADVERTISE_HTTP: http://node-1:7401
+      QUORATE_ADVERTISE_PEER: node-1:7501
+    env_file: [{ path: nodes.env, required: false }, { path: node-1.env, required: false }]
     ports: ['127.0.0.1:7401:7401']
   node-2:
     <<: *node
     command: [start, --data-dir, cluster/node-2, --metrics-open, 'true']
+    environment:
+      <<: *settings
+      QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-2
+      QUORATE_ADVERTISE_HTTP: http://node-2:7401
+      QUORATE_ADVERTISE_PEER: node-2:7501
+    env_file: [{ path: nodes.env, required: false }, { path: node-2.env, required: false }]
     ports: ['127.0.0.1:7402:7401']
   node-3:
     <<: *node
     command: [start, --data-dir, cluster/node-3, --metrics-open, 'true']
+    environment:
+      <<: *settings
+      QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-3
+      QUORATE_ADVERTISE_HTTP: http://node-3:7401
+      QUORATE_ADVERTISE_PEER: node-3:7501
+    env_file: [{ path: nodes.env, required: false }, { path: node-3.env, required: false }]
     ports: ['127.0.0.1:7403:7401']
 
-  # Gives the worker a token of its own, once.
+  # These start only if you name them, and need a join token.
+  node-4:
+    <<: *node
+    profiles: [more]
+    command: [start, --data-dir, cluster/node-4, --metrics-open, 'true']
+    environment:
+      <<: *settings
+      QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-4
+      QUORATE_ADVERTISE_HTTP: http://node-4:7401
+      QUORATE_ADVERTISE_PEER: node-4:7501
+    env_file: [{ path: nodes.env, required: false }, { path: node-4.env, required: false }]
+    ports: ['127.0.0.1:7404:7401']
+  node-5:
+    <<: *node
+    profiles: [more]
+    command: [start, --data-dir, cluster/node-5, --metrics-open, 'true']
+    environment:
+      <<: *settings
+      QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-5
+      QUORATE_ADVERTISE_HTTP: http://node-5:7401
+      QUORATE_ADVERTISE_PEER: node-5:7501
+    env_file: [{ path: nodes.env, required: false }, { path: node-5.env, required: false }]
+    ports: ['127.0.0.1:7405:7401']
+
+  # Gives the worker a token of its own: once, and again if that is old, or older than the administrator's.
   token:
     <<: *quorate
     entrypoint: [sh, -ec]
     command:
       - |
-        [ ! -s /etc/quorate/worker.token ] || exit 0
+        [ -z "$$(find /etc/quorate -name worker.token -size +0 -mtime -300 -newer "$$QUORATE_TOKEN_FILE")" ] || exit 0
         quorate status --wait 2m
-        quorate token create --can work --agent 'worker-*' > /etc/quorate/worker.token
+        quorate token create --can work --agent 'worker-*' --ttl 365d > /etc/quorate/worker.token
     environment:
       <<: *client
       QUORATE_TOKEN_FILE: /var/lib/quorate/cluster/admin.token

@@ -16,11 +16,20 @@ spec:
       enableServiceLinks: false
       # A `command` replaces the image's tini. With this, the pod's pause container is process 1.
       shareProcessNamespace: true
+      # As the Pod Security Standard `restricted` demands.
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: worker
           # Your image, with Quorate and the program that does a task.
           image: quorate:1.4.0
           command: [sh, -c, 'exec quorate agent run --id "$HOSTNAME" --capabilities text --concurrency 4 --exec wc']
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           env:
             - { name: QUORATE_ENDPOINTS, value: 'http://quorate:7401' }
             # quorate token create --can work --agent 'workers-*' --ttl 365d

@@ -77,7 +77,7 @@ describe('deployment files', () => {
 
     /** The variables of a container in this pod, with the root of its file system in the test's folder. */
     const envOf = (container: IContainer | undefined, pod: string): Record<string, string> =>
-      Object.fromEntries((container?.env ?? []).map(({ name, value = pod }) => [name, moved(value.replace('$(POD)', pod))]));
+      Object.fromEntries((container?.env ?? []).map(({ name, value = pod }) => [name, moved(value.replaceAll('$(POD)', pod))]));
     const moved = (text: string): string => text.replaceAll(/\/(var\/lib|etc)\/quorate/g, `${folder}$&`);
     function initialize(pod: string, of = set) {
       const [container] = of.spec?.template.spec?.initContainers ?? [];
@@ -93,11 +93,12 @@ describe('deployment files', () => {
 
     it('has only fields that Kubernetes knows, with their types, as has the Secret; a misspelt one is noticed', () => {
       const values = 'storage.className=fast,env.QUORATE_METRICS_OPEN=true,env.QUORATE_SNAPSHOT_BYTES=67108864,tolerations[0].key=a';
+      const more = 'tls.secretName=own,cli.enabled=true,replicas=0,restore.copy=newest,copies.remote=a:b,stopped={work-1}';
       const sourceOf = (object: { kind: string; apiVersion: string }): string =>
         `(${JSON.stringify(object, undefined, 1)}) satisfies import('kubernetes-models/${object.apiVersion}/${object.kind}').I${object.kind};`;
       writeFileSync(
         join(folder, 'right.cts'),
-        [...objects, ...rendered('--set', values), ...tools, ...(workers ? [workers] : []), secret].map(sourceOf).join('\n'),
+        [...objects, ...rendered('--set', `${values},${more}`), ...tools, ...(workers ? [workers] : []), secret].map(sourceOf).join('\n'),
       );
       writeFileSync(join(folder, 'wrong.cts'), sourceOf(set).replace('livenessProbe', 'livenesProbe'));
       const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', skipLibCheck: true, types: [] };
@@ -200,6 +201,103 @@ describe('deployment files', () => {
       }
     });
 
+    describe('the init container of a founder', () => {
+      const founders = () => join(folder, 'etc/quorate/founders');
+      const tokens = () => join(folder, 'etc/quorate/join');
+      const dataDir = () => join(folder, 'var/lib/quorate/work-0');
+      const setWith = (values: string) => rendered('--set', values).find(({ kind }) => kind === 'StatefulSet') as IStatefulSet;
+      const noteIn = (name: string) => (existsSync(join(dataDir(), name)) ? readFileSync(join(dataDir(), name), 'utf8') : undefined);
+      const loseVolume = () => rmSync(dataDir(), { recursive: true, force: true });
+      async function replaceSecret(): Promise<void> {
+        const { stringData = {} } = parse(
+          (await runWith({}, 'cluster', 'init', '--nodes', '1', '--release', 'work', '-o', 'k8s-secret')).out,
+        ) as ISecret;
+        for (const path of [founders(), tokens()]) rmSync(path, { recursive: true, force: true });
+        mkdirSync(founders());
+        for (const [name, text] of Object.entries(stringData)) writeFileSync(join(founders(), name), text);
+      }
+      beforeEach(async () => {
+        loseVolume();
+        await replaceSecret();
+      });
+
+      it('lets it found only without further pods and join tokens', () => {
+        const alone = setWith('replicas=1');
+        const noteOf = (of: IStatefulSet) => initialize('work-0', of).all + (noteIn('await-members') ?? 'founds');
+
+        const [grown, sole] = [set, alone].map(noteOf);
+        mkdirSync(tokens());
+        writeFileSync(join(tokens(), 'work-1'), 'token');
+
+        expect(grown).to.match(/^the release has more pods than founders/);
+        expect(sole).to.equal('founds');
+        expect(noteOf(alone)).to.match(/^the Secret work-join has tokens/);
+      });
+
+      it('prints a value that permits this volume to found, and no later one', () => {
+        initialize('work-0');
+        const permitted = setWith(/--set (found\.work-0=\w+)/.exec(noteIn('await-members') ?? '')?.[1] ?? '');
+
+        initialize('work-0', permitted);
+        const withValue = noteIn('await-members');
+        loseVolume();
+        initialize('work-0', permitted);
+
+        expect(withValue).to.equal(undefined);
+        expect(noteIn('await-members')).to.contain('more pods than founders');
+      });
+
+      it("warns of another cluster's Secret, and advises only the volume of a founder to be deleted", async () => {
+        initialize('work-0');
+        await replaceSecret();
+
+        const ofFounder = initialize('work-0');
+        writeFileSync(join(dataDir(), 'join.token'), '');
+        const ofJoined = initialize('work-0');
+
+        expect([ofFounder.status, ofJoined.status]).to.deep.equal([0, 0]);
+        expect(ofFounder.all).to.contain('are of different clusters').and.to.contain('kubectl delete pvc');
+        expect(ofJoined.all).to.contain('are of different clusters').and.not.to.contain('delete');
+        expect(JSON.parse(noteIn('secret.warning') ?? '')).to.include({ level: 'warn', msg: ofJoined.all.trim() });
+      });
+    });
+
+    it('refuses values that it would ignore, and names that Kubernetes would refuse', () => {
+      const refusalOf = (release: string, values: string) => tool('helm', ['template', release, chart, '--set', values]).all;
+
+      expect(refusalOf('work', 'replicaCount=5')).to.contain("'replicaCount' not allowed");
+      expect(refusalOf('w'.repeat(52), 'copies.enabled=true,copies.remote=a:b')).to.contain('with copies.enabled the limit is 46');
+      expect(refusalOf('work', 'env.QUORATE_HTTP_PORT=8080')).to.contain('must be 7401');
+      expect(refusalOf('work', 'restore.copy=newest,copies.remote=a:b')).to.contain('set replicas to 0');
+    });
+
+    it("keeps a tag of digits, replaces the chart's variables by those of `env`, and follows TLS everywhere", () => {
+      writeFileSync(join(folder, 'values.yaml'), "image: { tag: 20270104 }\nenv: { QUORATE_HTTP_HOST: '::' }\ntls: { secretName: own }\n");
+
+      const found = rendered(
+        '-f',
+        join(folder, 'values.yaml'),
+        '--set',
+        'probe.enabled=true,cli.enabled=true,copies.enabled=true,copies.remote=a:b',
+      );
+
+      const [node] = (found.find(({ kind }) => kind === 'StatefulSet') as IStatefulSet).spec?.template.spec?.containers ?? [];
+      expect(node?.image).to.equal('quorate:20270104');
+      expect(node?.env?.filter(({ name }) => name === 'QUORATE_HTTP_HOST')).to.deep.equal([{ name: 'QUORATE_HTTP_HOST', value: '::' }]);
+      expect(envOf(node, 'work-0')['QUORATE_HTTP_ALLOWED_HOSTS']?.split(',')).to.include.members([
+        'work-peers',
+        'work-0.work-peers.team.svc',
+      ]);
+      expect([node?.livenessProbe?.httpGet?.scheme, node?.readinessProbe?.httpGet?.scheme]).to.deep.equal(['HTTPS', 'HTTPS']);
+      expect(JSON.stringify(found)).not.to.contain('http://');
+    });
+
+    it('selects no pod by the name that its hook watches, once the release has no replicas', () => {
+      const peers = tools.find((object) => JSON.stringify(object).includes('"clusterIP":"None"'));
+
+      expect(peers?.spec).to.nested.include({ 'selector.quorate/replicas': '0' });
+    });
+
     it('says what a further pod lacks', () => {
       expect(initialize('work-3')).to.include({
         status: 1,
@@ -237,12 +335,16 @@ describe('deployment files', () => {
       const [program = '', ...args] = [...(services['init']?.entrypoint ?? []), ...(services['init']?.command ?? [])];
       const options = { cwd: folder, env: { PATH: `${join(folder, 'bin')}:${process.env['PATH']}` } };
 
-      outputOf(program, args, options);
-      outputOf(program, args, options);
+      // Compose prints `$` as `$$`.
+      const script = args.map((word) => word.replaceAll('$$', '$'));
+
+      outputOf(program, script, options);
+      outputOf(program, script, options);
 
       const { genesis, asksTokens } = await readNode(join(folder, services['node-2']?.command?.[2] ?? ''));
       const hosts = genesis.members.map(({ http }) => new URL(http));
       expect(asksTokens).to.equal(true);
+      expect(existsSync(join(folder, 'cluster/node-2/await-members'))).to.equal(true);
       expect(services).to.include.keys(hosts.map(({ hostname }) => hostname));
       expect(textOf('deploy/compose/prometheus.yml')).to.contain(hosts.map(({ host }) => `'${host}'`).join(', '));
     });

@@ -14,8 +14,21 @@ join:
   # voter, spare or learner.
   role: voter
 
-# A pod that is to stop first waits so long for the permit to restart. One of one or two voters never gets it: set 0.
+# With more pods than founders, a founder with an empty volume waits for the others, and logs an entry for this map,
+# such as { quorate-0: v0123456789ab }. That entry lets it found a new cluster. It is valid for that one volume.
+found: {}
+
+# Pods that run no node from their next start on, so that you can work on their files with `kubectl exec`.
+stopped: []
+
+# A pod that is to stop first waits up to so long for the permit to restart.
 permitSeconds: 600
+
+tls:
+  # A Secret with tls.crt and tls.key, and with ca.crt if a private authority has signed them: docs/deploy.md, "TLS".
+  secretName: ''
+  # Clients need a certificate that ca.crt has signed. Nodes, probe and jobs then show tls.crt as theirs.
+  requireClientCertificates: false
 
 image:
   # Build the Dockerfile of the repository, and push it to a registry of yours.
@@ -37,11 +50,17 @@ resources:
 
 # Host names of an ingress or a load balancer. The names of the services are allowed already.
 allowedHosts: []
+# The end of the services' full names.
+clusterDomain: cluster.local
 
-# Further variables of the nodes, such as QUORATE_METRICS_OPEN: 'true'. See docs/configuration.md.
+# Variables of the nodes, such as QUORATE_METRICS_OPEN: 'true', or NAME: { valueFrom: … }. They replace the chart's own.
+# See docs/configuration.md.
 env: {}
 # For variables that are secret, such as OTEL_EXPORTER_OTLP_HEADERS and QUORATE_NOTIFY_URL: [{ secretRef: { name: … } }]
 envFrom: []
+# Further volumes of the nodes, such as a Secret for notify-secret-file.
+extraVolumes: []
+extraVolumeMounts: []
 
 service:
   type: ClusterIP
@@ -53,6 +72,14 @@ whenUnspreadable: ScheduleAnyway
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+
+# A pod for commands as the administrator: `kubectl exec deploy/RELEASE-cli -- quorate doctor`.
+cli:
+  enabled: false
+  # The Secret whose admin.token it uses. Default: that of `cluster init`.
+  tokenSecret: ''
+  resources:
+    requests: { cpu: 10m, memory: 64Mi }
 
 # The probe and the jobs. Each takes the token with its name from the Secret RELEASE-tokens.
 # Their URLs of the cluster. Default: this release's service.
@@ -92,4 +119,14 @@ promote:
   step: look
   force: false
   # Promotions and restores that this pod's log doesn't know of: docs/recovery.md, "A second recovery".
+  earlierRecoveries: 0
+
+# The job for `quorate snapshot restore`, in a new release: docs/recovery.md, "Restore in Kubernetes". It fills the volume
+# of the first pod from `copies.remote`.
+restore:
+  # newest, or the name of a copy such as 20270104T091700Z.snap. Needs `replicas: 0`.
+  copy: ''
+  # The ids of the new cluster's recovery keys.
+  recoveryKeys: []
+  # Promotions and restores that the copy doesn't know of: docs/recovery.md, "A second recovery".
   earlierRecoveries: 0

@@ -35,6 +35,7 @@ spec:
           restartPolicy: Never
           volumes:
             - { name: scratch, emptyDir: {} }
+            {{- include "quorate.tlsClientVolumes" $root | nindent 12 }}
 {{- end }}
 
 {{- if .Values.copies.enabled }}
@@ -43,10 +44,11 @@ spec:
           initContainers:
             - name: save
               {{- include "quorate.container" . | nindent 14 }}
-              command: [sh, -c, 'exec quorate snapshot save "/scratch/$(date -u +%Y%m%dT%H%M%SZ).snap" --history --timeout 30m']
+              command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate snapshot save "/scratch/$(date -u +%Y%m%dT%H%M%SZ).snap" --history --timeout 30m']
               env: {{- include "quorate.client" (list . "copies") | nindent 16 }}
               volumeMounts:
                 - { name: scratch, mountPath: /scratch }
+                {{- include "quorate.tlsMounts" . | nindent 16 }}
           containers:
             - name: upload
               {{- include "quorate.rclone" . | nindent 14 }}
@@ -61,8 +63,9 @@ spec:
           containers:
             - name: drill
               {{- include "quorate.container" . | nindent 14 }}
-              command: [sh, -c, 'exec quorate dr drill /scratch/copies --dir /scratch']
+              command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate dr drill /scratch/copies --dir /scratch']
               env: {{- include "quorate.client" (list . "copies") | nindent 16 }}
               volumeMounts:
                 - { name: scratch, mountPath: /scratch }
+                {{- include "quorate.tlsMounts" . | nindent 16 }}
 {{- end }}

@@ -26,8 +26,10 @@ spec:
       containers:
         - name: probe
           {{- include "quorate.container" (dict "Values" .Values "Chart" .Chart "resources" .Values.probe.resources) | nindent 10 }}
-          command: [sh, -c, 'exec quorate probe --quiet --listen 0.0.0.0:7601 --objective {{ .Values.probe.objective }}']
+          command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate probe --quiet --listen 0.0.0.0:7601 --objective {{ .Values.probe.objective }}']
           env: {{- include "quorate.client" (list . "probe") | nindent 12 }}
           ports:
             - { name: metrics, containerPort: 7601 }
+          volumeMounts: {{- include "quorate.tlsMounts" . | default "[]" | nindent 12 }}
+      volumes: {{- include "quorate.tlsClientVolumes" . | default "[]" | nindent 8 }}
 {{- end }}

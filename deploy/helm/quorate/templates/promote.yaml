@@ -1,21 +1,17 @@
 {{- with .Values.promote.pod }}
-{{- if ne (int $.Values.replicas) 0 }}
-{{- fail "promote.pod needs a stopped node; set replicas to 0" }}
-{{- end }}
 {{- $steps := dict
   "look" "--dry-run"
   "request" "--request /scratch/promotion.json >&2 && cat /scratch/promotion.json"
   "signed" "--signed /etc/quorate/promotion/promotion.json"
   "accept-lost-work" "--i-accept-that-acknowledged-work-may-be-lost" }}
-{{- $flags := required "promote.step must be look, request, signed or accept-lost-work" (get $steps $.Values.promote.step) }}
+{{- $flags := get $steps $.Values.promote.step }}
 {{- with $.Values.promote.earlierRecoveries }}
 {{- $flags = printf "--earlier-recoveries %d %s" (int .) $flags }}
 {{- end }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # A job can't be changed, so each `helm upgrade` makes a new one.
-  name: {{ $.Release.Name }}-promote-{{ $.Release.Revision }}
+  name: {{ include "quorate.jobName" (list $ "promote") }}
   labels: {{- include "quorate.toolLabels" (list $ "promote") | nindent 4 }}
 spec:
   backoffLimit: 0
@@ -28,8 +24,10 @@ spec:
       containers:
         - name: promote
           {{- include "quorate.container" $ | nindent 10 }}
-          command: [sh, -c, 'quorate dr promote --data-dir /var/lib/quorate/{{ . }} {{ if $.Values.promote.force }}--force {{ end }}{{ $flags }}']
+          command: [sh, -c, 'quorate dr promote --data-dir "$QUORATE_DATA_DIR" {{ if $.Values.promote.force }}--force {{ end }}{{ $flags }}']
           env:
+            - { name: POD, value: {{ . }} }
+            {{- include "quorate.dataDir" $ | nindent 12 }}
             - { name: QUORATE_AUTH, value: token }
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ .Release.Name | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
   annotations: {{- toYaml (.Values.service.annotations | default dict) | nindent 4 }}
 spec:
@@ -31,7 +31,12 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "quorate.labels" . | nindent 4 }}
+  selector:
+    {{- include "quorate.labels" . | nindent 4 }}
+    {{- if eq (int .Values.replicas) 0 }}
+    # No pod has this label. So the service's name vanishes, and the pods wait for no permit: scripts/stop-node.sh.
+    quorate/replicas: '0'
+    {{- end }}
   ports:
     - { name: http, port: 7401, targetPort: http }
     - { name: peer, port: 7501, targetPort: peer }

@@ -1,11 +1,58 @@
 {{- $name := .Release.Name }}
-{{- $service := printf "%s.%s" $name .Release.Namespace }}
-{{- $hosts := concat (list $name $service (print $service ".svc") (print $service ".svc.cluster.local")) .Values.allowedHosts }}
-{{- $peers := .Values.domain | empty | ternary (print $name "-peers") (print $name "." .Values.domain) -}}
+{{- $tls := .Values.tls | default dict }}
+
+{{- /* Each service, and this pod, by all their names in the cluster. */}}
+{{- $hosts := list }}
+{{- $namespace := print "." .Release.Namespace }}
+{{- range $host := list $name (print $name "-peers") (print "$(POD)." $name "-peers") }}
+{{- range list "" $namespace (print $namespace ".svc") (print $namespace ".svc." ($.Values.clusterDomain | default "cluster.local")) }}
+{{- $hosts = append $hosts (print $host .) }}
+{{- end }}
+{{- end }}
+{{- with .Values.domain }}
+{{- $hosts = append $hosts (print $name "." .) }}
+{{- end }}
+
+{{- $variables := dict
+  "QUORATE_AUTH" "token"
+  "QUORATE_HTTP_HOST" "0.0.0.0"
+  "QUORATE_PEER_HOST" "0.0.0.0"
+  "QUORATE_ADVERTISE_HTTP" (include "quorate.podUrl" .)
+  "QUORATE_ADVERTISE_PEER" (printf "$(POD).%s:7501" (include "quorate.peers" .))
+  "QUORATE_HTTP_ALLOWED_HOSTS" (concat $hosts .Values.allowedHosts | join ",")
+  "JOIN_URL" (.Values.join.url | default (include "quorate.url" .))
+  "JOIN_ROLE" .Values.join.role
+  "PEERS_NAME" (printf "%s-peers.%s.svc" $name .Release.Namespace)
+  "STOPPED" (join " " (.Values.stopped | default list)) }}
+{{- with .Values.region }}
+{{- $_ := set $variables "QUORATE_REGION" . }}
+{{- end }}
+{{- if $tls.secretName }}
+{{- $_ := merge $variables (include "quorate.tlsClientVariables" . | fromYaml) (dict
+  "QUORATE_HTTP_TLS_CERT" "/etc/quorate/tls/tls.crt"
+  "QUORATE_HTTP_TLS_KEY" "/etc/quorate/tls/tls.key"
+  "QUORATE_ENDPOINTS" (include "quorate.podUrl" .)) }}
+{{- end }}
+{{- if $tls.requireClientCertificates }}
+{{- $_ := set $variables "QUORATE_HTTP_TLS_CLIENT_CA" "/etc/quorate/tls/ca.crt" }}
+{{- end }}
+{{- $given := omit (.Values.env | default dict) "QUORATE_DATA_DIR" }}
+{{- range keys $given }}
+{{- $_ := unset $variables . }}
+{{- end }}
+
+{{- $found := list }}
+{{- range $pod, $volume := .Values.found }}
+{{- $found = append $found (printf "%s=%v" $pod $volume) }}
+{{- end }}
+
+{{- /* The kubelet's own probes show no certificate, and would kill a pod that runs no node. */}}
+{{- $check := "exec env -u QUORATE_ENDPOINTS quorate status --check" }}
+{{- $scheme := $tls.secretName | empty | ternary "HTTP" "HTTPS" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
   serviceName: {{ $name }}-peers
@@ -36,35 +83,19 @@ spec:
           labelSelector:
             matchLabels: {{- include "quorate.labels" . | nindent 14 }}
       initContainers:
-        # Copies this pod's key, or its join token. The node itself sees no other key, nor the administrator's token.
         - name: identity
           {{- include "quorate.container" . | nindent 10 }}
-          env: {{- include "quorate.pod" . | nindent 12 }}
           command:
             - sh
             - -ec
             - |
-              umask 077
-              mkdir -p "$QUORATE_DATA_DIR"
-              cd "$QUORATE_DATA_DIR"
-              if [ -e "/etc/quorate/join/$POD" ]; then
-                [ -e peers.json ] || cat "/etc/quorate/join/$POD" > join.token
-              elif [ -s node.toml ]; then
-                exit 0
-              elif [ -e "/etc/quorate/founders/$POD.key" ]; then
-                cat "/etc/quorate/founders/$POD.key" > key
-                cat /etc/quorate/founders/genesis.json > genesis.json
-                sync key genesis.json
-                if [ -e /etc/quorate/founders/cells.json ]; then
-                  cat /etc/quorate/founders/cells.json > cells.json
-                  sync cells.json
-                fi
-                printf 'name = "%s"\ngenesis = "genesis.json"\n' "$POD" > node.toml
-                sync node.toml .
-              else
-                echo "$POD has no key in the Secret {{ $name }}, and no join token in the Secret {{ $name }}-join" >&2
-                exit 1
-              fi
+              {{- .Files.Get "scripts/prepare-volume.sh" | trim | nindent 14 }}
+          env:
+            {{- include "quorate.pod" . | nindent 12 }}
+            - { name: RELEASE, value: {{ $name | quote }} }
+            - { name: NAMESPACE, value: {{ .Release.Namespace | quote }} }
+            - { name: REPLICAS, value: {{ int .Values.replicas | quote }} }
+            - { name: FOUND, value: {{ join " " $found | quote }} }
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
             - { name: founders, mountPath: /etc/quorate/founders, readOnly: true }
@@ -76,25 +107,18 @@ spec:
             - sh
             - -ec
             - |
-              cd "$QUORATE_DATA_DIR"
-              if [ -e join.token ] && [ ! -e peers.json ]; then
-                export QUORATE_JOIN={{ .Values.join.url | default (printf "http://%s:7401" $name) }} QUORATE_JOIN_TOKEN_FILE=join.token
-                export QUORATE_ROLE={{ .Values.join.role }}
-              fi
-              exec quorate start
+              {{- print (include "quorate.trust" .) (.Files.Get "scripts/start-node.sh") | trim | nindent 14 }}
           env:
             {{- include "quorate.pod" . | nindent 12 }}
-            - { name: QUORATE_AUTH, value: token }
-            - { name: QUORATE_HTTP_HOST, value: 0.0.0.0 }
-            - { name: QUORATE_PEER_HOST, value: 0.0.0.0 }
-            - { name: QUORATE_ADVERTISE_HTTP, value: 'http://$(POD).{{ $peers }}:7401' }
-            - { name: QUORATE_ADVERTISE_PEER, value: '$(POD).{{ $peers }}:7501' }
-            - { name: QUORATE_HTTP_ALLOWED_HOSTS, value: {{ join "," $hosts | quote }} }
-            {{- with .Values.region }}
-            - { name: QUORATE_REGION, value: {{ . | quote }} }
+            {{- range $variable, $value := $variables }}
+            - { name: {{ $variable }}, value: {{ $value | quote }} }
             {{- end }}
-            {{- range $variable, $value := .Values.env }}
-            - { name: {{ $variable }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
+            {{- range $variable, $value := $given }}
+            {{- if and (kindIs "map" $value) (hasKey $value "valueFrom") }}
+            - { name: {{ $variable | quote }}, valueFrom: {{ toJson $value.valueFrom }} }
+            {{- else if not (kindIs "invalid" $value) }}
+            - { name: {{ $variable | quote }}, value: {{ include "quorate.text" $value | quote }} }
+            {{- end }}
             {{- end }}
           envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
           ports:
@@ -102,34 +126,49 @@ spec:
             - { name: peer, containerPort: 7501 }
           # A probe of liveness that needs a quorum would restart all nodes in a split of the network.
           livenessProbe:
-            httpGet: { path: /livez, port: http }
+            {{- if or $tls.requireClientCertificates .Values.stopped }}
+            exec: { command: [sh, -c, 'case " $STOPPED " in *" $POD "*) exit ;; esac; {{ $check }} live'] }
+            {{- else }}
+            httpGet: { path: /livez, port: http, scheme: {{ $scheme }} }
+            {{- end }}
             timeoutSeconds: 5
             failureThreshold: 6
             # A node that hangs can't ask for the permit.
             terminationGracePeriodSeconds: 45
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            {{- if $tls.requireClientCertificates }}
+            exec: { command: [sh, -c, '{{ $check }} ready'] }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            {{- else }}
+            httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
             periodSeconds: 2
             timeoutSeconds: 2
+            {{- end }}
           lifecycle:
-            # The disruption budget can't see other regions, so the node waits for the cluster's one permit to restart.
-            # Then it hands over if it leads, and moves its clients. This needs no administrator's token.
             preStop:
               exec:
-                command: [sh, -c, 'quorate member drain --data-dir "$QUORATE_DATA_DIR" --permit {{ .Values.permitSeconds }}s --within 15s']
+                command:
+                  - sh
+                  - -c
+                  - |
+                    {{- .Files.Get "scripts/stop-node.sh" | trim | nindent 20 }}
+                    exec quorate member drain --data-dir "$QUORATE_DATA_DIR" --permit {{ int .Values.permitSeconds }}s --within 15s --force
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
+            {{- include "quorate.tlsMounts" . | nindent 12 }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: founders
-          secret: { secretName: {{ $name }}, defaultMode: 288 }
+          secret: { secretName: {{ $name | quote }}, defaultMode: 288 }
         - name: join
           secret: { secretName: {{ $name }}-join, defaultMode: 288, optional: true }
+        {{- include "quorate.tlsVolumes" . | nindent 8 }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
-      spec:
-        accessModes: [{{ .Values.storage.accessMode }}]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . | quote }}
-        {{- end }}
-        resources:
-          requests: { storage: {{ .Values.storage.size | quote }} }
+      spec: {{- include "quorate.claimSpec" . | nindent 8 }}
