@@ -22,8 +22,9 @@ import { advertisingKeys, authorityFile, openKeys } from './node-plan.ts';
 /** Time for an election, or for a change of the members, on a busy machine. */
 const settleMs = 30_000;
 
-const withoutData =
-  'this machine has lost its data; name another machine with `quorate up --endpoints https://HOST:7400`, or run `quorate leave --force` to begin again\n';
+/** The next step for the first machine of a cluster, if it has kept only its key and settings. */
+export const afterDataLoss =
+  'name another machine with `quorate up --endpoints https://HOST:7400`, or run `quorate leave --force` to begin again';
 
 interface Move {
   readonly httpPort?: number | undefined;
@@ -83,7 +84,7 @@ export class OwnNode {
       );
     if ((await this.process.pid()) !== undefined) return;
     // Any cluster of `up` may have grown. A node whose disk is full must still start.
-    await writeFile(join(node, awaitMembersFile), withoutData).catch(() => {});
+    await writeFile(join(node, awaitMembersFile), `this machine has lost its data; ${afterDataLoss}\n`).catch(() => {});
     await this.process.start([executable, 'start', '--data-dir', node, ...flags], node, withoutSettings(env));
   }
 

@@ -9,7 +9,7 @@ import { type Tolerance, toleranceIn } from '../../machine/consequences.ts';
 import { vantageOf } from '../../machine/departure.ts';
 import { clusterFiles, type Membership } from '../../machine/home.ts';
 import { storeOwnContext } from '../../machine/own-context.ts';
-import { OwnNode } from '../../machine/own-node.ts';
+import { afterDataLoss, OwnNode } from '../../machine/own-node.ts';
 
 /** This machine's place in its cluster, as `up` and `join` report it. */
 export interface MachineStanding {
@@ -58,7 +58,9 @@ export async function connectMachine(
   return { ...outcome, facts, summary: `its node is a ${role} at ${url}` };
 }
 
-function leaderless({ members, partition }: Status): CliError {
+function leaderless({ members, partition, lost }: Status): CliError {
+  if (lost === 'store' && members.length === 1)
+    return new CliError(exitCodes.unhealthy, 'this machine has lost its data, and other machines may have it', afterDataLoss);
   const missing = members.filter(({ name, voter }) => voter && !partition.reachable.includes(name)).map(({ name }) => name);
   const start = missing.length === 0 ? 'see `quorate doctor`' : `run \`quorate up\` on ${missing.join(' or ')}, or compare the clocks`;
   return new CliError(exitCodes.unhealthy, 'the node has found no leader, and keeps trying', `${start}; ${renewal}`);
