@@ -294,8 +294,7 @@ export class FrameWorld implements DriverListener {
       payload,
       options: optionNames.slice(0, options),
       minSupport: Math.max(minSupport, byzantineQuorum(n)),
-      // The first vote outlasts the faults. Otherwise most ballots would come too late, and nearly all votes expire.
-      timeoutMs: timeoutMs + (number === 0 ? (this.#plan.rounds.at(-1)?.untilMs ?? 0) : 0),
+      timeoutMs,
       validMs: 60_000,
     };
     const again = (): void => this.queue.after(50_000, () => this.#open(process, number));
@@ -334,7 +333,8 @@ export class FrameWorld implements DriverListener {
 
   #opine(): void {
     this.queue.after(opineEveryMs * 1000, () => {
-      for (const { id, proposal } of this.watcher.proposals) for (const process of this.#processes) process.opine(id, proposal.options);
+      for (const process of this.#processes)
+        for (const { id, options } of process.votes?.list(process.votes.counters.open) ?? []) process.opine(id, options);
       this.#opine();
     });
   }
