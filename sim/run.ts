@@ -177,7 +177,7 @@ export function run(given: RunOptions): RunResult {
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
-    const publishers = plan.clients.publishers ? new Publishers(world, plan.clients.publishers) : undefined;
+    const publishers = plan.clients.publishers ? new Publishers(world, plan) : undefined;
     const archivist = hireAdministrator(world, plan);
     scheduleFaults(world, plan, story, effects);
     held = expectAll(world, plan);

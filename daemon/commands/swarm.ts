@@ -5,6 +5,7 @@ import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
 import { wordsOf } from '../cli/payload.ts';
+import { readRegistry } from '../cli/registry-reads.ts';
 import { openSession } from '../cli/session.ts';
 import { type AgentFilter, listAgents, withAgentFilter } from './agent/agent.ts';
 import { drain, withinFlag } from './agent/drain.ts';
@@ -20,13 +21,14 @@ export function addSwarmCommands(program: Command, context: Context): void {
   withPages(swarm.command('list'))
     .description('list swarms')
     .addHelpText('after', example('quorate swarm list'))
-    .action(async (flags: PageFlags, command: Command) => {
-      const { http, printer, settings } = openSession(command, context);
-      const answer = await http.request('GET', '/v1/swarms', { query: { ...flags, consistency: settings.consistency } });
-      const { items, cursor } = swarmsSchema.parse(answer);
-      printer.rows(answer, items, ['SWARM', 'AGENTS', 'UP'], ({ name, agents, up }) => [name, String(agents), String(up)]);
-      printer.more(cursor);
-    });
+    .action((flags: PageFlags, command: Command) =>
+      readRegistry(openSession(command, context), async ({ http, printer, settings }) => {
+        const answer = await http.request('GET', '/v1/swarms', { query: { ...flags, consistency: settings.consistency } });
+        const { items, cursor } = swarmsSchema.parse(answer);
+        printer.rows(answer, items, ['SWARM', 'AGENTS', 'UP'], ({ name, agents, up }) => [name, String(agents), String(up)]);
+        printer.more(cursor);
+      }),
+    );
   withAgentFilter(swarm.command('members').description('list the agents of a swarm').argument('<swarm>'))
     .addHelpText('after', example('quorate swarm members crawlers --status available'))
     .action(async (name: string, filter: AgentFilter, command: Command) =>

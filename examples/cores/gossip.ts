@@ -23,7 +23,7 @@ function start(self: NodeId, seed: number): [string, Gossip] {
   const sealer = createSealer({ clusterTag: 1, sign: keyOf(self).sign, verify });
   const budgets = new Budgets<NodeId>({ monotonicMs: () => nowMs });
   const gossip = new Gossip({ self, boot: 1, sealer, budgets, random: new SeededRandom(seed) }, now());
-  gossip.setMembers(ids, 1, now());
+  gossip.setMembers(ids, 1);
   for (const peer of ids) if (peer !== self) gossip.linkUp(peer, now());
   return [self, gossip];
 }
@@ -56,7 +56,7 @@ function show(title: string): void {
   process.stdout.write(`${title}\n`);
   for (const [name, gossip] of nodes) {
     const { vector, siblings } = defined(gossip.get('status'), 'the key has arrived');
-    const { winner, conflicts } = defined(resolve(siblings, now().unixMs), 'a key has a value');
+    const { winner, conflicts } = defined(resolve(siblings), 'a key has a value');
     const clock = vector.map((dot) => `${dot.node}:${numberOf(dot.counter)}`).join(' ');
     process.stdout.write(`  ${name}: [${clock}] ${[winner, ...conflicts].map(textOf).join(', concurrent with ')}\n`);
   }

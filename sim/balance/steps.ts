@@ -88,7 +88,7 @@ export class FullRegistry {
     for (let i = 0; i < size; i++) {
       const capabilities = [this.#oneOf('region', 4), this.#oneOf('skill', 10), this.#oneOf('model', 50)];
       const events = this.#leader.apply({ ...registrationOf(idOf(i)), capabilities, swarms: [this.#oneOf('swarm', 100)] });
-      this.#liveness.onEvents(events, undefined, 0);
+      this.#liveness.onEvents(events, undefined, 0, () => 0);
     }
   }
 

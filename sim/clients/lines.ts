@@ -6,6 +6,7 @@ import { type Logger, silentLogger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { EventQueue } from '../event-queue.ts';
+import { hold } from '../violation.ts';
 import type { HttpDoor } from './http-door.ts';
 import { type Travel, VirtualSocket } from './virtual-socket.ts';
 
@@ -90,6 +91,15 @@ export class Lines {
       this.#sockets.set(node, (this.#sockets.get(node) ?? new Set()).add(socket));
       const room = { ...streamRoom(timers), ...this.#parts.rooms };
       return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers, room) };
+    });
+    // The node would suspect the client's agents, although they run (docs/guide/agents.md).
+    const hasLeft = (): boolean => socket.readyState !== socket.OPEN || !socket.hasSent;
+    socket.on('terminate', () => {
+      try {
+        hold(hasLeft(), 'clients-say-goodbye', () => `a running client breaks its connection to n${node + 1} without a goodbye`);
+      } catch (error) {
+        queue.fail(error);
+      }
     });
     return socket;
   }

@@ -23,6 +23,8 @@ export class VirtualSocket extends EventEmitter implements StreamSocket {
   readsNothing = false;
   /** Arrival time of the last message sent, in virtual microseconds. The next one can't overtake it. */
   arrivesUs = 0;
+  /** True once this end has sent a message. */
+  hasSent = false;
   readonly #travel: Travel;
   readonly #enter: Enter;
   #peer: VirtualSocket | undefined;
@@ -65,6 +67,7 @@ export class VirtualSocket extends EventEmitter implements StreamSocket {
 
   send(message: Uint8Array, taken?: () => void): void {
     const data = Buffer.from(message);
+    this.hasSent = true;
     if (this.#backlog !== undefined) {
       this.#backlog.push([data, taken]);
       this.bufferedAmount += data.length;
@@ -116,6 +119,7 @@ export class VirtualSocket extends EventEmitter implements StreamSocket {
 
   terminate(): void {
     if (this.readyState === 3) return;
+    this.emit('terminate');
     this.readyState = 2;
     this.#toPeer((peer) => peer.breakOff());
     this.#travel(this, () => this.breakOff());

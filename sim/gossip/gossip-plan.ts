@@ -29,6 +29,8 @@ export interface GossipPlan {
   readonly liar: number | undefined;
   /** Maximum time between its lies. */
   readonly liarPauseMs: number;
+  /** The node that stops for good and is removed, if any. Each other node learns of that after its own delay. */
+  readonly leave: { readonly atMs: number; readonly node: number; readonly lagsMs: readonly number[] } | undefined;
 }
 
 /** With more writers, a key could have more concurrent values than the limit allows. */
@@ -73,5 +75,9 @@ export function drawGossipPlan(random: Random, nodes?: number): GossipPlan {
     clockOffsetsMs: Array.from({ length: n }, () => (chance(30) ? below(20_000) - 10_000 : below(100))),
     liar,
     liarPauseMs: chance(50) ? 100 : 2000,
+    leave:
+      n > 2 && liar === undefined && chance(50)
+        ? { atMs: chaosMs - below(chaosMs >> 1) - 1, node: below(n), lagsMs: Array.from({ length: n }, () => below(3000)) }
+        : undefined,
   };
 }

@@ -39,6 +39,7 @@ export class GossipWorld implements GossipListener {
   readonly #liar: { readonly id: NodeId; readonly lies: GossipLiar } | undefined;
   #groups: readonly number[];
   #isCalm = false;
+  #removed: NodeId | undefined;
   #lives = 0;
   readonly #lifeOf = new Map<NodeId, number>();
 
@@ -68,12 +69,13 @@ export class GossipWorld implements GossipListener {
   }
 
   runChaos(): void {
-    const { writes, cuts, crashes, chaosMs } = this.#plan;
+    const { writes, cuts, crashes, leave, chaosMs } = this.#plan;
     for (const id of this.#ids) this.#start(id);
     for (const write of writes) this.#at(write.atMs, () => this.#write(write));
     for (const { atMs, groups } of cuts) this.#at(atMs, () => this.#connect(groups));
     for (const { atMs, node, downMs } of crashes)
       this.#at(atMs, () => this.#crash(defined(this.#ids[node], 'who crashes is there'), downMs));
+    if (leave !== undefined) this.#at(leave.atMs, () => this.#remove(defined(this.#ids[leave.node], 'a member leaves'), leave.lagsMs));
     if (this.#liar !== undefined) this.#lieOnAndOn();
     this.#runUntil(chaosMs);
   }
@@ -167,7 +169,18 @@ export class GossipWorld implements GossipListener {
     return this.#ids[this.#keys.indexOf(key) % this.#ids.length];
   }
 
+  #remove(id: NodeId, lagsMs: readonly number[]): void {
+    this.#crash(id, 0);
+    this.#removed = id;
+    this.#lifeOf.delete(id);
+    this.#reunions?.remove(id);
+    const members = this.#ids.filter((member) => member !== id);
+    for (const [at, member] of this.#ids.entries())
+      this.queue.after((lagsMs[at] ?? 0) * 1000, () => this.#process(member).setMembers(members));
+  }
+
   #start(id: NodeId): void {
+    if (id === this.#removed) return;
     this.#lifeOf.set(id, ++this.#lives);
     const process = this.#process(id);
     process.start();

@@ -22,6 +22,7 @@ const name = 'merged-means-arrived';
  */
 export class Reunions {
   readonly #open = new Map<string, Meeting>();
+  #removed: NodeId | undefined;
 
   part({ id, gossip }: GossipProcess, peer: NodeId): void {
     gossip?.lostPeer(peer);
@@ -40,6 +41,11 @@ export class Reunions {
     for (const [pair, { own, theirs }] of this.#open) if (own === gossip || theirs === gossip) this.#open.delete(pair);
   }
 
+  /** A heal doesn't wait for the writes of a node that has left. */
+  remove(node: NodeId): void {
+    this.#removed = node;
+  }
+
   /** Called after a node has handled a message. */
   delivered(from: NodeId, to: NodeId, sentUs: number): void {
     const meeting = this.#open.get(`${to} ${from}`);
@@ -52,7 +58,7 @@ export class Reunions {
     for (const [key, { siblings }] of theirs.entries())
       for (const { dot, value } of siblings) {
         if (value === undefined || !digest.some((each) => covers(each, dot) && bootOf(each.counter) === bootOf(dot.counter))) continue;
-        const isHere = own.get(key)?.vector.some((each) => covers(each, dot)) === true;
+        const isHere = dot.node === this.#removed || own.get(key)?.vector.some((each) => covers(each, dot)) === true;
         hold(isHere, name, () => `${to} has merged with ${from}, but lacks ${dot.node}/${dot.counter} of ${key}`);
       }
   }

@@ -18,6 +18,7 @@ export const streams = {
   cells: 3044,
   sessions: 3000,
   publishers: 3100,
+  reporters: 3101,
   restored: 3310,
   joins: 3311,
   archivist: 3312,

@@ -12,7 +12,7 @@ import type { LockGrant } from '../state/locking.ts';
 import { isLockName, lockNameRule } from '../state/locks.ts';
 import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
-import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
+import type { Consistency, KeyChange, NewAgent, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
 import { warnOnce } from './warnings.ts';
 import { ownFields } from './legacy.ts';
 
@@ -77,7 +77,7 @@ export function checkUsage(usage: Usage): void {
 }
 
 /** @throws QuorateError for a misspelled field. */
-export const checkAgent = (agent: AgentRegistration): void => checkSpelling('agent', agent, agentFields);
+export const checkAgent = (agent: NewAgent): void => checkSpelling('agent', agent, agentFields);
 
 /** @throws QuorateError for a name or a value that an agent can't publish. */
 export function checkValues(values: ValueChanges): void {
@@ -241,6 +241,6 @@ function named<T>(make: () => T): T {
 }
 
 /** True for an agent that decides votes for its node. */
-export const isJudge = ({ capabilities }: { readonly capabilities: readonly string[] }): boolean =>
+export const isJudge = ({ capabilities }: { readonly capabilities?: readonly string[] | undefined }): boolean =>
   // A program without types may pass anything, which is refused when it is sent.
   Array.isArray(capabilities) && capabilities.some((name) => typeof name === 'string' && name.startsWith('opinion:'));

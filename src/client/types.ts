@@ -349,6 +349,9 @@ export interface AgentRegistration {
   readonly resumes?: number | undefined;
 }
 
+/** A registration as a program gives it. Without `capabilities`, the agent has none. */
+export type NewAgent = Omit<AgentRegistration, 'capabilities'> & { readonly capabilities?: readonly string[] | undefined };
+
 export type AgentStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';
 
 export interface AgentRecord {

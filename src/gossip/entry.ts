@@ -2,7 +2,6 @@ import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import { byText } from '../core/text-order.ts';
 import { covers, type Dot, isSameDot, joinVectors, type VersionVector } from './dot.ts';
-import { latestStamp } from './hybrid-clock.ts';
 import { gossipLimits } from './limits.ts';
 
 /** The writer's role: the node to which the key's agent is attached, or another node that observes it. */
@@ -100,20 +99,30 @@ function compareBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): num
 }
 
 /**
- * Removes former members from an entry. Their values stay only if no member has a value. A former member's counter
- * stays in the vector while its value stays, or while `isKnown` is true, because other members may still send its
- * writes. Returns the entry itself if nothing changes.
+ * Limits the counters of former members in an entry's vector, and keeps those of the latest starts. A former member's
+ * write counts like any other: its value stays until a write replaces it, and its counter keeps a replaced value from
+ * returning with a node that was away. Returns the entry itself if nothing changes.
  */
-export function project(entry: GossipEntry, isMember: (node: NodeId) => boolean, isKnown: (node: NodeId) => boolean): GossipEntry {
-  if (entry.vector.every(({ node }) => isMember(node))) return entry;
-  const ofMembers = entry.siblings.filter(({ dot }) => isMember(dot.node));
-  const siblings = ofMembers.length === 0 ? entry.siblings : ofMembers;
-  const holds = (node: NodeId): boolean => siblings.some(({ dot }) => dot.node === node);
-  const vector = entry.vector.filter(({ node }) => isKnown(node) || holds(node));
-  return siblings.length === entry.siblings.length && vector.length === entry.vector.length ? entry : { vector, siblings };
+export function trimFormer(entry: GossipEntry, isMember: (node: NodeId) => boolean): GossipEntry {
+  const { vector, siblings } = entry;
+  if (vector.length <= gossipLimits.formerWriters) return entry;
+  const replaced = vector.filter(({ node }) => !isMember(node) && !siblings.some(({ dot }) => dot.node === node));
+  const excess = new Set(replaced.toSorted((a, b) => b.counter - a.counter).slice(gossipLimits.formerWriters));
+  return excess.size === 0 ? entry : { vector: vector.filter((dot) => !excess.has(dot)), siblings };
 }
 
 export const isTombstone = ({ siblings }: GossipEntry): boolean => siblings.every(({ value }) => value === undefined);
+
+/**
+ * The member that removes a key which is no longer needed: the writer of its best value, or of a tombstone beside a
+ * former member's value. Undefined if only former members have written it, or if it is removed already.
+ */
+export function removerOf(siblings: readonly Sibling[], isMember: (node: NodeId) => boolean): Sibling | undefined {
+  const ofMembers = siblings.filter(({ dot }) => isMember(dot.node));
+  return siblings.some(hasValue) ? (ofMembers.find(hasValue) ?? ofMembers[0]) : undefined;
+}
+
+const hasValue = ({ value }: Sibling): boolean => value !== undefined;
 
 interface Resolved {
   readonly winner: Sibling;
@@ -122,17 +131,11 @@ interface Resolved {
 }
 
 /**
- * Selects the value that counts. A timestamp too far ahead of the clock ranks last until its time comes. It is stored
- * unchanged: nodes would cut it at different times and never converge.
+ * Selects the value that counts. It depends on the values alone, never on the reader's clock, so all nodes select the
+ * same one at all times. A clock that is ahead wins among concurrent writes, until the next write replaces them.
  */
-export function resolve(siblings: readonly Sibling[], unixMs: number): Resolved | undefined {
-  const latest = latestStamp(unixMs);
+export function resolve(siblings: readonly Sibling[]): Resolved | undefined {
   let winner: Sibling | undefined;
-  for (const sibling of siblings) if (winner === undefined || outranks(sibling, winner, latest)) winner = sibling;
+  for (const sibling of siblings) if (winner === undefined || compareSiblings(sibling, winner) > 0) winner = sibling;
   return winner === undefined ? undefined : { winner, conflicts: siblings.filter((sibling) => sibling !== winner) };
-}
-
-function outranks(a: Sibling, b: Sibling, latest: number): boolean {
-  const [isAhead, isOtherAhead] = [a.stamp > latest, b.stamp > latest];
-  return isAhead === isOtherAhead ? compareSiblings(a, b) > 0 : isOtherAhead;
 }

@@ -161,14 +161,13 @@ export class Gossip {
   /**
    * Sets the members as of the log, including this node. `epoch` is the log index of that configuration and only grows.
    */
-  setMembers(members: readonly NodeId[], epoch: number, now: Moment): void {
+  setMembers(members: readonly NodeId[], epoch: number): void {
     this.#members.set(members, epoch);
     const { has } = this.#members;
     this.#antiEntropy.setMembers(has, epoch);
     this.#reunion.keepOnly(has);
     for (const known of [this.#neededMs, this.#named]) for (const node of known.keys()) if (!has(node)) known.delete(node);
-    this.#members.forgetFormer(this.#self);
-    this.#project(now);
+    this.#store.setMembers(has);
   }
 
   linkUp(peer: NodeId, now: Moment): void {
@@ -327,9 +326,7 @@ export class Gossip {
     const isAhead = dots.some((dot) => this.#isAhead(dot));
     // The sender is charged for dots of unknown nodes, and for a batch that is refused as `ahead`. Any peer can send
     // that batch again, so charging the origin would let a liar drain the origin's budget.
-    this.#chores.charge(
-      prices.dot * dots.filter(({ node }) => !this.#members.isKnown(node)).length + (isAhead ? prices.update * count : 0),
-    );
+    this.#chores.charge(prices.dot * dots.filter(({ node }) => !this.#members.has(node)).length + (isAhead ? prices.update * count : 0));
     if (isAhead) {
       this.#missed(from, batch.header, now);
       return this.refusals.ignore('ahead');
@@ -387,8 +384,6 @@ export class Gossip {
   // Anti-entropy.
 
   #takeDigest(from: NodeId, message: DigestMessage, now: Moment): GossipVerdict {
-    this.#members.hear(from, message.epoch);
-    if (this.#members.forgetFormer(this.#self)) this.#project(now);
     this.#hearOwn(from, message.have, now);
     this.#store.noteDigest(from, message.have, now.ms);
     this.#reunion.onDigest(from, message.have);
@@ -436,7 +431,7 @@ export class Gossip {
     }
     if (message.whole !== 0) this.#chores.charge(prices.key * this.#store.size);
     for (const key of goneFrom(from, this.#store, message, this.#members.has)) {
-      this.#reunion.onTaken(from, key, this.#store.get(key), undefined, now.unixMs);
+      this.#reunion.onTaken(from, key, this.#store.get(key), undefined);
       this.#store.delete(key);
       this.#changed.add(key);
       repaired++;
@@ -478,7 +473,7 @@ export class Gossip {
     const came = this.#store.take(key, entry, now.ms);
     if (came === 'full') this.counters.full++;
     if (came !== 'changed') return false;
-    if (isApart) this.#reunion.onTaken(from, key, before, this.#store.get(key), now.unixMs);
+    if (isApart) this.#reunion.onTaken(from, key, before, this.#store.get(key));
     this.#note(key, entry, now);
     return true;
   }
@@ -487,10 +482,6 @@ export class Gossip {
     this.#changed.add(key);
     const mayBeTombstone = siblings.some(({ value }) => value === undefined);
     if (mayBeTombstone) this.#collectAtMs = Math.min(this.#collectAtMs, now.ms + collectEveryMs);
-  }
-
-  #project(now: Moment): void {
-    for (const key of this.#store.setMembers(this.#members.has, this.#members.isKnown, now.ms)) this.#changed.add(key);
   }
 
   /**

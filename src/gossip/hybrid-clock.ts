@@ -5,10 +5,7 @@ import { gossipLimits } from './limits.ts';
 // year 2248. If the counter overflows, the timestamp runs into the next millisecond.
 const perMs = 1024;
 
-/**
- * The latest timestamp that is valid at this time. Later ones rank last until then, so that a wrong clock doesn't win
- * permanently.
- */
+/** The latest timestamp that a clock follows at this time, so that one wrong clock doesn't move all others. */
 export const latestStamp = (unixMs: number): number => (unixMs + gossipLimits.driftMs) * perMs;
 
 /** The physical part of a timestamp, in milliseconds since 1970. */

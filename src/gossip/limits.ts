@@ -12,6 +12,8 @@ export const gossipLimits = {
   siblings: 4,
   /** Nodes in one version vector; equals the maximum number of members. */
   vectorNodes: 1024,
+  /** Former members whose replaced writes a key's vector remembers. Each makes every update of the key larger. */
+  formerWriters: 8,
   /** A flush starts at once when this many entries wait. */
   flushEntries: 512,
   batchEntries: 512,
@@ -38,7 +40,7 @@ export const gossipLimits = {
    * counter would silence its owner permanently.
    */
   countersAhead: 2 ** 20,
-  /** How far a timestamp may be ahead of this node's clock and still be valid. */
+  /** How far a timestamp may be ahead of this node's clock and still advance it. */
   driftMs: 500,
   /**
    * A tombstone that every member has seen may be dropped after this time, because no copy of the removed value is in

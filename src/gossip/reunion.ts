@@ -99,11 +99,11 @@ export class Reunion {
   }
 
   /** Called when an entry from this peer changed a key. */
-  onTaken(peer: NodeId, key: string, before: GossipEntry | undefined, after: GossipEntry | undefined, unixMs: number): void {
+  onTaken(peer: NodeId, key: string, before: GossipEntry | undefined, after: GossipEntry | undefined): void {
     if (!this.#missing.has(peer)) return;
     this.#values++;
     if (before !== undefined && !isTombstone(before) && (after === undefined || isTombstone(after))) this.#removed++;
-    const resolved = after === undefined || after.siblings.length < 2 ? undefined : resolve(after.siblings, unixMs);
+    const resolved = after === undefined || after.siblings.length < 2 ? undefined : resolve(after.siblings);
     if (resolved === undefined || (this.#conflicts.size >= maxConflicts && !this.#conflicts.has(key))) return;
     this.#conflicts.set(key, { key, winner: resolved.winner.dot, losers: resolved.conflicts.map(({ dot }) => dot) });
   }

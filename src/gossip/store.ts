@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/ids.ts';
 import { Buckets, type BucketHashes, bucketOf } from './buckets.ts';
 import { bootOf, type Dot, isSameDot } from './dot.ts';
-import { type GossipEntry, isTombstone, merge, project, type Sibling } from './entry.ts';
+import { type GossipEntry, isTombstone, merge, type Sibling, trimFormer } from './entry.ts';
 import { gossipLimits } from './limits.ts';
 import { Slot } from './slot.ts';
 import { countersOf, type StreamDigest, Streams } from './streams.ts';
@@ -30,14 +30,12 @@ export class Store {
   readonly #notedMs = new Map<NodeId, number>();
   readonly #hasRoom: HasRoom;
   #isMember: (node: NodeId) => boolean;
-  #isKnown: (node: NodeId) => boolean;
   #conflicts = 0;
   #hasRefused = false;
 
   constructor(isMember: (node: NodeId) => boolean, hasRoom: HasRoom = () => true) {
     this.#hasRoom = hasRoom;
     this.#isMember = isMember;
-    this.#isKnown = isMember;
     this.#streams = new Streams(isMember);
   }
 
@@ -102,7 +100,7 @@ export class Store {
     // If no sibling is left, their vector is ignored too, because it would cover values that never arrived here.
     if (siblings.length === 0) return 'known';
     const news = siblings.length === theirs.siblings.length ? theirs : { vector: theirs.vector, siblings };
-    const merged = project(own === undefined ? news : merge(own, news), this.#isMember, this.#isKnown);
+    const merged = trimFormer(own === undefined ? news : merge(own, news), this.#isMember);
     if (merged === own) return 'known';
     this.#replace(key, slot, merged, nowMs);
     return 'changed';
@@ -112,24 +110,11 @@ export class Store {
     this.#replace(key, this.#entries.get(key), undefined, 0);
   }
 
-  /**
-   * Sets the members. Values of former members stay only if no member has a value. Vectors have the counters of nodes
-   * for which `isKnown` is true. Returns the keys that changed.
-   */
-  setMembers(isMember: (node: NodeId) => boolean, isKnown: (node: NodeId) => boolean, nowMs: number): string[] {
+  /** Sets the members. The values of former members stay. */
+  setMembers(isMember: (node: NodeId) => boolean): void {
     this.#isMember = isMember;
-    this.#isKnown = isKnown;
     for (const node of this.#notedMs.keys()) if (!isMember(node)) this.#notedMs.delete(node);
-    const changed: string[] = [];
-    for (const [key, slot] of this.#entries) {
-      const entry = slot.peek();
-      const projected = project(entry, isMember, isKnown);
-      if (projected === entry) continue;
-      this.#replace(key, slot, projected, nowMs);
-      changed.push(key);
-    }
     this.#streams.setMembers(isMember);
-    return changed;
   }
 
   /** All entries of the buckets, including tombstones. */

@@ -468,7 +468,7 @@ export class Replica {
         if (kept.length > 0) this.#context.history?.take(kept);
         const nowMs = this.#context.clock.monotonicMs();
         if (membersChanged) this.#context.onMembers?.();
-        this.liveness.onEvents(events, this.#leader.id, nowMs);
+        this.liveness.onEvents(events, this.#leader.id, nowMs, () => this.requests.logTs);
         this.leadership.onApplied(events, nowMs);
         this.#claims.onEvents(events);
         this.progress.onApplied(events);
@@ -504,7 +504,7 @@ export class Replica {
     this.#pipeline.onInstalled();
     this.#claims.onInstalled();
     this.progress.onInstalled();
-    this.liveness.onInstalled(this.state.registry);
+    this.liveness.onInstalled(this.state.registry, this.#context.clock.monotonicMs());
     this.#reads.onApplied(this.appliedIndex);
   }
 }

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect } from 'chai';
-import { createClient } from '../../src/index.ts';
+import { QuorateClient } from '../../src/client/index.ts';
+import { realSurroundings } from '../../src/client/surroundings.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -395,21 +396,29 @@ describe('api: HTTP, as the contract says', function () {
   });
 
   it('suspects an agent at once whose stream breaks off, and not one that said goodbye', async () => {
-    const ids = ['streaming', 'leaving'] as const;
+    const ids = ['streaming', 'leaving', 'moving'] as const;
     const clients = [];
+    const sockets: { terminate(): void }[] = [];
+    const watched: typeof realSurroundings.connect = (...asked) => {
+      const socket = realSurroundings.connect(...asked);
+      sockets.push(socket);
+      return socket;
+    };
     for (const id of ids) {
-      const client = createClient({ endpoints: [base] });
+      const client = new QuorateClient({ endpoints: [base] }, { ...realSurroundings, connect: watched });
       clients.push(client);
       const { generation } = await client.agents.register({ id, capabilities: ['text'], ttlMs: 60_000 });
       await client.agents.heartbeat(id, generation);
     }
 
     clients[1]?.close();
-    clients[0]?.reconnect();
+    clients[2]?.reconnect();
+    sockets[0]?.terminate();
 
     expect(await onceSuspected('streaming')).to.deep.equal(suspected);
     expect(await suspicion('leaving')).to.deep.equal(['available', undefined]);
-    clients[0]?.close();
+    expect(await suspicion('moving')).to.deep.equal(['available', undefined]);
+    for (const client of clients) client.close();
   });
 
   it('sends a message to the agents of a swarm with their next heartbeat', async () => {

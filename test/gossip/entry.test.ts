@@ -1,8 +1,18 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
+import { nodeId } from '../../src/core/ids.ts';
 import { covers, heldOf, vectorOf } from '../../src/gossip/dot.ts';
-import { compareSiblings, type GossipEntry, isTombstone, merge, project, resolve, type Sibling, write } from '../../src/gossip/entry.ts';
-import { latestStamp } from '../../src/gossip/hybrid-clock.ts';
+import {
+  compareSiblings,
+  type GossipEntry,
+  isTombstone,
+  merge,
+  removerOf,
+  resolve,
+  type Sibling,
+  trimFormer,
+  write,
+} from '../../src/gossip/entry.ts';
 import { dot, entry as entryAt, n1, n2, n3, n4, sibling, text } from './support.ts';
 
 const nodes = [n1, n2, n3, n4];
@@ -196,21 +206,29 @@ describe('gossip: dotted version vectors', () => {
     expect([removal, merge(removal, entryAt(dot(n2, 1)))].map(isTombstone)).to.deep.equal([true, false]);
   });
 
-  it('keeps the counters of all former members whose values stay', () => {
-    const both = merge(entryAt(dot(n3, 1)), entryAt(dot(n4, 1)));
-    const none = (): boolean => false;
+  it('remembers the replaced writes of the eight former members that started last, and all values', () => {
+    const former = Array.from({ length: 11 }, (_, number) => dot(nodeId(`former-${number}`), number + 1));
+    const standing = {
+      vector: vectorOf([dot(n1, 1), dot(n2, 1), ...former]),
+      siblings: [sibling(dot(n1, 1)), ...former.slice(0, 1).map((one) => sibling(one))],
+    };
+    const isMember = (node: string): boolean => node === n1 || node === n2;
 
-    expect(project({ ...both, vector: [dot(n2, 1), ...both.vector] }, none, none)).to.deep.equal(both);
+    const trimmed = trimFormer(standing, isMember);
+
+    expect(trimmed).to.deep.equal({ ...standing, vector: vectorOf([dot(n1, 1), dot(n2, 1), ...former.toSpliced(1, 2)]) });
+    expect(trimFormer(trimmed, isMember)).to.equal(trimmed);
   });
 
-  it('leaves values of nodes that left only where no member has one', () => {
-    const isMember = (node: string): boolean => node !== n3;
-    const both = merge(write(undefined, sibling(dot(n1, 1))), write(undefined, sibling(dot(n3, 1))));
-    const alone = write(undefined, sibling(dot(n3, 1)));
+  it("is removed by a member with a value, or else by one whose tombstone stands beside a former member's value", () => {
+    const [former, value] = [n3, n2].map((node) => sibling(dot(node, 1))) as [Sibling, Sibling];
+    const removal = { ...sibling(dot(n1, 1)), value: undefined };
 
-    expect(project(both, isMember, () => true)).to.deep.equal({ vector: [dot(n1, 1), dot(n3, 1)], siblings: [sibling(dot(n1, 1))] });
-    expect(project(both, isMember, isMember).vector).to.deep.equal([dot(n1, 1)]);
-    expect(project(alone, isMember, isMember)).to.equal(alone);
+    const removers = [[former, removal, value], [former, removal], [former], [removal]].map((some) =>
+      removerOf(some, (node) => node !== n3),
+    );
+
+    expect(removers).to.deep.equal([value, removal, undefined, undefined]);
   });
 });
 
@@ -231,7 +249,7 @@ describe('gossip: the resolver', () => {
       fc.property(distinct, fc.nat(), (siblings, turn) => {
         const turned = [...siblings.slice(turn % siblings.length), ...siblings.slice(0, turn % siblings.length)].toReversed();
 
-        expect(resolve(siblings, 0)?.winner).to.equal(resolve(turned, 0)?.winner);
+        expect(resolve(siblings)?.winner).to.equal(resolve(turned)?.winner);
       }),
     );
   });
@@ -261,7 +279,7 @@ describe('gossip: the resolver', () => {
     it(`prefers ${what}`, () => {
       const siblings = [sibling(dot(n2, 1), loser), sibling(dot(n1, 1), winner)];
 
-      const resolved = resolve(siblings, 0);
+      const resolved = resolve(siblings);
 
       expect(resolved?.winner).to.equal(siblings[1]);
       expect(resolved?.conflicts).to.deep.equal([siblings[0]]);
@@ -271,18 +289,14 @@ describe('gossip: the resolver', () => {
   it('prefers the higher node, and then the higher counter, if all else is equal', () => {
     const siblings = [sibling(dot(n1, 9)), sibling(dot(n2, 2)), sibling(dot(n2, 1))];
 
-    expect(resolve(siblings, 0)?.winner).to.equal(siblings[1]);
-    expect(resolve([], 0)).to.equal(undefined);
+    expect(resolve(siblings)?.winner).to.equal(siblings[1]);
+    expect(resolve([])).to.equal(undefined);
   });
 
-  it('ranks a time in the far future last until it has come, so that a wrong clock does not always win', () => {
-    const unixMs = 1_000_000;
-    const sane = sibling(dot(n1, 1), { stamp: latestStamp(unixMs) });
-    const fast = sibling(dot(n2, 1), { stamp: latestStamp(unixMs) + 1 });
-    const entry = { vector: [], siblings: [fast, sane] };
+  it('prefers a time in the far future too, because all nodes must choose alike whatever their clocks say', () => {
+    const sane = sibling(dot(n2, 1), { stamp: 1024 * 1_800_000_000_000 });
+    const fast = sibling(dot(n1, 1), { stamp: 1024 * 4_000_000_000_000 });
 
-    expect(resolve(entry.siblings, unixMs)?.winner).to.equal(sane);
-    expect(resolve(entry.siblings.toReversed(), unixMs)?.winner).to.equal(sane);
-    expect(resolve(entry.siblings, unixMs + 1)?.winner).to.equal(fast);
+    expect(resolve([sane, fast])).to.deep.equal({ winner: fast, conflicts: [sane] });
   });
 });

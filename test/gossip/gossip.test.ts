@@ -468,7 +468,7 @@ describe('gossip: which node may write what', () => {
     const circle = new Circle([n1, n2, n3]);
     circle.write(n3, 'a', 'one');
     const batches = circle.batches(n3);
-    circle.node(n2).setMembers([n1, n2], 2, circle.now);
+    circle.node(n2).setMembers([n1, n2], 2);
 
     expect(circle.give(n2, n1, batches)).to.deep.equal([{ type: 'ignored', why: 'stranger' }]);
     expect(circle.give(n2, n3, batches)).to.deep.equal([{ type: 'ignored', why: 'stranger' }]);
@@ -704,7 +704,7 @@ describe('gossip: which node may write what', () => {
     expect(verdicts).to.deep.equal([{ type: 'taken' }]);
   });
 
-  it('keeps no invented nodes in version vectors', () => {
+  it('keeps no more invented nodes in a version vector than it would keep former members', () => {
     const circle = new Circle([n1, n2, n3]);
     const vector = [...Array.from({ length: 1000 }, (_, i) => dot(nodeId(`invented-${i}`), 1)), dot(n3, 1)];
 
@@ -716,7 +716,7 @@ describe('gossip: which node may write what', () => {
       isPart: false,
     });
 
-    expect(circle.node(n1).get('a')?.vector).to.deep.equal([dot(n3, 1)]);
+    expect(circle.node(n1).get('a')?.vector).to.have.length(9).and.to.deep.include(dot(n3, 1));
   });
 
   it('does not let others cover its future writes', () => {
@@ -760,25 +760,33 @@ describe('gossip: which node may write what', () => {
 });
 
 describe('gossip: members', () => {
-  it('forgets a node that left as soon as all members know that it left', () => {
+  it('keeps the later of two concurrent values when its writer leaves, also at a node that hears of it only then', () => {
     const circle = new Circle([n1, n2, n3]);
-    circle.write(n3, 'a', 'three');
-    circle.meet(n1, n3);
-    circle.write(n1, 'a', 'one');
-    circle.meet(n1, n2);
+    circle.write(n1, 'gpu', 'free');
+    circle.nowMs += 1000;
+    circle.write(n3, 'gpu', 'busy');
+    circle.meet(n2, n3);
 
-    for (const node of [n1, n2]) circle.node(node).setMembers([n1, n2], 2, circle.now);
-    expect(circle.node(n1).get('a')?.vector).to.have.length(2);
+    for (const node of [n1, n2]) circle.node(node).setMembers([n1, n2], 2);
     circle.meet(n1, n2);
     circle.meet(n2, n1);
 
-    for (const node of [n1, n2])
-      expect(
-        circle
-          .node(node)
-          .get('a')
-          ?.vector.map((held) => held.node),
-      ).to.deep.equal([n1]);
+    expect([n1, n2].map((node) => circle.read(node, 'gpu'))).to.deep.equal(['busy', 'busy']);
+  });
+
+  it('lets no replaced value of a former member return with a node that was away', () => {
+    const circle = new Circle([n1, n2, n3]);
+    circle.write(n3, 'a', 'three');
+    for (const node of [n1, n2]) circle.meet(node, n3);
+    for (const node of [n1, n2]) circle.node(node).setMembers([n1, n2], 2);
+    circle.meet(n1, n2);
+    circle.meet(n2, n1);
+
+    circle.write(n1, 'a', 'one');
+    circle.meet(n1, n2);
+    circle.meet(n2, n1);
+
+    expect([n1, n2].map((node) => circle.values(node, 'a'))).to.deep.equal([['one'], ['one']]);
   });
 
   it('takes nothing of a value that the log does not allow yet: neither it nor that it replaced another', () => {
@@ -805,7 +813,7 @@ describe('gossip: members', () => {
     circle.write(n3, 'a', 'three');
     circle.meet(n1, n3);
 
-    for (const node of [n1, n2]) circle.node(node).setMembers([n1, n2], 2, circle.now);
+    for (const node of [n1, n2]) circle.node(node).setMembers([n1, n2], 2);
     circle.meet(n2, n1);
 
     expect(circle.read(n2, 'a')).to.equal('three');

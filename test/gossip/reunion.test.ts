@@ -167,7 +167,7 @@ describe('gossip: meeting a lost peer', () => {
     const circle = apart();
     reunite(circle);
 
-    circle.node(n1).setMembers([n1, n3], 2, circle.now);
+    circle.node(n1).setMembers([n1, n3], 2);
 
     expect(circle.node(n1).isMerged(n2)).to.equal(true);
   });
@@ -185,7 +185,7 @@ describe('gossip: meeting a lost peer', () => {
   it('awaits no lost peer that has left', () => {
     const circle = apart();
 
-    circle.node(n1).setMembers([n1, n3], 2, circle.now);
+    circle.node(n1).setMembers([n1, n3], 2);
 
     expect(circle.node(n1).isMerged(n2)).to.equal(true);
   });
@@ -202,7 +202,7 @@ describe('gossip: meeting a lost peer', () => {
 
   it('awaits a lost member through a change of members, but no write of a node that is no member', () => {
     const circle = apart();
-    circle.node(n1).setMembers([n1, n2], 2, circle.now);
+    circle.node(n1).setMembers([n1, n2], 2);
     expect(circle.node(n1).isMerged(n2)).to.equal(false);
 
     circle.node(n1).meetPeer(n2, [dot(n3, 9)], circle.now);
@@ -273,9 +273,9 @@ describe('gossip: what a lost peer still owes', () => {
     const [value, removal] = [entry(dot(n1, 1)), tombstone(dot(n2, 1))];
     const removedBy = (before: GossipEntry | undefined, after: GossipEntry | undefined, peer = n2): number => {
       const reunion = met();
-      reunion.onTaken(n2, 'earlier', value, undefined, 0);
+      reunion.onTaken(n2, 'earlier', value, undefined);
       reunion.begin();
-      reunion.onTaken(peer, 'k', before, after, 0);
+      reunion.onTaken(peer, 'k', before, after);
       return reunion.merged.removed;
     };
 
@@ -291,9 +291,9 @@ describe('gossip: what a lost peer still owes', () => {
   it('lists 1,000 conflicts, and keeps those up to date', () => {
     const reunion = met();
     const conflict = (number: number): GossipEntry => merge(entry(dot(n1, 1)), entry(dot(n2, number)));
-    for (let i = 0; i <= 1000; i++) reunion.onTaken(n2, `k${i}`, undefined, conflict(1), 0);
+    for (let i = 0; i <= 1000; i++) reunion.onTaken(n2, `k${i}`, undefined, conflict(1));
 
-    reunion.onTaken(n2, 'k0', undefined, conflict(2), 0);
+    reunion.onTaken(n2, 'k0', undefined, conflict(2));
 
     const { values, conflicts } = reunion.merged;
     expect([values, conflicts.length, conflicts[0]?.winner]).to.deep.equal([1002, 1000, dot(n2, 2)]);

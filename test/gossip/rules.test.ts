@@ -151,7 +151,6 @@ describe('gossip: the keys that are reported as changed', () => {
     ['a repair with old and new values', (circle) => circle.step(n1, n2, delta({ a: entry(dot(n2, 1)), k: entry(dot(n2, 3)) })), ['k']],
     ['a drop of a key, and of an unknown one', (circle) => ['a', 'k'].map((key) => circle.node(n1).drop(key)), ['a']],
     ['complete buckets that lack a key', (circle) => circle.step(n1, n2, { ...delta({}, [range(n2, 2, 2)]), whole: 0xffff }), ['a']],
-    ['the leaving of a writer', (circle) => circle.node(n1).setMembers([n1, n2], 2, circle.now), ['both']],
   ];
   for (const [what, cause, keys] of causes)
     it(`are those that ${what} changed, once`, () => {
@@ -261,10 +260,10 @@ describe('gossip: a batch of a peer', () => {
     };
     expect([askedAt(100, 2), askedAt(149, 3), askedAt(150, 4)]).to.deep.equal([['need to n2'], [], ['need to n2']]);
 
-    circle.node(n1).setMembers(members, 2, circle.now);
+    circle.node(n1).setMembers(members, 2);
     expect(askedAt(150, 5)).to.deep.equal([]);
-    circle.node(n1).setMembers([n1, n2], 3, circle.now);
-    circle.node(n1).setMembers(members, 4, circle.now);
+    circle.node(n1).setMembers([n1, n2], 3);
+    circle.node(n1).setMembers(members, 4);
     expect(askedAt(150, 6)).to.deep.equal(['need to n2']);
   });
 
@@ -277,7 +276,7 @@ describe('gossip: a batch of a peer', () => {
     circle.step(n1, n2, digest([]));
     expect(sent(circle)).to.deep.equal([]);
 
-    circle.node(n1).setMembers([n1, n2], 2, circle.now);
+    circle.node(n1).setMembers([n1, n2], 2);
     circle.step(n1, n2, digest([]));
 
     expect(sent(circle)).to.deep.equal(['delta to n2']);
@@ -401,18 +400,6 @@ describe('gossip: the pace of digests in a calm cluster', () => {
 
       expect(paceOf(circle)).to.equal(pace);
     });
-});
-
-describe('gossip: the last member', () => {
-  it('forgets the others at once', () => {
-    const circle = new Circle(members);
-    offer(circle, dot(n2, 1));
-    circle.write(n1, 'k', 'v');
-
-    circle.node(n1).setMembers([n1], 2, circle.now);
-
-    expect(circle.node(n1).get('k')?.vector).to.deep.equal([dot(n1, 1)]);
-  });
 });
 
 describe('gossip: the timer of tombstones', () => {

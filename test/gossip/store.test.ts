@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { NodeId } from '../../src/core/ids.ts';
+import { nodeId } from '../../src/core/ids.ts';
 import { bucketOf } from '../../src/gossip/buckets.ts';
 import { merge } from '../../src/gossip/entry.ts';
 import { Store } from '../../src/gossip/store.ts';
@@ -67,28 +67,25 @@ describe('gossip: the store', () => {
     expect(store.inBuckets(1 << bucketOf('bb'))).to.deep.equal([['bb', entry(dot(n1, 2))]]);
   });
 
-  it('keeps no counter of a node that it has forgotten', () => {
+  it('keeps the counters of eight former members in a key', () => {
     const store = new Store(anyNode);
-    const isMember = (node: NodeId): boolean => node === n1;
-    store.setMembers(isMember, (node) => node !== n3, 0);
+    store.setMembers((node) => node === n1);
+    const former = Array.from({ length: 9 }, (_, number) => dot(nodeId(`former-${number}`), number + 1));
 
-    store.take('k', { ...entry(dot(n1, 1)), vector: [n1, n2, n3].map((node) => dot(node, 1)) }, 0);
+    store.take('k', { ...entry(dot(n1, 1)), vector: [...former, dot(n1, 1)] }, 0);
 
-    expect(store.get('k')?.vector).to.deep.equal([dot(n1, 1), dot(n2, 1)]);
+    expect(store.get('k')?.vector).to.deep.equal([...former.slice(1), dot(n1, 1)]);
   });
 
-  it("drops a former member's value beside a member's, then and later, and names the keys that changed", () => {
+  it("keeps a former member's value beside a member's, and its stream only while it has a value", () => {
     const store = new Store(anyNode);
-    const isMember = (node: NodeId): boolean => node !== n3;
-    store.put('both', merge(entry(dot(n1, 1)), entry(dot(n3, 1))), 0);
-    store.put('mine', entry(dot(n1, 2)), 0);
-    store.streams.advance(dot(n3, 1));
+    const both = merge(entry(dot(n1, 1)), entry(dot(n3, 1)));
+    store.put('both', both, 0);
+    for (const node of [n2, n3]) store.streams.advance(dot(node, 1));
 
-    const changed = store.setMembers(isMember, anyNode, 0);
-    expect([changed, store.conflicts, store.streams.digest()]).to.deep.equal([['both'], 0, []]);
-    store.take('mine', entry(dot(n3, 2)), 0);
+    store.setMembers((node) => node === n1);
 
-    expect(store.get('mine')).to.deep.equal({ vector: [dot(n1, 2), dot(n3, 2)], siblings: [sibling(dot(n1, 2))] });
+    expect([store.get('both'), store.streams.digest()]).to.deep.equal([both, [dot(n3, 1)]]);
   });
 });
 
@@ -142,8 +139,8 @@ describe('gossip: the life of a tombstone', () => {
     };
 
     expect([isSeenAfter(999), isSeenAfter(1000)]).to.deep.equal([false, true]);
-    expect(isSeenAfter(0, (store) => store.setMembers((node) => node !== n3, anyNode, 2000))).to.equal(true);
-    expect(isSeenAfter(0, (store) => store.setMembers(anyNode, anyNode, 2000))).to.equal(false);
+    expect(isSeenAfter(0, (store) => store.setMembers((node) => node !== n3))).to.equal(true);
+    expect(isSeenAfter(0, (store) => store.setMembers(anyNode))).to.equal(false);
   });
 
   it('is compared with the first digest after it, however soon that comes', () => {

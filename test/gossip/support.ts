@@ -86,7 +86,7 @@ export class Circle {
   start(self: NodeId, members: readonly NodeId[], options: Partial<GossipOptions> & { readonly boot: number }): Gossip {
     const budgets = new Budgets<NodeId>({ monotonicMs: () => this.nowMs });
     const gossip = new Gossip({ self, sealer: this.seals.sealer(self), random: new SeededRandom(1), budgets, ...options }, this.now);
-    gossip.setMembers(members, 1, this.now);
+    gossip.setMembers(members, 1);
     this.nodes.set(self, gossip);
     return gossip;
   }
@@ -143,7 +143,7 @@ export class Circle {
 
   read(node: NodeId, key: string): string | undefined {
     const held = this.node(node).get(key);
-    const value = held === undefined ? undefined : resolve(held.siblings, this.now.unixMs)?.winner.value;
+    const value = held === undefined ? undefined : resolve(held.siblings)?.winner.value;
     return value === undefined ? undefined : new TextDecoder().decode(value);
   }
 

@@ -4,6 +4,7 @@ import { agentSchema, registeredSchema } from '../../cli/answers/agents.ts';
 import { keyword, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
+import { ownKnowledgeNote, readRegistry } from '../../cli/registry-reads.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { addWatch } from '../events.ts';
 import { restText, statusOf } from '../explain/explanations.ts';
@@ -104,11 +105,12 @@ function addQueries(agent: Command, context: Context): void {
     .description('show an agent')
     .argument('<id>')
     .addHelpText('after', example('quorate agent get worker-1'))
-    .action(async (id: string, _flags: unknown, command: Command) => {
-      const session = openSession(command, context);
-      const answer = await session.http.request('GET', pathOf(id), { query: { consistency: session.settings.consistency } });
-      showAgents(session, answer, [answer]);
-    });
+    .action((id: string, _flags: unknown, command: Command) =>
+      readRegistry(openSession(command, context), async (session) => {
+        const answer = await session.http.request('GET', pathOf(id), { query: { consistency: session.settings.consistency } });
+        showAgents(session, answer, [answer]);
+      }),
+    );
   for (const [name, description, commandLine] of [
     ['list', 'list agents', 'quorate agent list --status down'],
     ['query', 'find agents by capability, label or value', 'quorate agent query --all gpu --none slow --where zone=eu'],
@@ -135,13 +137,15 @@ export const withAgentFilter = (command: Command): Command =>
     .option('--where <name=value>', 'a label or a published value that agents must have (repeatable)', condition)
     .option('--status <status>', 'only agents that are available, busy, draining, suspect or down', keyword);
 
-export async function listAgents(session: Session, filter: AgentFilter): Promise<void> {
+export const listAgents = (session: Session, filter: AgentFilter): Promise<void> =>
+  readRegistry(session, (reading) => showPage(reading, filter));
+
+async function showPage(session: Session, filter: AgentFilter): Promise<void> {
   const { consistency } = session.settings;
   const answer = await session.http.request('GET', '/v1/agents', {
     query: { ...filter, consistency },
     onAnswer: ({ rawHeaders }) => {
-      if (consistency === undefined && rawHeaders?.['quorate-consistency'] === 'local')
-        session.printer.note('No leader answers, so these are the agents as this node knows them.');
+      if (consistency === undefined && rawHeaders?.['quorate-consistency'] === 'local') session.printer.note(ownKnowledgeNote);
     },
   });
   const page = pageWith(agentSchema).parse(answer);

@@ -10,6 +10,7 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
 import { checkInside } from '../../cli/member-names.ts';
+import { readRegistry } from '../../cli/registry-reads.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { orMissing } from '../../cli/watch.ts';
@@ -42,7 +43,7 @@ export function addExplainCommands(program: Command, context: Context): void {
     .description('explain the status of an agent: evidence, breaker, seat, and tasks it holds')
     .argument('<id>')
     .addHelpText('after', example('quorate explain agent worker-1'))
-    .action(async (id: string, _flags: unknown, command: Command) => showAgent(session(command), id));
+    .action(async (id: string, _flags: unknown, command: Command) => readRegistry(session(command), (reading) => showAgent(reading, id)));
   explain
     .command('task')
     .description('explain the state of a task: its agent, or its closed gates with the commands that help')

@@ -109,8 +109,8 @@ function accusation({ status, evidence, holdMs }: AgentAnswer): string {
 }
 
 function lastHeard({ lastSeenMs, heardBy }: AgentAnswer): string {
-  if (typeof lastSeenMs !== 'number') return 'no heartbeat was ever received';
-  // Without a node, the sign comes from the log: a registration, or a new leader that restarted the timeout.
+  if (typeof lastSeenMs !== 'number') return 'this node has heard nothing of it since its start';
+  // Without a node, the sign comes from the log, such as a registration.
   return `last heartbeat ${ms(lastSeenMs)} ago, ${typeof heardBy === 'string' ? `received by ${heardBy}` : 'according to the log'}`;
 }
 

@@ -33,6 +33,7 @@ import { heartbeatMsOf } from '../../replica/work/liveness.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import { handedLength } from '../../tasks/handed-texts.ts';
 import { indexOfFence, isHeld } from '../../tasks/task.ts';
+import { agentNotFound } from '../agent-not-found.ts';
 import { knowRegistration } from '../callers.ts';
 import { removedNode } from '../problem.ts';
 import { requestDigest } from '../repeats/first-answers.ts';
@@ -113,7 +114,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { id }, query: { consistency }, read }) => {
       await read(consistency);
       const view = node.agent(agentId(id));
-      if (view === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
+      if (view === undefined) throw agentNotFound(id, consistency);
       const learned = node.learning.typesOf(view.agent.id, maxLearned).map(({ type, factor, attempts }) => ({ type, factor, attempts }));
       return { body: { ...agentView(node, view), learned: learned.length === 0 ? undefined : learned } };
     },
@@ -186,7 +187,12 @@ export const agentRoutes = (node: NodeService): Route[] => [
     body: valuesBody,
     answers: { 200: valuesAnswer },
     handle: async ({ params: { id }, body: { generation: given, values }, check, signal }) => {
-      await (given === undefined ? catchesUp(node, signal) : knowRegistration(node, given));
+      if (given !== undefined) await knowRegistration(node, given);
+      else if (!(await catchesUp(node, signal)) && (node.state().registry.get(agentId(id))?.state ?? 'down') === 'down') {
+        // The agent may have registered across a split, or in entries that this node must apply again.
+        check({ agent: id });
+        throw new QuorateError(failure('no_leader', `no leader answers, so this node can't know whether agent ${id} is registered`));
+      }
       const generation = given ?? node.state().registry.get(agentId(id))?.generation ?? 0;
       check({ agent: id, generation });
       return { body: { id, generation, values: node.publish(agentId(id), generation, values) } };

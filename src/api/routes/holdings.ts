@@ -1,7 +1,6 @@
 import type * as z from 'zod';
 import { holdingsAnswer } from '../../contract/answers/claims.ts';
 import { holdingsQuery, idParams } from '../../contract/requests/agents.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -14,6 +13,7 @@ import { maxTakerLookups } from '../../tasks/limits.ts';
 import { ownNeedsOf, unnamed } from '../../tasks/passing.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
+import { agentNotFound } from '../agent-not-found.ts';
 import { route, type Route } from '../route.ts';
 import { fitting, handedView, pageByName } from '../views.ts';
 
@@ -35,7 +35,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
       check({ agent: id });
       const { registry, tasks, index: now } = node.state();
       const agent = registry.get(agentId(id));
-      if (agent === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
+      if (agent === undefined) throw agentNotFound(id, given.consistency);
       const { generation, state, capabilities, swarms } = agent;
       // A task that its node has yet to deliver may still go back to the queue.
       const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined);
@@ -89,7 +89,8 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
     const holder = task.agent === undefined ? undefined : registry.get(task.agent);
     if (holder === undefined || (holder.soft !== true && holder.holdMs === undefined)) return false;
     if (task.state === 'cancelling' || queues.of(task).pause !== undefined) return false;
-    return (node.agent(holder.id)?.lastSeenMs ?? upMs) > Math.max(holder.ttlMs, holder.holdMs ?? leaseMsAt(holder, task.leaseMs));
+    const silenceMs = Math.min(upMs, node.agent(holder.id)?.lastSeenMs ?? upMs);
+    return silenceMs > Math.max(holder.ttlMs, holder.holdMs ?? leaseMsAt(holder, task.leaseMs));
   };
   let looked = 0;
   for (const task of tasks.held()) {

@@ -6,10 +6,10 @@ import { noQuery } from '../../contract/requests/general.ts';
 import { messageBody } from '../../contract/requests/messages.ts';
 import { requestParts } from '../../contract/requests/parts.ts';
 import { swarmParams } from '../../contract/requests/swarms.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, type LogIndex } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { CommandOf } from '../../state/commands.ts';
+import { agentNotFound } from '../agent-not-found.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf } from '../views.ts';
 
@@ -31,7 +31,7 @@ export const messageRoutes = (node: NodeService): Route[] => [
       await read(query.consistency);
       const [agent, { registry, messages }] = [agentId(id), node.state()];
       check({ agent });
-      if (registry.get(agent) === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
+      if (registry.get(agent) === undefined) throw agentNotFound(id, query.consistency);
       const unread = messages.unreadOf(agent);
       const items = unread.slice(0, query.limit).map(({ number, from, text, task, ts }) => ({ number, from, text, task, at: dateOf(ts) }));
       return { body: { items, unread: unread.length, dropped: messages.mailboxOf(agent).dropped } };

@@ -6,7 +6,7 @@ import { type LegacyAnswer, withPositionalClaim } from '../legacy.ts';
 import type {
   AgentQuery,
   AgentRecord,
-  AgentRegistration,
+  NewAgent,
   AgentReport,
   CallOptions,
   ClusterStatus,
@@ -31,7 +31,7 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
      * Registers the agent. If the name was registered before, requests of its earlier holders are rejected from then
      * on.
      */
-    register: (agent: AgentRegistration, options: WriteOptions = {}): Promise<Registered> => register(via, agent, options),
+    register: (agent: NewAgent, options: WriteOptions = {}): Promise<Registered> => register(via, agent, options),
     heartbeat: (id: string, generation: number, report: AgentReport = {}, options: CallOptions = {}): Promise<HeartbeatAnswer> =>
       sendBeat([id, generation, report], { ...options, cell: options.cell ?? via.cells.cellOfAgent(id) }),
     /**
@@ -90,7 +90,7 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
     },
   });
 
-async function register(via: Requester, agent: AgentRegistration, options: WriteOptions): Promise<Registered> {
+async function register(via: Requester, agent: NewAgent, options: WriteOptions): Promise<Registered> {
   checkAgent(agent);
   if (isJudge(agent)) via.cells.keepToGiven();
   const ttlMs = agent.ttlMs ?? defaultTtlMs;
@@ -99,7 +99,7 @@ async function register(via: Requester, agent: AgentRegistration, options: Write
     {
       op: 'RegisterAgent',
       agent: agentNamed(agent.id),
-      capabilities: agent.capabilities,
+      capabilities: agent.capabilities ?? [],
       swarms: agent.swarms ?? [],
       concurrency: agent.concurrency ?? 1,
       weight: agent.weight ?? 1,

@@ -108,7 +108,7 @@ export class Dialer {
     const state = this.#state;
     if (state.connection === undefined || state.connection.isReceiving || this.#surroundings.now() < state.sinceMs + graceMs) return;
     if (this.herd.isMember && this.#surroundings.now() < state.sinceMs + herdTimes.stayMs) return;
-    this.#drop(state.connection, 'the node did not answer');
+    this.#leave(state.connection, 'the node did not answer');
   }
 
   /** Tries the next node now, if all have failed and the stream pauses. A herd would overrun the first that returns. */
@@ -126,7 +126,7 @@ export class Dialer {
     }
     this.#state = { ...state, is: 'leaving' };
     // Not at once: without the other answers of the same message, the outcome of their writes would be unknown.
-    queueMicrotask(() => this.#drop(state.connection, 'the node was unable to serve'));
+    queueMicrotask(() => this.#leave(state.connection, 'the node was unable to serve'));
     return true;
   }
 
@@ -257,8 +257,11 @@ export class Dialer {
     if (verdict === 'leave') this.reconnect(0);
   }
 
-  #drop(connection: StreamConnection, why: string): void {
-    connection.drop();
+  /**
+   * With a goodbye, because the node may well be running. It would suspect the agents of a connection that just breaks.
+   */
+  #leave(connection: StreamConnection, why: string): void {
+    connection.close();
     this.#onLost(connection, why);
   }
 

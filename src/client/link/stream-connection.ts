@@ -96,7 +96,7 @@ export class StreamConnection {
     this.#lastJobs.push(job);
   }
 
-  /** Disconnects at once from a node that doesn't respond. */
+  /** Ends a connection that no agent has used, at once. */
   drop(): void {
     this.#socket.terminate();
   }

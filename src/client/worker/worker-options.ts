@@ -1,10 +1,10 @@
 import type { QuorateClient } from '../client.ts';
 import type { Names } from '../known-options.ts';
-import type { AgentCommand, AgentRegistration } from '../types.ts';
+import type { AgentCommand, NewAgent } from '../types.ts';
 
 export interface WorkerOptions {
   readonly client: QuorateClient;
-  readonly agent: AgentRegistration;
+  readonly agent: NewAgent;
   /**
    * The longest outage that running handlers outlast, up to 12 hours. The tasks of a lost worker move only a little
    * after this time. Without it, handlers outlast about 5 s. An `agent.ttlMs`, or a task's own shorter lease, wins.

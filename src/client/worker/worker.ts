@@ -55,8 +55,9 @@ export class Worker {
 
   /** @param like deprecated: a worker whose handlers this one shares. */
   constructor(options: WorkerOptions, like?: Worker) {
-    const { client, agent, patienceMs, onCommands = () => {}, onError: tell = warn, onHeard = () => {}, onRegistered } = options;
+    const { client, patienceMs, onCommands = () => {}, onError: tell = warn, onHeard = () => {}, onRegistered } = options;
     warnOfUnknown('createWorker', options, workerOptions);
+    const agent = { ...options.agent, capabilities: options.agent.capabilities ?? [] };
     // An error that a callback throws is the program's, but must not end the loop that calls it.
     const onError = (trouble: unknown): void => void Promise.resolve().then(() => tell(trouble));
     const stopping = this.#stopping.signal;

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { requestParts } from './parts.ts';
+import { commaSeparated, requestParts } from './parts.ts';
 
 const { count } = requestParts;
 
@@ -8,7 +8,7 @@ export const eventsQuery = z.strictObject({
   proofs: z.literal('true').optional().describe('adds an event `current` every 2 s, while the node can prove that no event is missing'),
   kinds: z
     .string()
-    .transform((text) => text.split(',').filter((kind) => kind !== ''))
+    .transform(commaSeparated)
     .pipe(
       z.array(
         z.enum([

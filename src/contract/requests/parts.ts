@@ -32,11 +32,14 @@ const count = (max: number) =>
     .transform(Number)
     .pipe(z.number().int().min(0).max(max));
 
-const list = z
-  .string()
-  .max(16_384)
-  .transform((text) => text.split(',').filter((item) => item !== ''))
-  .pipe(tags);
+/** The items of a list as people type it, such as `a, b`. */
+export const commaSeparated = (text: string): string[] =>
+  text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+
+const list = z.string().max(16_384).transform(commaSeparated).pipe(tags);
 
 const consistency = z.enum(['linearizable', 'leader', 'local']).default('linearizable');
 const limit = count(1000).pipe(z.number().min(1)).default(100).describe('1 to 1000; default 100');

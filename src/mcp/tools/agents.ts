@@ -125,7 +125,10 @@ export const colleaguesTool = mcpTool({
     limit,
   }),
   async run({ capabilities, swarm, status, limit: most = 20 }, { ask, agent }) {
-    const page = await ask.get(agentsSchema, '/v1/agents', { all: capabilities?.join(), swarm, status, limit: most + 1 });
+    const query = { all: capabilities?.join(), swarm, status, limit: most + 1 };
+    const confirmed = await ask.get(agentsSchema, '/v1/agents', query).catch(unless('no_quorum', 'no_leader'));
+    const consistency = confirmed === undefined ? 'local' : undefined;
+    const page = confirmed ?? (await ask.get(agentsSchema, '/v1/agents', { ...query, consistency }));
     const others = page.items.filter((each) => each.id !== agent?.name);
     const items = [];
     for (const each of others.slice(0, most))
@@ -133,17 +136,29 @@ export const colleaguesTool = mcpTool({
         name: each.id,
         status: each.status,
         capabilities: each.capabilities,
-        holds: each.load === 0 ? [] : await holdsOf(ask, each.id),
+        holds: each.load === 0 ? [] : await holdsOf(ask, each.id, consistency),
         note: each.labels.note,
         heardSecondsAgo: each.lastSeenMs === null ? undefined : Math.round(each.lastSeenMs / 1000),
       });
     const more = others.length > most || page.cursor !== undefined ? ' There are more: narrow the query.' : '';
-    return { text: `${counted(items.length, 'colleague')}.${more}`, data: { items }, rest: { call: 'colleagues with a narrower query' } };
+    const stale = confirmed === undefined ? ' No leader answers, so this is what one node knows.' : '';
+    return {
+      text: `${counted(items.length, 'colleague')}.${more}${stale}`,
+      data: { items },
+      rest: { call: 'colleagues with a narrower query' },
+    };
   },
 });
 
-async function holdsOf(ask: Asker, agent: string): Promise<readonly z.infer<typeof progressSchema>[]> {
-  const { items } = await ask.get(z.object({ items: z.array(progressSchema) }), '/v1/tasks', { agent, state: 'running', limit: maxHolds });
+async function holdsOf(ask: Asker, agent: string, consistency: 'local' | undefined): Promise<readonly z.infer<typeof progressSchema>[]> {
+  const { items } = await ask.get(z.object({ items: z.array(progressSchema) }), '/v1/tasks', {
+    agent,
+    state: 'running',
+    limit: maxHolds,
+    consistency,
+  });
   // A list has no progress.
-  return Promise.all(items.map(async (task) => (await ask.get(progressSchema, workPath(task.id)).catch(unless('unknown_task'))) ?? task));
+  return Promise.all(
+    items.map(async (task) => (await ask.get(progressSchema, workPath(task.id), { consistency }).catch(unless('unknown_task'))) ?? task),
+  );
 }

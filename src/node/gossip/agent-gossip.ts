@@ -1,7 +1,8 @@
 import type { Clock } from '../../core/clock.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';
-import { resolve } from '../../gossip/entry.ts';
+import { removerOf, resolve } from '../../gossip/entry.ts';
+import { stampMs } from '../../gossip/hybrid-clock.ts';
 import type { HasRoom } from '../../gossip/store.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
@@ -117,10 +118,9 @@ export class AgentGossip {
     for (const [key, { siblings }] of gossip.entries()) {
       const isOfAgent = key.startsWith(agentPrefix);
       if (isOfAgent ? this.#isRegistered(key) : !key.startsWith(nodePrefix)) continue;
-      // Not the winner, which may be a tombstone that was written while another node still heard the agent.
-      const own = siblings.find(({ value }) => value !== undefined);
+      const remover = removerOf(siblings, isMember);
       if (siblings.every(({ dot }) => !isMember(dot.node))) gossip.drop(key);
-      else if (isOfAgent && own?.dot.node === self && left-- > 0) gossip.write(key, undefined, own);
+      else if (isOfAgent && remover?.dot.node === self && left-- > 0) gossip.write(key, undefined, remover);
     }
   }
 
@@ -131,14 +131,14 @@ export class AgentGossip {
   hear(gossip: Told, id: AgentId): void {
     const generation = this.#parts.agentOf(id)?.generation;
     const siblings = gossip.get(`${agentPrefix}${id}`)?.siblings.filter((sibling) => sibling.generation === generation) ?? [];
-    const winner = resolve(siblings, this.#parts.clock.unixMs())?.winner;
+    const winner = resolve(siblings)?.winner;
     for (const sibling of siblings) {
       const word = sibling.value && decodeAgentWord(sibling.value);
       if (word === undefined) continue;
-      const nowMs = this.#parts.clock.monotonicMs();
-      // If the writer sent nothing since this node's start, it counts as of now, just as a new leader gives every agent
-      // its full time.
-      const atMs = Math.min(nowMs, gossip.saidMs(sibling) ?? nowMs);
+      const { clock } = this.#parts;
+      const nowMs = clock.monotonicMs();
+      // If the writer has sent nothing since this node's start, only the two wall clocks tell the age of its news.
+      const atMs = Math.min(nowMs, gossip.saidMs(sibling) ?? nowMs - (clock.unixMs() - stampMs(sibling.stamp)));
       const said = sibling === winner && word.said !== undefined ? { report: word.said.report, atMs: atMs - word.said.ageMs } : undefined;
       const by = sibling.dot.node;
       // An older report came with a claim, and its writer may have learned it from another node.

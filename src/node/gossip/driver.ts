@@ -177,7 +177,7 @@ export class GossipDriver implements SplitGossip {
 
   /** @param epoch the log index of the configuration; it only rises. */
   setMembers(members: readonly NodeId[], epoch: number): void {
-    this.#gossip.setMembers(members, epoch, this.#now());
+    this.#gossip.setMembers(members, epoch);
     this.#mesh.setMembers(members.length);
     const { carrier = 'auto' } = this.#parts.settings;
     this.#choose(carrier === 'gossipsub' || (carrier === 'auto' && members.length > directMembers), members.length);

@@ -3,7 +3,7 @@ import type { Clock } from '../../core/clock.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { resolve, type Sibling } from '../../gossip/entry.ts';
+import { removerOf, resolve, type Sibling } from '../../gossip/entry.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
@@ -74,7 +74,7 @@ export class PublishedValues {
     if (names === undefined) return undefined;
     const values = [...names].toSorted().flatMap((name) => {
       const own = this.#siblingsOf(id, name).filter((sibling) => sibling.generation === generation);
-      const bytes = resolve(own, this.#parts.clock.unixMs())?.winner.value;
+      const bytes = resolve(own)?.winner.value;
       return bytes === undefined ? [] : [[name, Buffer.from(bytes).toString()] as const];
     });
     return values.length === 0 ? undefined : Object.fromEntries(values);
@@ -142,9 +142,9 @@ export class PublishedValues {
         const siblings = this.#siblingsOf(agent, name);
         // A generation is a log index, so this node has yet to apply a higher one.
         if (siblings.some(({ generation }) => generation > index || generation === registry.get(agent)?.generation)) continue;
-        const first = siblings.find(({ value }) => value !== undefined);
+        const remover = removerOf(siblings, isMember);
         if (siblings.every(({ dot }) => !isMember(dot.node))) gossip().drop(key);
-        else if (first?.dot.node === self && left-- > 0) gossip().write(key, undefined, first);
+        else if (remover?.dot.node === self && left-- > 0) gossip().write(key, undefined, remover);
         // The gossip drops tombstones without a word.
         this.onChanged(key);
       }

@@ -6,7 +6,7 @@ import type { Sizes } from '../../core/sizes.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
-import { type Question, type Reply, weightOfQuestion } from '../../wire/questions.ts';
+import { type Question, type QuestionOf, type Reply, weightOfQuestion } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import { heartbeatSign } from '../work/liveness.ts';
 import { inFrames } from '../outbox.ts';
@@ -84,7 +84,8 @@ export class Questions implements LeaderLine {
 
   ask(question: Question, done: (reply: Reply) => void, timeoutMs = this.#context.requestTimeoutMs, by = ''): void {
     const { applier, clock, electionTimeoutMs, turns } = this.#context;
-    const agent = this.hear(question);
+    // This node reports open claims again by itself, for example to a new leader.
+    const agent = question.kind === 'claim' ? agentIn(question, applier.state)?.id : this.hear(question);
     const from = agent === undefined ? question.kind : `agent ${agent}`;
     const token = registrationIn(question, applier.state)?.by ?? by;
     // The leader charges this node for held tasks, so they count in the pace and in the token's share.
@@ -119,14 +120,23 @@ export class Questions implements LeaderLine {
 
   /** Notes that the agent behind a question is alive, which counts even if the question can't be asked. Returns it. */
   hear(question: Question): AgentId | undefined {
-    const { id, clock, applier, liveness, onHeard } = this.#context;
-    const agent = agentIn(question, applier.state);
-    if (agent === undefined) return undefined;
+    const agent = agentIn(question, this.#context.applier.state);
+    if (agent !== undefined) this.#noteSign(agent, question.kind === 'beat' ? question : undefined);
+    return agent?.id;
+  }
+
+  /** The same for an agent that asks for work. */
+  hearClaim({ agent: id, generation }: { readonly agent: AgentId; readonly generation: number }): void {
+    const agent = this.#context.applier.state.registry.get(id);
+    if (agent?.generation === generation && agent.state !== 'down') this.#noteSign(agent, undefined);
+  }
+
+  #noteSign(agent: Agent, beat: QuestionOf<'beat'> | undefined): void {
+    const { id, clock, liveness, onHeard } = this.#context;
     const atMs = clock.monotonicMs();
     liveness.listen(atMs);
-    liveness.beat(agent.id, agent.generation, question.kind === 'beat' ? heartbeatSign(id, atMs, question.report) : { atMs, by: id });
+    liveness.beat(agent.id, agent.generation, beat === undefined ? { atMs, by: id } : heartbeatSign(id, atMs, beat.report));
     onHeard?.(agent);
-    return agent.id;
   }
 
   /** Sends the leader the questions that are new or have to be repeated, as many as it has time for. */

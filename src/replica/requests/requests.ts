@@ -192,6 +192,7 @@ export class Requests {
 
   /** Opens a claim. Returns a function that withdraws it. */
   claim(request: ClaimRequest, done: Done<readonly HandedTask[]>): () => void {
+    this.#queues.questions.hearClaim(request);
     const refused = this.#isDraining ? failure('unavailable', drainingDetail) : this.#refusal();
     if (refused === undefined) return this.#queues.claims.open(request, done);
     done({ ok: false, failure: refused });

@@ -75,8 +75,8 @@ export class Dispatch {
     const refused = refusalOfAgent(question, state);
     if (refused !== undefined) return respond(refused);
     if (question.kind === 'beat') return respond(this.#onBeat(question, from, state, nowMs));
-    // A report without slots may mean that the agent is gone.
-    if (question.slots > 0) this.#liveness.beat(question.agent, question.generation, { atMs: nowMs, by: from });
+    // A node reports open claims again by itself, so a report is no sign of life. Without slots, the agent may be gone.
+    if (question.slots > 0) this.#liveness.waitAnew(question.agent, question.generation, nowMs);
     return this.#matcher.onClaim(question, from, questionId, state, nowMs, respond);
   }
 

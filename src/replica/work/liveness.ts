@@ -14,9 +14,7 @@ export type EffectiveStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'd
 export interface SignOfLife {
   /** When, by this node's monotonic clock. */
   readonly atMs: number;
-  /**
-   * The node that heard it. Undefined if the source is the log, or a new leader that restarts every agent's timeout.
-   */
+  /** The node that heard it. Undefined if the source is the log. */
   readonly by?: NodeId | undefined;
   /** Its last heartbeat, whose node keeps its messages. Claims and renewals may go to other nodes, and fetch none. */
   readonly heartbeat?: { readonly by: NodeId; readonly atMs: number } | undefined;
@@ -26,10 +24,16 @@ export interface SignOfLife {
 
 interface Seen extends SignOfLife {
   readonly generation: number;
-  /** `atMs` on a clock that stops while this node doesn't listen. */
+  /** The beginning of the agent's silence, on a clock that stops while this node doesn't listen. */
   readonly listenedMs: number;
   /** When this node lost a connection of the agent; undefined if the agent was heard since. */
   readonly cutMs?: number | undefined;
+}
+
+/** A leader waits for an agent from this time on, on the clock of `Seen.listenedMs`, although it has not heard it. */
+interface Wait {
+  readonly generation: number;
+  readonly listenedMs: number;
 }
 
 /** Why an agent is suspect or down. */
@@ -85,14 +89,17 @@ export function heartbeatSign(by: NodeId, atMs: number, report?: Report): SignOf
  * When each agent was last heard, by which node, and its last report. The data comes from this node's requests and from
  * gossip, and is lost on a restart. The leader uses its own copy to propose that an agent is down; every node uses its
  * copy to answer queries. Time in which this node didn't listen doesn't count as silence, and a slow node waits longer
- * (Lifeguard).
+ * (Lifeguard). A leader may wait longer than an agent's silence allows, but that changes no status and no last sign.
  */
 export class Liveness {
   readonly #self: NodeId;
   readonly #health: LocalHealth;
   readonly #wasWaking: Links['wasWaking'];
   readonly #seen = new Map<AgentId, Seen>();
+  readonly #waits = new Map<AgentId, Wait>();
   readonly #accusations = new Map<AgentId, Accusation>();
+  /** An agent without any sign is silent since the node's start, or since the snapshot that may have brought it. */
+  #unheardSinceMs = 0;
 
   constructor(self: NodeId, nowMs: number, wasWaking: Links['wasWaking'] = () => false) {
     this.#self = self;
@@ -103,7 +110,7 @@ export class Liveness {
   }
 
   get sizes(): Sizes {
-    return { signsOfLife: this.#seen.size, accusations: this.#accusations.size };
+    return { signsOfLife: this.#seen.size, waitsForAgents: this.#waits.size, accusations: this.#accusations.size };
   }
 
   /**
@@ -131,8 +138,13 @@ export class Liveness {
 
   /** Records a sign of life. Signs may arrive late and out of order. */
   beat(agent: AgentId, generation: number, sign: SignOfLife): void {
+    this.#note(agent, generation, sign, sign.atMs);
+  }
+
+  #note(agent: AgentId, generation: number, sign: SignOfLife, silentSinceMs: number): void {
     const seen = this.#seen.get(agent);
-    const listenedMs = this.#health.listenedMs(sign.atMs);
+    // Signs from before this node's start may have had successors that it has missed.
+    const listenedMs = Math.max(0, this.#health.listenedMs(silentSinceMs));
     if (seen === undefined || seen.generation < generation) {
       this.#seen.set(agent, merged(sign, { generation, listenedMs }));
     } else if (seen.generation === generation) {
@@ -146,6 +158,11 @@ export class Liveness {
     }
   }
 
+  /** For the leader: gives the agent its full time to live from now on, without a sign of life. */
+  waitAnew(agent: AgentId, generation: number, nowMs: number): void {
+    this.#waits.set(agent, { generation, listenedMs: this.#health.listenedMs(nowMs) });
+  }
+
   /**
    * Marks the agent suspect until its next sign of life, because its connection closed without a goodbye. The node
    * can't connect to an agent to probe it.
@@ -155,14 +172,20 @@ export class Liveness {
     if (seen !== undefined) this.#seen.set(agent, { ...seen, cutMs: nowMs });
   }
 
-  /** Applies the agents' events from the log, under this leader. */
-  onEvents(events: readonly StateEvent[], leader: NodeId | undefined, nowMs: number): void {
+  /**
+   * Applies the agents' events from the log, under this leader. After a restart or a split they may be old, and
+   * `logTs`, the present by the log's clock, tells their age. The silence after a registration still counts from
+   * now, because this node could not hear the agent before, and its clock may be wrong.
+   */
+  onEvents(events: readonly StateEvent[], leader: NodeId | undefined, nowMs: number, logTs: () => number): void {
+    let presentTs: number | undefined;
     for (const event of events) {
       if (event.kind !== 'agent') continue;
       const { agent, generation, state } = event;
       if (state === 'gone' || state === 'up') this.#accusations.delete(agent);
+      if (state === 'gone' || state === 'up') this.#waits.delete(agent);
       if (state === 'gone') this.#seen.delete(agent);
-      else if (state === 'up') this.beat(agent, generation, { atMs: nowMs });
+      else if (state === 'up') this.#note(agent, generation, { atMs: nowMs - Math.max(0, (presentTs ??= logTs()) - event.ts) }, nowMs);
       // This leader's own measurement says more than the log.
       else if (state === 'down' && (leader !== this.#self || this.#accusations.get(agent)?.generation !== generation)) {
         const silenceMs = this.#silenceMs(this.#seenOf(agent, generation), nowMs);
@@ -172,23 +195,32 @@ export class Liveness {
   }
 
   /** Forgets the agents that a snapshot's state doesn't have, because no event says that they are gone. */
-  onInstalled(registry: Pick<Registry, 'get'>): void {
-    for (const known of [this.#seen, this.#accusations])
+  onInstalled(registry: Pick<Registry, 'get'>, nowMs: number): void {
+    this.#unheardSinceMs = this.#health.listenedMs(nowMs);
+    for (const known of [this.#seen, this.#waits, this.#accusations])
       for (const agent of known.keys()) if (registry.get(agent) === undefined) known.delete(agent);
   }
 
   /** For the leader: returns true, and keeps the evidence, if the agent has been silent for its whole time to live. */
-  accuse({ id, generation, ttlMs }: Agent, nowMs: number): boolean {
+  accuse(agent: Agent, nowMs: number): boolean {
+    const { id, generation, ttlMs } = agent;
     const { patience } = this.#health;
+    if (this.#waitedMs(agent, nowMs) < ttlMs * patience) return false;
     const silenceMs = this.#silenceMs(this.#seenOf(id, generation), nowMs);
-    if (silenceMs !== undefined && silenceMs < ttlMs * patience) return false;
     this.#accusations.set(id, { generation, noticedBy: this.#self, measure: 'silence', silenceMs, patience, atMs: nowMs });
     return true;
   }
 
-  /** Shortest time until the agent's silence can reach its time to live; 0 or less if it may have already. */
-  restMs({ id, generation, ttlMs }: Agent, nowMs: number): number {
-    return ttlMs - (this.#silenceMs(this.#seenOf(id, generation), nowMs) ?? ttlMs);
+  /** Shortest time until the agent's silence can reach its time to live; 0 if it may have already. */
+  restMs(agent: Agent, nowMs: number): number {
+    return Math.max(0, agent.ttlMs - this.#waitedMs(agent, nowMs));
+  }
+
+  /** The time since the last sign or `waitAnew`, whichever is later; infinity if there was neither. */
+  #waitedMs({ id, generation }: Agent, nowMs: number): number {
+    const wait = this.#waits.get(id);
+    const waitedMs = wait?.generation === generation ? this.#silenceMs(wait, nowMs) : undefined;
+    return Math.min(waitedMs ?? Infinity, this.#silenceMs(this.#seenOf(id, generation), nowMs) ?? Infinity);
   }
 
   /** The last sign of life of the agent's current registration. */
@@ -205,11 +237,11 @@ export class Liveness {
     }
     const { patience } = this.#health;
     const seen = this.#seenOf(id, generation);
-    const silenceMs = this.#silenceMs(seen, nowMs) ?? 0;
+    const silenceMs = this.#silenceMs(seen, nowMs);
     if (state === 'up' && seen?.cutMs !== undefined)
       return { noticedBy: this.#self, measure: 'socket_closed', silenceMs, boundMs: 0, patience, atMs: seen.cutMs };
     const boundMs = suspectAfterMs(ttlMs) * patience;
-    if (state !== 'up' || silenceMs <= boundMs) return undefined;
+    if (state !== 'up' || (silenceMs ?? this.#health.listenedMs(nowMs) - this.#unheardSinceMs) <= boundMs) return undefined;
     return { noticedBy: this.#self, measure: 'silence', silenceMs, boundMs, patience, atMs: nowMs };
   }
 
@@ -227,7 +259,7 @@ export class Liveness {
     return seen?.generation === generation ? seen : undefined;
   }
 
-  #silenceMs(seen: Seen | undefined, nowMs: number): number | undefined {
-    return seen && Math.max(0, this.#health.listenedMs(nowMs) - seen.listenedMs);
+  #silenceMs(since: Seen | Wait | undefined, nowMs: number): number | undefined {
+    return since && Math.max(0, this.#health.listenedMs(nowMs) - since.listenedMs);
   }
 }

@@ -88,7 +88,7 @@ export class SilentAgents {
     for (const { id, generation, ttlMs } of this.#unseen.splice(-maxLooks)) {
       const agent = registry.get(id);
       if (agent?.generation !== generation || agent.state === 'down') continue;
-      this.#liveness.beat(id, generation, { atMs: nowMs });
+      this.#liveness.waitAnew(id, generation, nowMs);
       this.#looks.push({ atMs: nowMs + ttlMs, agent: id, generation });
     }
   }

@@ -79,7 +79,7 @@ export class PartitionNetwork {
     this.boots.set(id, boot);
     const budgets = new Budgets<NodeId>({ monotonicMs: () => this.nowMs });
     const gossip = new Gossip({ self: id, boot, sealer: this.#seals.sealer(id), random, budgets }, this.#now);
-    gossip.setMembers(this.ids, 1, this.#now);
+    gossip.setMembers(this.ids, 1);
     for (const peer of this.ids) if (peer !== id) gossip.linkUp(peer, this.#now);
     this.gossips.set(id, gossip);
     this.drivers.set(

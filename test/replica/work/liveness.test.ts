@@ -224,9 +224,9 @@ describe('node: why an agent is down', () => {
     node.listen(2000).liveness.accuse(agent, 2000);
     node.listen(2100);
 
-    node.liveness.onEvents([downEvent], n1, 2100);
+    node.liveness.onEvents([downEvent], n1, 2100, () => 0);
     const own = node.liveness.evidence(down, 2100);
-    node.liveness.onEvents([downEvent], n2, 2100);
+    node.liveness.onEvents([downEvent], n2, 2100, () => 0);
     const told = node.liveness.evidence(down, 2100);
 
     expect(own).to.include({ noticedBy: n1, measure: 'silence', silenceMs: 2000, boundMs: 2000 });
@@ -235,11 +235,53 @@ describe('node: why an agent is down', () => {
 
   it('forgets it when the agent registers again', () => {
     const { liveness } = new Listener().listen(2000);
-    liveness.onEvents([downEvent], n2, 2000);
+    liveness.onEvents([downEvent], n2, 2000, () => 0);
 
-    liveness.onEvents([{ ...downEvent, generation: 3, state: 'up', reason: undefined }], n2, 2000);
+    liveness.onEvents([{ ...downEvent, generation: 3, state: 'up', reason: undefined }], n2, 2000, () => 0);
 
     expect(liveness.evidence({ ...agent, generation: 3 }, 2000)).to.equal(undefined);
     expect(liveness.evidence({ ...down, generation: 3 }, 2000)).to.equal(undefined);
+  });
+});
+
+describe('node: what is shown of an agent that the node has not heard', () => {
+  const registered = { ...downEvent, ts: 5000, state: 'up', reason: undefined } as const;
+
+  it('is its true last sign and status, while a new leader waits its full time', () => {
+    const node = new Listener();
+    node.liveness.beat(agent.id, 2, { atMs: 0, by: n2 });
+
+    node.listen(1500).liveness.waitAnew(agent.id, 2, 1500);
+    const { liveness } = node.listen(3400);
+
+    expect([liveness.sign(agent)?.atMs, liveness.status(agent, 3400), liveness.restMs(agent, 3400)]).to.deep.equal([0, 'suspect', 100]);
+    expect([liveness.accuse(agent, 3400), node.listen(3500).liveness.accuse(agent, 3500)]).to.deep.equal([false, true]);
+    expect(liveness.evidence(down, 3500)?.silenceMs).to.equal(3500);
+  });
+
+  it('is the age of a registration that it applies late, with a silence that begins now', () => {
+    const node = new Listener().listen(3000);
+
+    node.liveness.onEvents([registered], n2, 3000, () => 26_000);
+
+    expect(node.liveness.sign(agent)?.atMs).to.equal(3000 - 21_000);
+    expect([4250, 4270].map((nowMs) => node.listen(nowMs).liveness.status(agent, nowMs))).to.deep.equal(['available', 'suspect']);
+  });
+
+  it('is no suspicion for the time before its own start, in which it may have missed heartbeats', () => {
+    const node = new Listener();
+
+    node.liveness.beat(agent.id, 2, { atMs: -60_000, by: n2 });
+
+    expect([1250, 1270].map((nowMs) => node.listen(nowMs).liveness.status(agent, nowMs))).to.deep.equal(['available', 'suspect']);
+  });
+
+  it('is no last sign after a snapshot, and a suspicion once the node has listened in vain', () => {
+    const node = new Listener().listen(3000);
+
+    node.liveness.onInstalled({ get: () => agent }, 3000);
+
+    expect([4250, 4270].map((nowMs) => node.listen(nowMs).liveness.status(agent, nowMs))).to.deep.equal(['available', 'suspect']);
+    expect([node.liveness.sign(agent), node.liveness.evidence(agent, 4270)?.silenceMs]).to.deep.equal([undefined, undefined]);
   });
 });

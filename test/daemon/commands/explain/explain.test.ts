@@ -148,7 +148,7 @@ describe('daemon: explain agent', () => {
     expect(reasons[0]).to.equal(
       'node-3 marked it down as the leader, 12.0 s ago; this node never heard from it; it must send a heartbeat every 2000 ms',
     );
-    expect(reasons[1]).to.equal('no heartbeat was ever received');
+    expect(reasons[1]).to.equal('this node has heard nothing of it since its start');
     expect(unseen.reasons[0]).to.contain('does not know why');
   });
 
