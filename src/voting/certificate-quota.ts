@@ -1,5 +1,6 @@
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
+import { defined } from '../core/assert.ts';
 
 /** The most bytes of certificates in a quota, and how much each counts at least: no more than 10,000 are kept. */
 const maxBytes = 64 * 1024 * 1024;
@@ -37,10 +38,8 @@ export class CertificateQuota {
    */
   takeExcess(): ProposalId | undefined {
     if (Math.round(this.#bytes) <= maxBytes) return undefined;
-    const [fullest] = [...this.#shares.values()].toSorted((a, b) => b.bytes - a.bytes);
-    const [oldest] = fullest?.sizes ?? [];
-    if (fullest === undefined || oldest === undefined) return undefined;
-    const [id, size] = oldest;
+    const fullest = [...this.#shares.values()].reduce((most, share) => (share.bytes > most.bytes ? share : most));
+    const [id, size] = defined(fullest.sizes.entries().next().value, 'a quota that is exceeded has a certificate');
     fullest.sizes.delete(id);
     fullest.bytes -= size;
     this.#bytes -= size;

@@ -101,9 +101,7 @@ export class OpenVotes {
     // The wall clock may have been set back.
     const endMs = Math.min(deadlineUnixMs ?? Infinity, unixMs + proposal.proposal.timeoutMs);
     if (endMs !== deadlineUnixMs) flush.save(deadlineChange(proposal.id, endMs));
-    const instance = this.#add(proposal, payloads, remembered, endMs - unixMs);
-    instance.choice = remembered.ballot?.ballot.choices[0];
-    return instance;
+    return this.#add(proposal, payloads, remembered, endMs - unixMs);
   }
 
   /** Stores a payload that votes here lack. Returns these votes; none if no vote lacks it or there is no room. */

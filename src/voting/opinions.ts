@@ -287,8 +287,7 @@ export class Opinions {
    */
   #wantsNewcomers(instance: Instance): boolean {
     const { autoApprove, approvesExchange } = this.#parts;
-    const mayWant = (entry: string): boolean => entry === 'autopilot' || entry.startsWith('voter:');
-    if (instance.proposal.proposal.kind !== 'membership' || !autoApprove.some(mayWant)) return false;
+    if (instance.proposal.proposal.kind !== 'membership') return false;
     const { added: [newcomer, ...more] = [], removed: [old] = [] } = this.#turnoverOf(instance) ?? {};
     if (newcomer === undefined || more.length > 0) return false;
     if (old === undefined) return autoApprove.includes(`voter:${newcomer}`);
@@ -311,7 +310,7 @@ export class Opinions {
 
   #cast(instance: Instance, choice: number): boolean {
     const choices = new Uint8Array(instance.motion.items).fill(choice);
-    if (instance.choice !== undefined || instance.engine?.cast(choices, this.#parts.clock.monotonicMs()) !== true) return false;
+    if (instance.engine?.cast(choices, this.#parts.clock.monotonicMs()) !== true) return false;
     instance.choice = choice;
     this.#parts.open.touch(instance);
     return true;

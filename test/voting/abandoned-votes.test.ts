@@ -24,7 +24,7 @@ function forgetAll(network: VoteNetwork, member: number): void {
   network.start(member);
 }
 
-describe('votes that are open at a member that was away @slow', () => {
+describe('votes that are open at a member that was away', () => {
   it('end there, and for good, if the others have forgotten their certificates', () => {
     const network = new VoteNetwork(4);
     const id = network.begin(0);

@@ -6,6 +6,8 @@ import { nodeHashes } from '../../src/crypto/node.ts';
 import { Electorate } from '../byzantine/electorate.ts';
 import { asked, changeTo } from './changes.ts';
 import { type Liar, VoteNetwork } from './vote-network.ts';
+import { Admissions } from '../../src/voting/admissions.ts';
+import { proposalWith } from './lone-member.ts';
 
 const dayMs = 86_400_000;
 const { configuration } = new Electorate(4);
@@ -57,7 +59,7 @@ class Attacked extends VoteNetwork {
 }
 
 describe("votes: a liar's votes on the members @slow", () => {
-  it('end once a member has approved them, even if the others have no room for the liar', () => {
+  it('end once a member has approved them, even if the others have no room for the liar @slow', () => {
     const network = new Attacked();
     network.fillRoom([1, 2]);
     const { id } = network.proposeChange([0], renewal);
@@ -70,7 +72,7 @@ describe("votes: a liar's votes on the members @slow", () => {
     expect(network.evict()).to.equal('approve');
   });
 
-  it('end, and stay known, although all members have forgotten later votes of the liar', () => {
+  it('end, and stay known, although all members have forgotten later votes of the liar @slow', () => {
     const network = new Attacked();
     const ended = network.proposeChange([0, 1, 2], renewal, { timeoutMs: 100 });
     const traps = [network.proposeChange([0], renewal), network.proposeChange([1], eviction)];
@@ -128,7 +130,7 @@ describe("votes: a liar's votes on the members @slow", () => {
     expect(open).to.deep.equal([64, 65]);
   });
 
-  it('hold up no renewal if they are invalid evictions, or their time is up', () => {
+  it('hold up no renewal if they are invalid evictions, or their time is up @slow', () => {
     const network = new Attacked();
     network.fillRoom([0]);
     network.proposeChange([1, 2], eviction, { timeoutMs: 100 });
@@ -139,5 +141,57 @@ describe("votes: a liar's votes on the members @slow", () => {
     network.pass(3000);
 
     expect(network.view(0, id)?.outcome).to.equal('approve');
+  });
+});
+
+describe('votes: the admission of a proposal', () => {
+  const onMembers = proposalWith({ kind: 'evict', options: ['abort', 'approve'] });
+
+  /** `approvers` have sent ballots for the second option, which is the approval. */
+  function door(hasRoom: boolean, approvers: readonly number[] = []) {
+    const open = new Set<string>();
+    const admissions = new Admissions({
+      open: { hasRoomFor: (_: number, bytes: number) => hasRoom && bytes === 0, has: (id: string) => open.has(id) },
+      early: { votersFor: (_: string, choice: number) => (choice === 1 ? approvers : []) },
+    } as never);
+    let made = 0;
+    /** Returns how many votes like this one are taken at this moment, up to 200. */
+    const count = (nowMs: number, signed: SignedProposal = onMembers, staysOpen = false): number => {
+      for (let taken = 0; taken < 200; taken++) {
+        const id = `${made++}` as SignedProposal['id'];
+        const charge = admissions.offer({ ...signed, id }, nowMs);
+        if (charge === undefined) return taken;
+        charge();
+        if (staysOpen) open.add(id);
+      }
+      return 200;
+    };
+    return { count, open };
+  }
+
+  it('depends only on room for an ordinary vote', () => {
+    const ordinary = proposalWith({ options: ['abort', 'approve'] });
+
+    expect([door(true).count(0, ordinary), door(false, [2]).count(0, ordinary)]).to.deep.equal([200, 0]);
+  });
+
+  it('takes 64 votes on the members of each proposer at once, and then one in ten minutes', () => {
+    const { count } = door(true);
+    const ofAnother = proposalWith({ kind: 'evict', proposer: 2 });
+
+    expect([count(1000), count(1000, ofAnother), count(600_999), count(601_000), count(10 ** 9)]).to.deep.equal([64, 64, 0, 1, 64]);
+  });
+
+  it('takes 16 more at a time for each member that approves, even without room', () => {
+    const { count, open } = door(false, [2, 3]);
+
+    const atOnce = count(0, onMembers, true);
+    open.delete('0');
+
+    expect([atOnce, count(0, onMembers, true)]).to.deep.equal([32, 1]);
+  });
+
+  it("lets an approving member pay for 64 of them, beside the proposer's own", () => {
+    expect([door(false, [2]).count(0), door(true, [2]).count(0), door(false).count(0)]).to.deep.equal([64, 128, 0]);
   });
 });

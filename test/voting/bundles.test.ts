@@ -17,7 +17,7 @@ function openAll(network: VoteNetwork, requests: readonly Partial<VoteRequest>[]
   return answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
 }
 
-describe('node: bundles of votes @slow', () => {
+describe('node: bundles of votes', () => {
   it('join requests of an approved kind in one vote, whose certificate says of each item what was decided', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
     const requests = Array.from({ length: 5 }, (_, i) => ({ subject: `web@${i}`, payload: text(`payload ${i}`) }));
@@ -115,7 +115,7 @@ describe('node: bundles of votes @slow', () => {
     expect(after.map(({ item }) => item)).to.deep.equal([0, 1]);
   });
 
-  it('are listed without taking apart more of them than are shown', () => {
+  it('are listed without taking apart more of them than are shown @slow', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
     // More bundles than a node keeps decoded.
     for (let i = 0; i < 40; i++)

@@ -9,6 +9,7 @@ import { Flush } from '../../src/voting/turn.ts';
 import { bootChange, forgetByPolicy, forgetCertificate } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../byzantine/electorate.ts';
 import { VoteNetwork } from './vote-network.ts';
+import { LoneMember, proposalWith, records } from './lone-member.ts';
 
 const certificatesOf = (boot: Boot, flush: Flush, certificates: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) =>
   new Certificates(
@@ -77,7 +78,7 @@ describe('votes: certificates by policy and of people', () => {
   });
 });
 
-describe('votes: the certificates that a node keeps @slow', () => {
+describe('votes: the certificates that a node keeps', () => {
   it("leave a liar's highest number to no member that has its index in a later epoch", () => {
     const electorate = new Electorate(4);
     const proposal = electorate.proposal({ proposer: 3, proposerSeq: Number.MAX_SAFE_INTEGER });
@@ -92,7 +93,7 @@ describe('votes: the certificates that a node keeps @slow', () => {
     expect(numbers).to.deep.equal([Number.MAX_SAFE_INTEGER, 0]);
   });
 
-  it('are bounded by their bytes, and a flood of large ones displaces none of other members', () => {
+  it('are bounded by their bytes, and a flood of large ones displaces none of other members @slow', () => {
     const electorate = new Electorate(4);
     const flush = new Flush();
     const boot = new Boot(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
@@ -133,7 +134,7 @@ describe('votes: the certificates that a node keeps @slow', () => {
   });
 });
 
-describe('votes: a certificate that a liar sends after a record of its vote @slow', () => {
+describe('votes: a certificate that a liar sends after a record of its vote', () => {
   /** Returns whether member 0 took it: first unasked, then for a client. */
   function offer(network: VoteNetwork): readonly boolean[] {
     const certificate = network.electorate.certificate();
@@ -170,5 +171,88 @@ describe('votes: a certificate that a liar sends after a record of its vote @slo
     network.start(0);
 
     expect(offer(network)).to.deep.equal([false, true]);
+  });
+});
+
+describe('votes: the certificates of a node', () => {
+  const electorate = new Electorate(4);
+  const shelfIn = (epoch: number, stored: readonly Uint8Array[] = []) => {
+    const flush = new Flush();
+    const boot = new Boot(undefined, { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false }, 0, flush);
+    return certificatesOf(boot, flush, stored);
+  };
+
+  it('are in the order of their numbers after a restart', () => {
+    const stored = [5, 9, 2].map((proposerSeq) =>
+      encodeCertificate(electorate.certificate({ proposal: electorate.proposal({ proposerSeq }) })),
+    );
+
+    expect([...shelfIn(0, stored).newestFirst()].map(({ proposal }) => proposal.proposal.proposerSeq)).to.deep.equal([9, 5, 2]);
+  });
+
+  it('are refused at the start if one is malformed', () => {
+    expect(() => shelfIn(0, [Uint8Array.of(1)])).to.throw('the store has a malformed certificate');
+  });
+
+  it('of votes on the members are never displaced in their epoch, and bind only in it', () => {
+    const certificate = electorate.certificate({ proposal: electorate.proposal({ kind: 'evict' }) });
+    const large = electorate.certificate();
+
+    const kept = [0, 1].map((epoch) => {
+      const certificates = shelfIn(epoch, [encodeCertificate(certificate)]);
+      certificates.add({ certificate: large, bytes: new Uint8Array(64 * 1024 * 1024) });
+      return [certificates.has(certificate.proposal.id), certificates.has(large.proposal.id), certificates.successions.approvedIn(0).size];
+    });
+
+    expect(kept).to.deep.equal([
+      [true, true, 1],
+      [false, true, 0],
+    ]);
+  });
+
+  it('are decoded once for the callers of the last 16', () => {
+    const all = Array.from({ length: 17 }, (_, at) =>
+      electorate.certificate({ signers: 1, proposal: electorate.proposal({ proposerSeq: at + 1 }) }),
+    );
+    const certificates = shelfIn(0, all.map(encodeCertificate));
+
+    const first = all.map(({ proposal }) => certificates.get(proposal.id));
+    certificates.get(someDigest(1));
+
+    expect([1, 0].map((at) => certificates.get(defined(all[at], 'there are 17').proposal.id) === first[at])).to.deep.equal([true, false]);
+  });
+
+  it('are sought for the last 256 unknown votes, until they come', () => {
+    const certificates = shelfIn(0);
+    const certificate = electorate.certificate();
+    const ids = [...Array.from({ length: 256 }, (_, at) => someDigest(at)), certificate.proposal.id];
+
+    for (const id of ids) certificates.seek(id);
+    const sought = ids.filter((id) => certificates.isSought(id));
+    certificates.add({ certificate, bytes: encodeCertificate(certificate) });
+
+    expect([sought, certificates.isSought(certificate.proposal.id)]).to.deep.equal([ids.slice(1), false]);
+  });
+
+  it('call each listener once that has not cancelled, and none again at the end of the epoch', () => {
+    const member = new LoneMember();
+    const signed = member.propose();
+    const calls: string[] = [];
+    const listen = (name: string, id: string = signed.id) => member.votes.onCertified(id, () => calls.push(name));
+    const cancelFirst = listen('first');
+    cancelFirst();
+    listen('second');
+    cancelFirst();
+    listen('third')();
+    listen('unknown', proposalWith({ proposerSeq: 1 }).id);
+
+    member.say(1, records.certificate(signed));
+    listen('late');
+    const atOnce = [...calls];
+    member.settle();
+    for (let times = 0; times < 2; times++) member.votes.end();
+    member.settle();
+
+    expect([atOnce, calls]).to.deep.equal([['second'], ['second', 'late', 'unknown']]);
   });
 });

@@ -7,7 +7,7 @@ import { VoteNetwork } from './vote-network.ts';
 
 const someSignature = { signature: new Uint8Array(64), index: 0, path: [] };
 
-describe('node: members that lie @slow', () => {
+describe('node: members that lie', () => {
   const doubleBallots = (network: VoteNetwork, id: string, member: number) => {
     const signed = { ...network.electorate.proposal(), id: digest(id) };
     return [0, 1].map((choice) => ({ type: 'ballot' as const, ballot: network.electorate.ballot(member, signed, [choice]) }));

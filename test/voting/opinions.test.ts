@@ -1,9 +1,11 @@
 import { expect } from 'chai';
-import type { ProposalId } from '../../src/byzantine/proposal.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { Electorate } from '../byzantine/electorate.ts';
-import { asked, changeTo, newcomers } from './changes.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { adding, asked, changeTo, newcomers } from './changes.ts';
+import { ordinaryRequest, VoteNetwork } from './vote-network.ts';
+import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
+import type { Proposal, ProposalId, SignedProposal } from '../../src/byzantine/proposal.ts';
+import { digestOfBytes, electorate, itemsFor, LoneMember, nodeOf, records } from './lone-member.ts';
 
 describe('votes: a policy that names the expected voters', () => {
   const { configuration } = new Electorate(4);
@@ -127,5 +129,285 @@ describe('votes: the class of a certificate', () => {
     expect(isByPolicy({ 0: release, 1: release })).to.deep.equal([false, false]);
     expect(isByPolicy({ 0: release, 1: release, 2: release }, { minSupport: 4 })).to.deep.equal([false, false]);
     expect(isByPolicy({ 0: release, 1: release, 2: release }, { options: ['accept', 'reject'] })).to.deep.equal([false, false]);
+  });
+});
+
+describe('votes on the members at one member', () => {
+  const { configuration } = electorate;
+  const founders = [0, 1, 2, 3].map(nodeOf);
+  const [newcomer, second] = newcomers as [NodeId, NodeId];
+  const renewal = changeTo(configuration, founders);
+  const exchange = changeTo(configuration, [...founders.slice(0, 3), newcomer]);
+  const eviction = changeTo(configuration, founders.slice(0, 3));
+  const lostOne = { awaitingRenewal: () => [nodeOf(3)] };
+  let numbered = 0;
+
+  /** Member 1 proposes the change, with its payload. */
+  function put(member: LoneMember, { kind, subject, payload }: GuardedAction, changes: Partial<Proposal> = {}): SignedProposal {
+    const bytes = new TextEncoder().encode(payload);
+    const signed = member.propose({ kind, items: [{ subject, payloadDigest: digestOfBytes(bytes) }], proposerSeq: ++numbered, ...changes });
+    member.say(1, { type: 'blob', bytes });
+    return signed;
+  }
+  const end = (member: LoneMember, signed: SignedProposal, outcome: number): void => member.say(1, records.certificate(signed, outcome));
+
+  describe('the state of a change', () => {
+    it('is open, and then counts the failures, until the change is rejected or approved', () => {
+      const member = new LoneMember();
+      const states = [member.votes.succession(adding(5))];
+
+      for (const outcome of [255, 1, 0]) {
+        const signed = put(member, adding(5));
+        states.push(member.votes.succession(adding(5)));
+        end(member, signed, outcome);
+        states.push(member.votes.succession(adding(5)));
+      }
+
+      expect(states.map((found) => (found.state === 'none' ? found.failed : found.state))).to.deep.equal([
+        0,
+        'open',
+        1,
+        'open',
+        'rejected',
+        'open',
+        'approved',
+      ]);
+    });
+
+    it('is not open for a vote on another change, or one that no honest member would approve', () => {
+      const member = new LoneMember();
+
+      put(member, adding(6));
+      for (const changes of [{ options: ['no', 'yes'] }, { minSupport: 4 }]) put(member, adding(5), changes);
+
+      expect(member.votes.succession(adding(5)).state).to.equal('none');
+    });
+
+    it('is rejected once a renewal has made its approval void', () => {
+      const member = new LoneMember();
+
+      for (const action of [adding(5), renewal]) end(member, put(member, action), 0);
+
+      expect([adding(5), renewal, adding(6)].map((action) => member.votes.succession(action).state)).to.deep.equal([
+        'rejected',
+        'approved',
+        'none',
+      ]);
+    });
+  });
+
+  describe("a person's ballot", () => {
+    it('may reject any change, and approve another after that', () => {
+      const member = new LoneMember();
+      const [rejected, approved, barred, invalid] = [adding(5), adding(6), eviction, { ...eviction, payload: '{}' }].map(
+        (action) => put(member, action).id,
+      ) as string[];
+
+      const answers = [
+        member.cast(rejected ?? '', 'reject'),
+        member.cast(approved ?? ''),
+        member.cast(barred ?? '', 'reject'),
+        member.cast(invalid ?? '', 'reject'),
+      ];
+
+      expect(answers).to.deep.equal(['cast', 'cast', 'cast', 'cast']);
+    });
+
+    it('neither binds nor is bound in an ordinary vote', () => {
+      const member = new LoneMember();
+
+      const answers = [member.propose({ proposerSeq: 500 }), put(member, adding(5)), member.propose({ proposerSeq: 501 })].map(({ id }) =>
+        member.cast(id),
+      );
+
+      expect(answers).to.deep.equal(['cast', 'cast', 'cast']);
+    });
+
+    it('may be repeated even if the change could no longer be approved', () => {
+      const member = new LoneMember();
+      const { id } = put(member, adding(5));
+      member.cast(id);
+
+      member.unreachable.add(newcomer);
+      end(member, put(member, adding(6)), 0);
+
+      expect(member.cast(id)).to.equal('cast');
+    });
+
+    it('approves 16 open votes on one change, and no more', () => {
+      const member = new LoneMember();
+
+      const answers = Array.from({ length: 17 }, () => member.cast(put(member, adding(5)).id).split(':')[0]);
+
+      expect(answers).to.deep.equal([...Array.from({ length: 16 }, () => 'cast'), 'overloaded']);
+    });
+
+    it('is refused in a bundle, with the number of the other items', () => {
+      const member = new LoneMember();
+      const { id } = member.propose({ items: itemsFor(new Uint8Array(0), new Uint8Array(0), new Uint8Array(0)) });
+
+      expect(member.cast(id)).to.match(/^wrong_state: .* bundle with 2 others/);
+    });
+  });
+
+  describe('the policy autopilot', () => {
+    const choiceWith = (autoApprove: readonly string[], action: GuardedAction, isDue?: boolean) => {
+      const approvesExchange =
+        isDue === undefined
+          ? undefined
+          : (wanted: object) => isDue && JSON.stringify(wanted) === JSON.stringify({ old: nodeOf(3), new: newcomer });
+      const member = new LoneMember({ autoApprove, approvesExchange });
+      return member.choiceIn(put(member, action));
+    };
+
+    it('approves an exchange of one voter that this node finds due', () => {
+      expect([true, false, undefined].map((isDue) => choiceWith(['deploy', 'autopilot'], exchange, isDue))).to.deep.equal([
+        'approve',
+        undefined,
+        undefined,
+      ]);
+    });
+
+    it('approves no other change, and no other policy approves that exchange', () => {
+      const larger = changeTo(configuration, [...founders.slice(0, 3), newcomer, second]);
+
+      for (const action of [adding(5), eviction, larger, renewal]) expect(choiceWith(['autopilot'], action, true)).to.equal(undefined);
+      expect(choiceWith([`voter:${newcomer}`], exchange, true)).to.equal(undefined);
+    });
+  });
+
+  describe('a policy', () => {
+    it('looks again each second whether the newcomer has caught up', () => {
+      let hasCaughtUp = false;
+      const member = new LoneMember({ autoApprove: ['membership'], mayBecomeVoter: () => hasCaughtUp });
+      const signed = put(member, adding(5));
+      member.pass(100, 100);
+
+      hasCaughtUp = true;
+      const choices = [900, 100].map((ms) => (member.pass(ms, 100), member.choiceIn(signed)));
+
+      expect(choices).to.deep.equal([undefined, 'approve']);
+    });
+
+    it('approves the next change at once when the vote on the first has failed', () => {
+      const member = new LoneMember({ autoApprove: ['membership'] });
+      const first = put(member, adding(5));
+      const next = put(member, adding(6));
+      const before = member.choiceIn(next);
+
+      end(member, first, 255);
+
+      expect([before, member.choiceIn(next)]).to.deep.equal([undefined, 'approve']);
+    });
+
+    it('approves no bundle of changes', () => {
+      const member = new LoneMember({ autoApprove: ['membership'] });
+      const { subject, payload } = adding(5);
+      const item = { subject, payloadDigest: digestOfBytes(new TextEncoder().encode(payload)) };
+
+      expect(member.choiceIn(put(member, adding(5), { items: [item, item] }))).to.equal(undefined);
+    });
+  });
+
+  describe('a renewal that is due', () => {
+    const waitsFor = (prepare: (member: LoneMember) => void): boolean => {
+      const member = new LoneMember(lostOne);
+      prepare(member);
+      return member.choiceIn(put(member, renewal)) === undefined;
+    };
+
+    it('waits for a valid eviction whose time is not up', () => {
+      const cases = [
+        (member: LoneMember) => put(member, eviction),
+        (member: LoneMember) => put(member, eviction, { options: ['no', 'yes'] }),
+        (member: LoneMember) => put(member, { ...eviction, payload: '{}' }),
+        (member: LoneMember) => (put(member, eviction, { timeoutMs: 100 }), member.pass(100)),
+        (member: LoneMember) => put(member, adding(5)),
+      ];
+
+      expect(cases.map(waitsFor)).to.deep.equal([true, false, false, false, false]);
+    });
+
+    it('waits if a member that it needs has approved another change', () => {
+      const ballotOn = (action: GuardedAction, voter: number, choice: number) => (member: LoneMember) =>
+        member.say(voter, records.ballot(voter, put(member, action), choice));
+      const ordinary = { ...adding(5), kind: 'deploy' };
+
+      const cases = [
+        ballotOn(adding(5), 1, 0),
+        ballotOn(adding(5), 1, 1),
+        ballotOn(adding(5), 3, 0),
+        ballotOn(renewal, 1, 0),
+        ballotOn(ordinary, 1, 0),
+      ];
+
+      expect(cases.map(waitsFor)).to.deep.equal([true, false, false, false, false]);
+    });
+  });
+});
+
+describe('votes: the policy of one member', () => {
+  it('approves once it has heard the policies of a quorum', () => {
+    const member = new LoneMember({ autoApprove: ['decision'] }, [1]);
+    const signed = member.propose();
+    const before = member.choiceIn(signed);
+
+    member.meet(2);
+
+    expect([before, member.choiceIn(signed)]).to.deep.equal([undefined, 'approve']);
+  });
+
+  it('approves only once the payload is there', () => {
+    const member = new LoneMember({ autoApprove: ['decision'] });
+    const signed = member.propose({ items: itemsFor(Uint8Array.of(1)) });
+    const before = member.choiceIn(signed);
+
+    member.say(1, { type: 'blob', bytes: Uint8Array.of(1) });
+
+    expect([before, member.choiceIn(signed)]).to.deep.equal([undefined, 'approve']);
+  });
+
+  it('chooses the approval in whichever place it stands, and nothing in a vote without that option', () => {
+    const member = new LoneMember({ autoApprove: ['*'] });
+
+    const choices = [
+      ['abort', 'approve'],
+      ['no', 'yes'],
+    ].map((options) => member.choiceIn(member.propose({ options })));
+
+    expect(choices).to.deep.equal(['approve', undefined]);
+  });
+
+  it('bundles requests only if all policies approve them, and never changes of the members', () => {
+    const kinds = ['release', 'membership'];
+    const isBundled = (own: readonly string[], theirs: readonly string[], request: object): boolean => {
+      const member = new LoneMember({ autoApprove: own });
+      for (const other of [1, 2, 3]) member.meet(other, theirs);
+      for (let times = 0; times < 2; times++)
+        member.votes.open({ ...ordinaryRequest, kind: 'release', mayBundle: true, ...request }, undefined, () => {});
+      member.settle();
+      return member.votes.counters.open === 1;
+    };
+
+    const results = [
+      isBundled(kinds, kinds, {}),
+      isBundled([], kinds, {}),
+      isBundled(kinds, kinds, { options: ['no', 'yes'] }),
+      isBundled(kinds, kinds, asked(adding(5))),
+    ];
+
+    expect(results).to.deep.equal([true, false, false, false]);
+  });
+
+  it('asks a judge about no bundle, and about no kind that it lacks', () => {
+    const member = new LoneMember();
+    const single = member.propose();
+    member.propose({ items: itemsFor(new Uint8Array(0), new Uint8Array(0)) });
+
+    const questions = [['opinion:decision'], ['opinion:other'], ['decision', 'unknown:decision']].map((names) =>
+      member.votes.questionsFor(names).map(({ id }) => id),
+    );
+
+    expect(questions).to.deep.equal([[single.id], [], []]);
   });
 });

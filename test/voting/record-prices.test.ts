@@ -19,7 +19,7 @@ const frames: Record<string, readonly FrameRecord[]> = {
   'the records before a malformed one': [...policies, { type: 'policy', kinds: [''], asks: false }],
 };
 
-describe('node: prices of the records of votes @slow', () => {
+describe('node: prices of the records of votes', () => {
   for (const [name, records] of Object.entries(frames))
     it(`make a member pay for ${name}`, () => {
       const network = new VoteNetwork(4);

@@ -9,6 +9,10 @@ import { Renewals } from '../../src/voting/vote-records.ts';
 import { Electorate, fixedSeeds, someDigest } from '../byzantine/electorate.ts';
 import { asked, changeTo } from './changes.ts';
 import { VoteNetwork } from './vote-network.ts';
+import { bootChange, proposalChange } from '../../src/voting/vote-records.ts';
+import type { SignedProposal } from '../../src/byzantine/proposal.ts';
+import { LoneEpochs } from './lone-epochs.ts';
+import { electorate as four } from './lone-member.ts';
 
 /** Lets a liar open as many votes at member 0 as it has room for. */
 function fillRoom(network: VoteNetwork, proposer: number): void {
@@ -19,7 +23,7 @@ function fillRoom(network: VoteNetwork, proposer: number): void {
   network.settle();
 }
 
-describe('node: votes that their epoch left undecided @slow', () => {
+describe('node: votes that their epoch left undecided', () => {
   it('go on in the next under an id that everybody knows, with ballots of their own', () => {
     const network = new VoteNetwork(5);
     const id = network.begin(0);
@@ -198,7 +202,7 @@ describe('node: votes that their epoch left undecided @slow', () => {
     expect(network.votes(1).isVoid(id)).to.equal(true);
   });
 
-  it('end no node, even if liars have filled their room with tiny payloads', function () {
+  it('end no node, even if liars have filled their room with tiny payloads @slow', function () {
     this.timeout(60_000);
     const network = new VoteNetwork(10);
     for (const member of [1, 2, 3, 4, 5, 6]) network.kill(member);
@@ -310,5 +314,38 @@ describe('byzantine: what an epoch left undecided', () => {
     expect(renewed(open(5, 4, 4), among(5, 0), among(4, 1))).to.equal(undefined);
     expect(renewed(open(4, 3), among(4, 0), among(3, 1))).to.equal(undefined);
     expect(renewed(about, among(4, 0), among(5, 1))).to.equal(undefined);
+  });
+});
+
+describe('votes: the ids that a member follows into later epochs', () => {
+  const boot = bootChange({ boot: 1, generation: 1, epoch: 0, mayVote: true, forgotten: [] });
+  const openVotes = (count: number, changes = {}) =>
+    Array.from({ length: count }, (_, at) => four.proposal({ proposerSeq: at + 1, ...changes }));
+  /** The number of ids that each vote has had, once the member has entered these epochs. */
+  function idsAfter(votes: readonly SignedProposal[], ...epochs: readonly number[]): number[] {
+    const member = new LoneEpochs([boot, ...votes.map(proposalChange)]);
+    for (const epoch of epochs) member.enter(epoch);
+    const { renewals } = member.votes.end();
+    return votes.map(({ id }) => renewals.chain(id).length);
+  }
+
+  it('are those of the first four epochs that it has missed, and of the newest', () => {
+    expect([1, 4, 5, 6, 9].map((epoch) => idsAfter(openVotes(1), epoch)[0])).to.deep.equal([2, 5, 6, 6, 6]);
+  });
+
+  it('are the newest of each proposer within its share of 1,024, in which 32 items count once', () => {
+    const items = Array.from({ length: 1024 }, () => ({ subject: 'x', payloadDigest: four.proposal().id }));
+    const votes = [...openVotes(1), ...openVotes(1, { proposer: 2 }), ...openVotes(8, { items })];
+
+    expect(idsAfter(votes, 1, 2)).to.deep.equal([2, 3, 3, 3, 3, 3, 3, 3, 3, 3]);
+  });
+
+  it('end with the epoch that a vote on the members does not outlast', () => {
+    const votes = openVotes(1, { kind: 'evict' });
+    const member = new LoneEpochs([boot, ...votes.map(proposalChange)]);
+
+    member.enter(9);
+
+    expect([votes.map(({ id }) => member.votes.isVoid(id)), member.fatal]).to.deep.equal([[true], []]);
   });
 });

@@ -12,6 +12,9 @@ import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
 import { Electorate } from '../byzantine/electorate.ts';
 import { adding, asked, changeTo, newcomers } from './changes.ts';
 import { VoteNetwork } from './vote-network.ts';
+import { bootChange, proposalChange } from '../../src/voting/vote-records.ts';
+import { LoneEpochs } from './lone-epochs.ts';
+import { electorate as four } from './lone-member.ts';
 
 const founding = new Electorate(4);
 const next: EpochConfiguration = { ...founding.configuration, epoch: 1 };
@@ -500,5 +503,47 @@ describe('A renewal of the epoch', () => {
     network.castAll([0, 1, 2], eviction, 'reject');
 
     expect([early, after(2000)]).to.deep.equal([undefined, 'approve']);
+  });
+});
+
+describe('votes: the epochs of one node', () => {
+  it('has no newest votes between the arrival of an epoch in the log and its beginning', () => {
+    const node = new LoneEpochs();
+    const first = node.epochs.newest;
+
+    node.epoch = 1;
+    const between = [node.epochs.newest, node.epochs.current === first];
+    node.epochs.follow();
+
+    expect([first?.configuration.epoch, ...between, node.epochs.newest?.configuration.epoch]).to.deep.equal([0, undefined, true, 1]);
+  });
+
+  it('sends nothing after a stop', () => {
+    const stopped = new LoneEpochs();
+    const running = new LoneEpochs();
+
+    stopped.epochs.stop();
+    for (const node of [stopped, running]) node.settle();
+
+    expect([stopped.frames, running.frames]).to.deep.equal([0, 3]);
+  });
+
+  it('counts a node as lost until it is readmitted, and then lets it vote in the next epoch', () => {
+    const node = new LoneEpochs([], { isRejoining: true });
+
+    const isLost = [true, false].map((isRejoining) => ((node.isRejoining = isRejoining), node.enter(0), node.votes.isLost));
+    node.enter(1);
+
+    expect([...isLost, node.votes.mayVote]).to.deep.equal([true, false, true]);
+  });
+
+  it('stops a node that is no member if it can not delete its votes', () => {
+    const boot = bootChange({ boot: 1, generation: 1, epoch: 0, mayVote: true, forgotten: [] });
+    const node = new LoneEpochs([boot, proposalChange(four.proposal())], { self: 'stranger' as never });
+    node.disk.fails = new Error('the disk is full');
+
+    node.enter(1);
+
+    expect([node.epochs.current, node.fatal]).to.deep.equal([undefined, [node.disk.fails]]);
   });
 });

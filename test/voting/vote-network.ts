@@ -20,7 +20,7 @@ const tickMs = 20;
 const maxJobs = 200_000;
 
 /** The disk of one node: saved data stays, writes in flight at a crash are lost. */
-class Disk {
+export class Disk {
   readonly #records = new Map<string, VoteRecord>();
   /** Delays writes until it is set to false again. */
   isSlow = false;

@@ -3,7 +3,8 @@ import { digest } from '../../src/byzantine/digest.ts';
 import { decodeVoteFrame } from '../../src/byzantine/channel/frame.ts';
 import { unpackRecords } from '../../src/byzantine/channel/records.ts';
 import { someDigest } from '../byzantine/electorate.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { ordinaryRequest, VoteNetwork } from './vote-network.ts';
+import { itemsFor, LoneMember, nodeOf, proposalWith, records } from './lone-member.ts';
 
 const everyone = [0, 1, 2, 3];
 
@@ -21,7 +22,7 @@ describe('node: a Byzantine vote from proposal to certificate', () => {
   });
 
   for (const n of [4, 5, 6, 7, 10])
-    it(`costs no view change and no timer when one of ${n} members has failed @slow`, () => {
+    it(`costs no view change and no timer when one of ${n} members has failed`, () => {
       const network = new VoteNetwork(n);
       let highestView = 0;
       network.onWay = (frame) => {
@@ -283,7 +284,7 @@ describe('node: what a member asks of its node', () => {
     expect(network.cast(1, id, 'approve').failure?.code).to.equal('wrong_state');
   });
 
-  it('is overloaded by its own 257th open vote, while others may still open theirs @slow', () => {
+  it('is overloaded by its own 257th open vote, while others may still open theirs', () => {
     const network = new VoteNetwork(4);
     for (let i = 0; i < 256; i++) network.begin(0, { subject: `vote ${i}` });
 
@@ -677,5 +678,197 @@ describe('node: frames of votes', () => {
     network.settle();
 
     expect(network.votes(0).counters.framesRefused - before).to.equal(frames.length);
+  });
+});
+
+describe('votes: the list of a node', () => {
+  /** Two votes that have ended and two that are open; the second of each has two items. */
+  function listed() {
+    const member = new LoneMember();
+    const two = itemsFor(new Uint8Array(0), new Uint8Array(0));
+    const votes = [1, 2, 3, 4].map((proposerSeq) => member.propose({ proposerSeq, ...(proposerSeq % 2 === 0 ? { items: two } : {}) }));
+    for (const signed of votes.slice(0, 2)) member.say(1, records.certificate(signed));
+    const [a, b, c, d] = votes.map(({ id }) => id);
+    return {
+      list: (limit: number, after?: string) => member.votes.list(limit, after).map(({ id }) => id),
+      all: [`${d}.0`, `${d}.1`, c, `${b}.0`, `${b}.1`, a],
+    };
+  }
+
+  it('has the open votes first, the newest first, and each item', () => {
+    const { list, all } = listed();
+
+    expect([list(10), list(3)]).to.deep.equal([all, all.slice(0, 3)]);
+  });
+
+  it('goes on after any of its votes, and is empty after an unknown one', () => {
+    const { list, all } = listed();
+
+    for (const [at, after] of all.entries()) expect(list(3, after)).to.deep.equal(all.slice(at + 1, at + 4));
+    expect([list(3, 'f'.repeat(64)), list(3, 'no id')]).to.deep.equal([[], []]);
+  });
+});
+
+describe('votes: a text that names no vote', () => {
+  it('is not found, not void, not sought, and calls no listener', () => {
+    const member = new LoneMember();
+    let calls = 0;
+
+    member.votes.seek('nonsense');
+    member.votes.onCertified('nonsense', () => calls++);
+    member.settle();
+
+    expect([member.votes.view('nonsense'), member.votes.isVoid('nonsense'), member.sent, calls]).to.deep.equal([undefined, false, [], 0]);
+    expect(member.cast('nonsense')).to.equal('not_found: there is no vote nonsense');
+  });
+});
+
+describe('votes: the search for a vote', () => {
+  it('asks all members, but only if the vote is unknown', () => {
+    const member = new LoneMember();
+    const [open, ended] = [1, 2].map((proposerSeq) => member.propose({ proposerSeq }));
+    if (ended !== undefined) member.say(1, records.certificate(ended));
+
+    const asked = [open, ended, proposalWith()].map((signed) => (member.votes.seek(signed?.id ?? ''), member.settle(), member.take('get')));
+
+    expect(asked).to.deep.equal([[], [], ['1@0', '2@0', '3@0']]);
+  });
+});
+
+describe('votes: the turns of a node', () => {
+  it('are one for all that has arrived together', () => {
+    const member = new LoneMember();
+    member.delays.length = 0;
+
+    for (const frame of [1, 2, 3].flatMap(() => member.framesOf(1, { type: 'policy', kinds: [], asks: false })))
+      member.votes.onFrame(nodeOf(1), frame);
+
+    expect(member.delays).to.have.length(1);
+  });
+
+  it('go on until all frames are read, if one turn has too little time for them', () => {
+    const member = new LoneMember();
+    const frames = [1, 2, 3].flatMap(() => member.framesOf(1, { type: 'policy', kinds: [], asks: true }));
+    member.readingMs = 10;
+
+    member.receive(1, ...frames);
+
+    expect(member.told(1)).to.deep.equal(['policy', 'policy', 'policy']);
+  });
+
+  it('come every 90 ms at most while no vote is open, and with each tick otherwise', () => {
+    const member = new LoneMember();
+    const turnsIn = (ms: number): number => ((member.delays.length = 0), member.pass(ms), member.delays.length);
+
+    const calm = turnsIn(900);
+    member.propose();
+
+    expect([calm, turnsIn(100)]).to.deep.equal([10, 10]);
+  });
+
+  it('wait for more messages after a turn for many votes', () => {
+    const member = new LoneMember();
+    member.delays.length = 0;
+
+    member.say(1, ...Array.from({ length: 20 }, (_, at) => records.proposal(proposalWith({ proposerSeq: at + 1 }))));
+
+    expect(member.delays).to.deep.equal([0, 4]);
+  });
+
+  it('give a view more time after a slow write', () => {
+    const member = new LoneMember();
+    member.nowMs = 1000;
+    member.disk.isSlow = true;
+    member.propose();
+    member.nowMs += 100;
+    member.disk.release();
+    member.settle();
+
+    member.propose({ proposerSeq: 10, items: itemsFor(Uint8Array.of(1)) });
+    member.pass(1000);
+
+    expect(Number(member.take('get')[0]?.split('@')[1])).to.be.within(1950, 2000);
+  });
+
+  for (const end of ['stop', 'end'] as const)
+    it(`take no frame and no tick after ${end === 'stop' ? 'a stop' : 'the end of the epoch'}`, () => {
+      const member = new LoneMember();
+      const frames = member.framesOf(1, records.proposal(proposalWith()));
+      member.votes.onFrame(nodeOf(1), member.framesOf(1, { type: 'policy', kinds: [], asks: true })[0] ?? new Uint8Array(0));
+
+      member.votes[end]();
+      member.delays.length = 0;
+      member.receive(1, ...frames);
+      member.pass(1000, 100);
+
+      expect([member.delays, member.sent, member.votes.counters.open]).to.deep.equal([[], [], 0]);
+    });
+
+  it('send and answer nothing if the node stops during a write', () => {
+    const member = new LoneMember();
+    member.disk.isSlow = true;
+    const asked = member.open();
+
+    member.votes.stop();
+    member.disk.release();
+
+    expect([asked, member.sent]).to.deep.equal([{}, []]);
+  });
+
+  it('end for good with an exception, which is reported once', () => {
+    const member = new LoneMember();
+    const broken = new Error('broken');
+
+    member.votes.open(ordinaryRequest, undefined, () => {
+      throw broken;
+    });
+    member.settle();
+    member.propose();
+
+    expect([member.fatal, member.votes.counters.open]).to.deep.equal([[broken], 1]);
+    expect(member.fatal[0]).to.equal(broken);
+  });
+
+  it('warn at the start if the node may not vote', () => {
+    expect([true, false].map((hasLostStore) => new LoneMember({ hasLostStore }).logs.length)).to.deep.equal([1, 0]);
+  });
+
+  it('ask for missing payloads after a restart', () => {
+    const member = new LoneMember();
+    member.propose({ items: itemsFor(Uint8Array.of(1)) });
+
+    member.start([1]);
+    member.pass(1100);
+
+    expect(member.take('get')).to.deep.equal(['1@1050']);
+  });
+});
+
+describe('votes: the counters of a node', () => {
+  it('count each item as decided, or as without consensus if it is split or expired', () => {
+    const member = new LoneMember();
+
+    for (const [at, outcome] of [0, 1, 1, 254, 255].entries())
+      member.say(1, records.certificate(member.propose({ proposerSeq: at + 1 }), outcome));
+
+    expect(member.votes.counters).to.include({ decided: 3, noConsensus: 2, open: 0 });
+  });
+});
+
+describe('votes: a restart', () => {
+  it('makes a member ask the others about an open vote, which it does not for a new one', () => {
+    const member = new LoneMember();
+    member.propose();
+    member.pass(1000, 100);
+    const before = member.told(2);
+
+    member.start();
+    member.pass(200);
+
+    expect([before, member.told(2).includes('statement')]).to.deep.equal([[], true]);
+  });
+
+  it('is refused for a node that is no member of the epoch', () => {
+    expect(() => new LoneMember({ self: 'stranger' as never })).to.throw('only a member of the epoch votes');
   });
 });
