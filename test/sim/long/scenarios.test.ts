@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { checkLines } from '../../../daemon/commands/sim/check-lines.ts';
+import { meetingsLines } from '../../../daemon/commands/sim/check-lines.ts';
 import { neverMet, pairs } from '../../../sim/drill/mix/features.ts';
 import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
@@ -113,7 +113,7 @@ describe('simulated scenarios', () => {
       const met = pairs.length - neverMet(results).length;
 
       expect(met).to.be.at.least(leastPairs);
-      expect(checkLines(results).join('\n')).to.contain(`met: ${met} of ${pairs.length}; never met: ${neverMet(results)[0]}, `);
+      expect(meetingsLines(results).join('\n')).to.contain(`met: ${met} of ${pairs.length}; never met: ${neverMet(results)[0]}, `);
     });
 
     it('drill accepts a refused id of a removed child, and a question that is asked again after its abandonment', () => {
