@@ -164,7 +164,7 @@ describe('end to end: partitions of real processes', function () {
     }
   });
 
-  it('keeps no record without a class of a node that pauses for a moment', async () => {
+  it('keeps no record without a class of a node that pauses for a moment @soak', async () => {
     const pid = cluster.pid(((await cluster.leader()) % 5) + 1);
 
     process.kill(pid, 'SIGSTOP');
