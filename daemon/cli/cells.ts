@@ -24,6 +24,12 @@ const placeSchema = pickFields(statusAnswer, 'appliedIndex', 'cell');
 export const askedCell = async ({ http }: Pick<Session, 'http'>): Promise<Cell | undefined> =>
   placeSchema.safeParse(await http.request('GET', '/v1/status').catch(() => undefined)).data?.cell;
 
+/** All cells, or the one of `--cell`. A cluster without cells has one, which has no number. */
+export async function askedCells({ http }: Pick<Session, 'http'>): Promise<readonly (number | undefined)[]> {
+  const { cell: own } = placeSchema.parse(await http.request('GET', '/v1/status'));
+  return own === undefined || http.cell !== undefined ? [http.cell] : cellsFrom(0, own.of);
+}
+
 /**
  * Follows the events of some kinds. With cells, each event has its `cell`. Those for a `watch` have proofs, and outlast
  * any outage.

@@ -1,11 +1,16 @@
-import { pollFeed } from '../../src/client/watch/polls.ts';
+import { answerOf, type CellReader, type WatchAnswer, watchPath } from '../../src/client/watch/cell-reader.ts';
+import { pollFeed, type Polling } from '../../src/client/watch/polls.ts';
+import type { WatchedPrefix } from '../../src/client/watch/prefix-feed.ts';
 import { changesIn, type Feed } from '../../src/client/watch/staleness.ts';
 import { staleAfterMs } from '../../src/core/proofs.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
+import { askedCells } from './cells.ts';
 import { ApiError } from './http.ts';
 import type { Session } from './session.ts';
 
 const time = { ...systemTimers, now: () => performance.now() };
+
+const pollingOf = (http: Session['http']): Polling => ({ persist: (read) => http.persist(read), now: time.now });
 
 /** The changes of a feed. Says on stderr when the watch is stale, and when it is current again. */
 export const watched = <Change>({ printer }: Pick<Session, 'printer'>, feed: Feed<Change>): AsyncGenerator<Change> =>
@@ -37,9 +42,30 @@ export async function* polled<State>(
     {
       read: async ({ index, waitMs }) => stateOf(await http.request('GET', path, { query: { index }, waitMs }).catch(orMissing)),
       indexOf,
-      persist: (read) => http.persist(read),
+      ...pollingOf(http),
     },
     indexOf(first),
   );
   yield* watched({ printer }, feed);
+}
+
+/** Begins the watch of a prefix in each cell. The first read fails at once, and may be a local one. */
+export async function openPrefix(
+  { http, settings: { consistency } }: Pick<Session, 'http' | 'settings'>,
+  prefix: string,
+): Promise<WatchedPrefix> {
+  const left = new AbortController();
+  const { signal } = left;
+  const readers = (await askedCells({ http })).map(
+    (cell): CellReader => ({
+      ...pollingOf(http),
+      cell: cell ?? 0,
+      get: (path, query, waitMs) => http.request('GET', path, { query: { ...query, cell }, waitMs, signal }).catch(orMissing),
+      async *keyEvents(from) {
+        yield* (cell === undefined ? http : await http.inCell(cell, signal)).events({ kinds: 'key', from }, signal);
+      },
+    }),
+  );
+  const first = await Promise.all(readers.map((reader) => answerOf<WatchAnswer>(reader, watchPath, { prefix, consistency })));
+  return { prefix, readers, first, end: () => left.abort() };
 }

@@ -1,20 +1,20 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import * as z from 'zod';
-import { keyFeed } from '../../src/client/watch/key-feed.ts';
+import type * as z from 'zod';
+import { markFeed, wholeFeed } from '../../src/client/watch/prefix-feed.ts';
+import type { KeyUpdate } from '../../src/client/watch/prefix-view.ts';
 import { pageWith } from '../../src/contract/lenient.ts';
 import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
 import type { LockGrant } from '../../src/state/locking.ts';
 import { keySchema, writtenSchema } from '../cli/answers/keys.ts';
 import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
-import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
-import { usageError } from '../cli/errors.ts';
+import { forPeople, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { ApiError, everyItem } from '../cli/http.ts';
+import { everyItem } from '../cli/http.ts';
 import { keyValueOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
-import { orMissing, watched } from '../cli/watch.ts';
+import { openPrefix, polled, watched } from '../cli/watch.ts';
 
 function pathOf(key: string): string {
   if (!isReachableKey(key)) throw usageError(`${key} can't be a key: no URL can name it`);
@@ -137,10 +137,17 @@ function addListings(kv: Command, context: Context): void {
     .description('print a key, or all keys with a prefix, now and at every change')
     .argument('<key>', 'a key, or a prefix that ends with /')
     .option('--prefix', 'the argument is a prefix, whatever it ends with')
+    .option('--whole', 'print all keys with the prefix at every change, and never a part of a transaction')
     .addHelpText('after', example('quorate kv watch app/'))
-    .action(async (key: string, { prefix = key.endsWith('/') }: { readonly prefix?: boolean }, command: Command) =>
-      watch(key, prefix, openSession(command, context)),
-    );
+    .action(async (key: string, { prefix = key.endsWith('/'), whole = false }: WatchFlags, command: Command) => {
+      const watch = whole ? watchWhole : prefix ? watchPrefix : watchKey;
+      await forPeople(watch(key, openSession(command, context)));
+    });
+}
+
+interface WatchFlags {
+  readonly prefix?: boolean;
+  readonly whole?: boolean;
 }
 
 type Key = z.infer<typeof keySchema>;
@@ -168,39 +175,28 @@ async function changesOf(
   return [...changes.values()];
 }
 
-const wholePage = pageWith(keySchema).extend({ missingCells: z.array(z.object({ cell: z.number() })).optional() });
+const lineOf = (update: KeyUpdate | Key): string =>
+  'version' in update ? `${update.key}  version ${update.version}  ${update.value}` : `${update.key}  does not exist`;
 
-/** Prints the current values, then every change. */
-async function watch(name: string, isPrefix: boolean, { http, printer, settings }: Session): Promise<void> {
-  const get = async (key: string, consistency?: string): Promise<Key | undefined> =>
-    keySchema.optional().parse(await http.request('GET', pathOf(key), { query: { consistency } }).catch(orMissing));
-  const all = async (consistency?: string): Promise<Key[]> => {
-    if (!isPrefix) return [await get(name, consistency)].filter((found) => found !== undefined);
-    const found: Key[] = [];
-    for await (const key of everyItem(() => http, '/v1/kv', wholePage.transform(withAllCells), { prefix: name, consistency }))
-      found.push(key);
-    return found;
-  };
-  const showMissing = (key: string): void => printer.contentEvent({ key, deleted: true }, () => `${key}  does not exist`);
-
-  const follow = await eventsFromNow({ http });
-  // The first values fail at once, as those of `kv get` do.
-  const first = await all(settings.consistency);
-  if (!isPrefix && first.length === 0) showMissing(name);
-  const keys = {
-    has: (key: string) => (isPrefix ? key.startsWith(name) : key === name),
-    get: (key: string) => http.persist(() => get(key)),
-    all: () => http.persist(all),
-  };
-  for await (const change of watched({ printer }, keyFeed(first, keys, follow('key', 'watch')))) {
-    if ('version' in change) printer.contentEvent(change, () => `${change.key}  version ${change.version}  ${change.value}`);
-    else showMissing(change.key);
+async function watchKey(key: string, session: Session): Promise<void> {
+  const keyIn = (answer: unknown): Key | undefined => keySchema.optional().parse(answer);
+  for await (const found of polled(session, pathOf(key), keyIn, (each) => each?.version ?? 0)) {
+    const update = found ?? { key, deleted: true as const };
+    session.printer.contentEvent(update, () => lineOf(update));
   }
 }
 
-/** @throws ApiError if a cell has not answered: a watch would take its keys for deleted. */
-function withAllCells(page: z.infer<typeof wholePage>): typeof page {
-  const [missing] = page.missingCells ?? [];
-  if (missing !== undefined) throw new ApiError('unavailable', `cell ${missing.cell} does not answer`, 503);
-  return page;
+async function watchPrefix(prefix: string, session: Session): Promise<void> {
+  for await (const { updates } of watched(session, markFeed(await openPrefix(session, prefix))))
+    for (const update of updates) session.printer.contentEvent(update, () => lineOf(update));
+}
+
+/** Each state is one line of JSON, or lines that end with their count. */
+async function watchWhole(prefix: string, session: Session): Promise<void> {
+  for await (const keys of watched(session, wholeFeed(await openPrefix(session, prefix)))) {
+    const items = [...keys.values()];
+    session.printer.contentEvent({ items }, () =>
+      [...items.map(lineOf), `-- ${items.length} ${items.length === 1 ? 'key' : 'keys'}`].join('\n'),
+    );
+  }
 }

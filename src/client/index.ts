@@ -2,7 +2,9 @@
 
 export { createClient, QuorateClient } from './client.ts';
 export type { ConditionalOptions, FencedOptions, Lifetime, PutOptions, TouchOptions } from './calls/keys.ts';
-export type { KeyUpdate, WatchOptions } from './calls/watches.ts';
+export type { WatchOptions } from './calls/watches.ts';
+export type { WholePrefix } from './watch/prefix-feed.ts';
+export type { KeyUpdate } from './watch/prefix-view.ts';
 export type { LockHolderRecord, LockRecord, LockWaiterRecord } from './calls/locks.ts';
 export type { HeldLock, LockOptions } from './calls/hold-lock.ts';
 export type { LockGrant } from '../state/locking.ts';

@@ -78,6 +78,7 @@ import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views
 import type { Voting } from '../voting/votes.ts';
 import { untilCertified } from './votes/vote-wait.ts';
 import { Deletions, settle, Waits } from './waits.ts';
+import { PrefixWatches } from './prefix-watches.ts';
 import { LockDesk } from './work/lock-desk.ts';
 import { workMetrics } from './telemetry/work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
@@ -116,6 +117,7 @@ export class LocalService implements NodeService {
   readonly history: HistoryService;
   readonly steps: UpgradeSteps;
   readonly locks: LockDesk;
+  readonly watches: PrefixWatches;
   readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
@@ -148,6 +150,7 @@ export class LocalService implements NodeService {
     this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), own, heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
     this.locks = new LockDesk(this.#replica, this.#waits);
+    this.watches = new PrefixWatches(this.#replica, this.#waits);
     this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
   }
 

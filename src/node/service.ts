@@ -25,6 +25,7 @@ import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { AuditResult } from '../replica/audit/state-audit.ts';
 import type { Command, CommandOf, SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
+import type { KeyEntry } from '../state/key-value.ts';
 import type { Ticket } from '../state/locks.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { SeatCheckpoint } from '../registry/seats.ts';
@@ -185,6 +186,48 @@ export interface TaskBeatAnswer {
   readonly cancelRequested: boolean;
   /** The node is crowded, and no one follows the output. */
   readonly unhurried?: boolean;
+}
+
+/**
+ * How far the watcher of a prefix has got. It has the present value of each key up to `listedTo`, unless that key has
+ * an event after `index`.
+ */
+export interface WatchPosition {
+  readonly index: LogIndex;
+  /** The last key of a listing that is not complete. */
+  readonly listedTo?: string | undefined;
+}
+
+/** The `version` of a deletion is its index. */
+export type WatchedChange = KeyEntry | { readonly key: string; readonly deleted: true; readonly version: LogIndex };
+
+/** One step of the watch of a prefix. */
+export interface WatchPage {
+  /** The watcher must forget its view, because a listing begins. */
+  readonly reset: boolean;
+  readonly changes: readonly WatchedChange[];
+  /** Set if the view, with these changes, equals the prefix at this index. */
+  readonly mark: LogIndex | undefined;
+  readonly next: WatchPosition;
+}
+
+/** `text` holds for the changes of a page, and again for its part of a listing. */
+export interface WatchPageLimits {
+  readonly text: number;
+  readonly listedKeys: number;
+}
+
+export interface PrefixService {
+  /**
+   * The page after a position. The state must be at least as new as the one that gave the position, as it is after a
+   * linearizable read.
+   */
+  page(prefix: string, from: WatchPosition | undefined, limits?: WatchPageLimits): WatchPage;
+  /**
+   * Waits for the next change of the prefix. The returned position has passed the events of other keys, so that those
+   * never cause a reset.
+   */
+  wait(prefix: string, waitMs: number, signal: Interruption): Promise<{ readonly from: WatchPosition; readonly hasChanged: boolean }>;
 }
 
 /** Calls about a ticket reject with `not_found` once it has ended. */
@@ -374,6 +417,7 @@ export interface NodeService {
   /** Renews a key, like `timeToLive`. If it has another version than `ifVersion`, rejects with `version_mismatch`. */
   touch(key: string, ifVersion: LogIndex | undefined, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
   readonly locks: LockService;
+  readonly watches: PrefixService;
   /** Changes values of an agent in this node's gossip, and returns all. Needs no leader. @throws QuorateError */
   publish(agent: AgentId, generation: number, changes: ValueChanges): AgentValues;
   agent(id: AgentId): AgentView | undefined;

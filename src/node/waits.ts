@@ -9,16 +9,19 @@ import type { Interruption } from './service.ts';
 /** Limit of waiting requests at one node; each costs a few hundred bytes. */
 const maxWaits = 100_000;
 
-type Look = (isCutOff: boolean) => void;
-type Subject = `task ${string}` | `key ${string}` | `lock ${string}` | `ticket ${number}`;
+/** `changedAt`: the index of a key's event, or 0 after a gap. */
+type Look = (isCutOff: boolean, changedAt?: LogIndex) => void;
+type Subject = `task ${string}` | `key ${string}` | `prefix ${string}` | `lock ${string}` | `ticket ${number}`;
 
 /**
- * Clients that wait for events: for all, or for a task to end or a key to change. The latter are grouped by task or
- * key, so that an event costs one look-up.
+ * Clients that wait for events: for all, or for a task to end or a key to change. The latter are grouped by task, key
+ * or prefix, so that an event costs one look-up, and a key's event one more for each length of a prefix.
  */
 export class Waits {
   readonly #timers: Pick<Timers, 'after'>;
   readonly #bySubject = new Map<Subject, Set<Look>>();
+  /** The number of waits, by the length of their prefix. */
+  readonly #prefixLengths = new Map<number, number>();
   #size = 0;
   #wasCutOff = false;
   readonly #listeners = new Set<(events: readonly ToldEvent[]) => void>();
@@ -61,6 +64,41 @@ export class Waits {
   }
 
   /**
+   * Resolves when a key with the prefix may have changed, after `waitMs`, when the signal aborts, or when this node
+   * loses its quorum. `onEnd` is called at that very moment, with the index of the change.
+   *
+   * @throws QuorateError if too many requests wait.
+   */
+  untilPrefixChanges(
+    prefix: string,
+    waitMs: number,
+    signal: Interruption,
+    onEnd: (changedAt: LogIndex | undefined) => void,
+  ): Promise<void> {
+    this.#wasCutOff = false;
+    const watch = (end: () => void): (() => void) => {
+      let changedAt: LogIndex | undefined;
+      const unwatch = this.#watch(`prefix ${prefix}`, (_, index) => {
+        changedAt = index;
+        end();
+      });
+      this.#countPrefix(prefix.length, 1);
+      return () => {
+        unwatch();
+        this.#countPrefix(prefix.length, -1);
+        onEnd(changedAt);
+      };
+    };
+    return waitUntil(this.#timers, watch, waitMs, signal);
+  }
+
+  #countPrefix(length: number, step: number): void {
+    const count = (this.#prefixLengths.get(length) ?? 0) + step;
+    if (count === 0) this.#prefixLengths.delete(length);
+    else this.#prefixLengths.set(length, count);
+  }
+
+  /**
    * Calls `look` whenever the task may have changed, and when this node loses its quorum, until the returned function
    * is called. @throws QuorateError if too many requests wait.
    */
@@ -91,14 +129,20 @@ export class Waits {
 
   #onEvent(event: NodeEvent | EventGap): void {
     if (event.kind === 'task') this.#wake(this.#bySubject.get(`task ${event.task}`));
-    else if (event.kind === 'key') this.#wake(this.#bySubject.get(`key ${event.key}`));
+    else if (event.kind === 'key') this.#onKey(event.key, event.index);
     else if (event.kind === 'lock') for (const subject of subjectsOf(event)) this.#wake(this.#bySubject.get(subject));
     // After a gap in the events, any subject may have changed.
-    else if (event.kind === 'gap') for (const looks of this.#bySubject.values()) this.#wake(looks);
+    else if (event.kind === 'gap') for (const looks of this.#bySubject.values()) this.#wake(looks, false, 0);
   }
 
-  #wake(looks: ReadonlySet<Look> = new Set(), isCutOff = false): void {
-    for (const look of looks) look(isCutOff);
+  #onKey(key: string, index: LogIndex): void {
+    this.#wake(this.#bySubject.get(`key ${key}`));
+    for (const length of this.#prefixLengths.keys())
+      if (length <= key.length) this.#wake(this.#bySubject.get(`prefix ${key.slice(0, length)}`), false, index);
+  }
+
+  #wake(looks: ReadonlySet<Look> = new Set(), isCutOff = false, changedAt?: LogIndex): void {
+    for (const look of looks) look(isCutOff, changedAt);
   }
 }
 

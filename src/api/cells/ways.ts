@@ -98,11 +98,16 @@ const openingVotes: Way = (call) => {
 const ofVote = seeking(['not_found'], ({ node, name, own }) => (node.votes?.view(name) === undefined ? 0 : own.number), { passes: true });
 const listingKeys: Way = (call) =>
   [call.query['prefix']].join().startsWith(upgradeKeys) ? call.at(call.own.number) : mergedBy('key')(call);
+/** The answer of one cell would pass for the whole prefix. */
+const watchingOneCell: Way = ({ own }) => {
+  throw new QuorateError(failure('invalid_argument', `each of the ${own.of} cells has a part of the keys; watch each with ?cell=`));
+};
 const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
 
 /** Routes that ask several cells, or choose one. With `?cell=` they are for that cell alone. */
 const ways = new Map<string, Way>([
   ['GET /v1/kv', listingKeys],
+  ['GET /v1/watch', watchingOneCell],
   ['GET /v1/sessions', mergedBy('id')],
   ['GET /v1/locks', mergedBy('name')],
   ['POST /v1/tasks', submitting],

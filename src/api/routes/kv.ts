@@ -8,6 +8,7 @@ import type { NodeService } from '../../node/service.ts';
 import { writeIfMatching } from '../legacy.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { fitting } from '../views.ts';
+import { watchRoute } from './watch.ts';
 
 export const kvRoutes = (node: NodeService): Route[] => [
   route({
@@ -26,6 +27,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
       return { body: { items, ...(isLast ? {} : { cursor: items.at(-1)?.key }) } };
     },
   }),
+  watchRoute(node),
   route({
     method: 'PUT',
     path: '/v1/kv/*',

@@ -1,3 +1,4 @@
+import { failure, QuorateError } from '../../core/errors.ts';
 import { maxValueLength } from '../../state/bounds.ts';
 import type { LockGrant } from '../../state/locking.ts';
 import { failedWith, nodeTooOld } from '../answers.ts';
@@ -5,8 +6,10 @@ import { checkChange, checkKeyName, checkLength, checkTransaction, checkVersion,
 import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
 import { warnOnce } from '../warnings.ts';
+import type { WholePrefix } from '../watch/prefix-feed.ts';
+import type { KeyUpdate } from '../watch/prefix-view.ts';
 import type { Requester } from './requester.ts';
-import { type KeyUpdate, watchKey, type WatchOptions, watchPrefix } from './watches.ts';
+import { watchKey, type WatchOptions, watchPrefix, watchWhole } from './watches.ts';
 
 export interface FencedOptions extends WriteOptions {
   /** The write fails with `lock_lost` unless this lock is still held under this fence (docs/guide/locks.md). */
@@ -40,20 +43,37 @@ const streamFreshnessOf = (options: ReadOptions): readonly unknown[] => [
 ];
 
 interface KeyWatch {
-  /** Yields all keys that begin with the prefix, and then each change among them. Ends when the signal aborts. */
-  (prefix: string, options: WatchOptions & { readonly prefix: true }): AsyncGenerator<KeyUpdate>;
+  /**
+   * Yields all keys that begin with the prefix as one map, now and after each change. Each map is a state that the
+   * prefix has had, so none shows a part of a transaction. Ends when the signal aborts.
+   */
+  (prefix: string, options: WatchOptions & { readonly whole: true; readonly prefix?: true | undefined }): AsyncGenerator<WholePrefix>;
+  /**
+   * Yields all keys that begin with the prefix, and then each change among them, in the order of their versions. Ends
+   * when the signal aborts.
+   */
+  (prefix: string, options: WatchOptions & { readonly prefix: true; readonly whole?: false | undefined }): AsyncGenerator<KeyUpdate>;
   /**
    * Yields the key now and after every change; `undefined` if it doesn't exist. Changes in quick succession may
    * arrive as one. Ends when the signal aborts.
    */
-  (key: string, options?: WatchOptions & { readonly prefix?: false | undefined }): AsyncGenerator<KeyRecord | undefined>;
+  (
+    key: string,
+    options?: WatchOptions & { readonly prefix?: false | undefined; readonly whole?: false | undefined },
+  ): AsyncGenerator<KeyRecord | undefined>;
 }
 
 function keyWatch(via: Requester): KeyWatch {
+  function watch(prefix: string, options: WatchOptions & { readonly whole: true }): AsyncGenerator<WholePrefix>;
   function watch(prefix: string, options: WatchOptions & { readonly prefix: true }): AsyncGenerator<KeyUpdate>;
   function watch(key: string, options?: WatchOptions): AsyncGenerator<KeyRecord | undefined>;
-  function watch(key: string, options: WatchOptions & { readonly prefix?: unknown } = {}): AsyncGenerator<KeyUpdate | undefined> {
-    const { prefix } = options;
+  function watch(
+    key: string,
+    options: WatchOptions & { readonly prefix?: unknown; readonly whole?: unknown } = {},
+  ): AsyncGenerator<WholePrefix | KeyUpdate | undefined> {
+    const { prefix, whole = false } = options;
+    if (whole === true && prefix !== false) return watchWhole(via, key, options);
+    if (whole !== false) throw new QuorateError(failure('invalid_argument', 'whole must be true or false, and is only for a prefix'));
     if (prefix === true) return watchPrefix(via, key, options);
     // The command `kv watch` takes a name that ends with a slash for a prefix.
     if (prefix === undefined ? typeof key === 'string' && key.endsWith('/') : prefix !== false)

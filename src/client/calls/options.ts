@@ -83,7 +83,7 @@ export const knownOptions = {
     delete: 'unchecked',
     txn: 'unchecked',
     list: [1, read],
-    watch: [1, { ...watch, prefix: true }],
+    watch: [1, { ...watch, prefix: true, whole: true }],
     touch: [1, touch],
   },
   sessions: { put: 'unchecked', get: [1, read], touch: [1, touch], delete: 'unchecked', list: [1, read], watch: [1, watch] },

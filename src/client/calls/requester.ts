@@ -25,6 +25,8 @@ const crowdedWaitMs = 1000;
 export const patientReadMs = 10_000;
 const betweenReads: Backoff = { firstMs: 250, maxMs: 5000 };
 
+export const waitMsAt = ({ isCrowded }: { readonly isCrowded: boolean }): number => (isCrowded ? crowdedWaitMs : waitMs);
+
 type Accepted = CommandResult & { readonly ok: true };
 
 export interface WritePlan<T> {
@@ -109,7 +111,7 @@ export class Requester {
 
   /** Each cell has its own connections. */
   waitMsFor(path: string): number {
-    return this.cells.httpFor(path).isCrowded ? crowdedWaitMs : waitMs;
+    return waitMsAt(this.cells.httpFor(path));
   }
 
   /** Retries a repeatable request while no node can answer it, until the client is closed or `forMs` is over. */

@@ -1,17 +1,16 @@
 import { anySignal } from '../../core/any-signal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { isObject } from '../../core/object-of.ts';
 import { staleAfterMs } from '../../core/proofs.ts';
 import { isReachableKey } from '../../state/bounds.ts';
 import { orNone } from '../answers.ts';
 import { checkKeyName } from '../arguments.ts';
 import { checkLimits } from '../timers.ts';
-import type { KeyRecord } from '../types.ts';
-import { eventFeed } from '../watch/event-feed.ts';
-import { type DeletedKey, keyFeed } from '../watch/key-feed.ts';
-import { type Poll, pollFeed } from '../watch/polls.ts';
+import type { CellReader } from '../watch/cell-reader.ts';
+import { type Poll, pollFeed, type Polling } from '../watch/polls.ts';
+import { markFeed, type WatchedPrefix, wholeFeed, type WholePrefix } from '../watch/prefix-feed.ts';
+import type { KeyUpdate } from '../watch/prefix-view.ts';
 import { changesIn, type Feed, type StaleListener } from '../watch/staleness.ts';
-import { patientReadMs, type Requester } from './requester.ts';
+import { patientReadMs, type Requester, waitMsAt } from './requester.ts';
 
 export interface WatchOptions {
   /** Ends the watch. */
@@ -25,8 +24,10 @@ export interface WatchOptions {
   readonly onCurrent?: (() => void) | undefined;
 }
 
-/** A key's new value, or its end. */
-export type KeyUpdate = (KeyRecord & { readonly deleted?: undefined }) | DeletedKey;
+const pollingOf = (via: Requester, signal: AbortSignal | undefined): Polling => ({
+  persist: (read) => via.patiently(signal, read),
+  now: () => via.surroundings.now(),
+});
 
 /** Yields what `path` answers for a key, now and after each change; undefined while the key doesn't exist. */
 export async function* watchKey<Found extends { readonly version: number }>(
@@ -42,36 +43,48 @@ export async function* watchKey<Found extends { readonly version: number }>(
     via
       .get<Found>(path(), { signal, timeoutMs: patientReadMs }, { index }, waitMs && Math.min(waitMs, via.waitMsFor(path())))
       .catch(orNone);
-  yield* watch(via, key, options, () =>
-    pollFeed({ read, indexOf: (found) => found?.version ?? 0, persist: (each) => via.patiently(signal, each) }),
-  );
+  yield* watch(via, key, options, () => pollFeed({ read, indexOf: (found) => found?.version ?? 0, ...pollingOf(via, signal) }));
 }
 
 /** Yields all keys that begin with the prefix, and then each change among them. */
 export async function* watchPrefix(via: Requester, prefix: string, options: WatchOptions): AsyncGenerator<KeyUpdate> {
+  for await (const { updates } of watch(via, prefix, options, async () => markFeed(await openPrefix(via, prefix, options)))) {
+    for (const update of updates) {
+      if (isOver(via, options)) return;
+      yield update;
+    }
+  }
+}
+
+/** Yields all keys that begin with the prefix as one item, now and after each change. */
+export async function* watchWhole(via: Requester, prefix: string, options: WatchOptions): AsyncGenerator<WholePrefix> {
+  yield* watch(via, prefix, options, async () => wholeFeed(await openPrefix(via, prefix, options)));
+}
+
+async function openPrefix(via: Requester, prefix: string, options: WatchOptions): Promise<WatchedPrefix> {
   checkKeyName(prefix);
   checkLimits({ signal: options.signal, timeoutMs: Infinity });
   const left = new AbortController();
   const signal = options.signal ? anySignal(options.signal, left.signal) : left.signal;
   const limits = { signal, timeoutMs: patientReadMs };
-  const get = (key: string): Promise<KeyRecord | undefined> =>
-    via.patiently(signal, () => via.get<KeyRecord>(`/v1/kv/${encodeURIComponent(key)}`, limits).catch(orNone));
-  const all = (): Promise<KeyRecord[]> =>
-    via.patiently(signal, async () => {
-      const found: KeyRecord[] = [];
-      for await (const key of via.list<KeyRecord>('/v1/kv', limits, { prefix })) found.push(key);
-      return found;
-    });
-  yield* watch(via, prefix, options, async () => {
-    const streams = (await via.patiently(signal, () => via.cells.httpOfEach(limits))).map(async (http, cell) => {
-      const status = await via.patiently(signal, () => http.request('GET', '/v1/status', limits));
-      const from = Number(isObject(status) && status['appliedIndex']);
-      return [cell, http.provenEvents({ kinds: 'key', from }, signal, { atFirst: Infinity })] as const;
-    });
-    const events = eventFeed(new Map(await Promise.all(streams)), () => left.abort());
-    return keyFeed(await all(), { has: (key) => key.startsWith(prefix), get, all }, events);
+  const cells = await via.patiently(signal, () => via.cells.httpOfEach(limits));
+  const readers = cells.map((http, cell): CellReader => {
+    // A load balancer may lead to a node of another cell.
+    const own = cells.length > 1 ? { cell } : {};
+    return {
+      ...pollingOf(via, signal),
+      cell,
+      get: (path, query, waitMs) =>
+        http
+          .request('GET', path, { ...limits, query: { ...query, ...own }, waitMs: waitMs && Math.min(waitMs, waitMsAt(http)) })
+          .catch(orNone),
+      keyEvents: (from) => http.provenEvents({ kinds: 'key', from, ...own }, signal, { atFirst: Infinity }),
+    };
   });
+  return { prefix, readers, end: () => left.abort() };
 }
+
+const isOver = (via: Requester, { signal }: WatchOptions): boolean => signal?.aborted === true || via.closed.aborted;
 
 /** Ends without an error when the signal aborts or the client is closed. */
 async function* watch<Change>(
@@ -80,15 +93,14 @@ async function* watch<Change>(
   options: WatchOptions,
   open: () => Feed<Change> | Promise<Feed<Change>>,
 ): AsyncGenerator<Change> {
-  const isOver = (): boolean => options.signal?.aborted === true || via.closed.aborted;
   const listener = listenerOf(name, options);
   try {
-    for await (const change of isOver() ? [] : changesIn(open, via.surroundings, listener)) {
-      if (isOver()) return;
+    for await (const change of isOver(via, options) ? [] : changesIn(open, via.surroundings, listener)) {
+      if (isOver(via, options)) return;
       yield change;
     }
   } catch (error) {
-    if (!isOver()) throw error;
+    if (!isOver(via, options)) throw error;
   }
 }
 

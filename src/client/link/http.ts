@@ -10,6 +10,7 @@ import { parseEvents, type ServerEvent } from './http-body.ts';
 import { HttpError, type NodeLoss, worseOf } from './http-error.ts';
 import { HttpExchange, type LongRead } from './http-exchange.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
+import { proofSilenceMs, withoutLateProofs } from './late-proofs.ts';
 import { merged } from './merge.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Nodes, noNodeLeft } from './nodes.ts';
@@ -18,8 +19,6 @@ import { Nodes, noNodeLeft } from './nodes.ts';
 const [maxCalls, maxWaits] = [64, 256];
 /** A node sends a comment every 15 s while there are no events. */
 const eventSilenceMs = 35_000;
-/** A stream leaves a node that has missed two proofs. Another node can give one before the watch is stale. */
-const proofSilenceMs = 2.5 * proofEveryMs;
 /** The pause before a wait or a reader of events goes on at the next node. */
 const resumeMs = 250;
 /** The most time that a node has to show that it runs, if others remain. A long timeout is meant for the work. */
@@ -153,9 +152,8 @@ export class Http {
 
   async #openProven(endpoint: string, read: LongRead): Promise<AsyncIterable<ServerEvent>> {
     try {
-      return parseEvents(
-        await this.#exchange.open(endpoint, { ...read, query: { ...read.query, proofs: 'true' }, silenceMs: proofSilenceMs }),
-      );
+      const body = await this.#exchange.open(endpoint, { ...read, query: { ...read.query, proofs: 'true' }, silenceMs: proofSilenceMs });
+      return withoutLateProofs(parseEvents(body), this.#options.surroundings);
     } catch (error) {
       if (!(error instanceof HttpError) || error.code !== 'invalid_argument') throw error;
     }

@@ -7,13 +7,47 @@ export interface Poll {
   readonly waitMs?: number;
 }
 
-export interface Polled<State> {
+export interface Polling {
+  /** Repeats a read until the cluster answers. */
+  readonly persist: <T>(read: () => Promise<T>) => Promise<T>;
+  /** Monotonic milliseconds. */
+  readonly now: () => number;
+}
+
+export interface Polled<State> extends Polling {
   /** A linearizable read, which is a proof. */
   readonly read: (poll: Poll) => Promise<State>;
   /** Changes whenever the state does. */
   readonly indexOf: (state: State) => number;
-  /** Repeats a read until the cluster answers. */
-  readonly persist: (read: () => Promise<State>) => Promise<State>;
+}
+
+/**
+ * The long polls of one watch. An answer proves nothing about the time after its wait, however late it is read: it may
+ * have waited in a buffer while the process was frozen.
+ */
+export class LongPolls {
+  readonly #polling: Polling;
+  readonly #cell: number;
+  #ageMs = 0;
+
+  constructor(polling: Polling, cell = 0) {
+    this.#polling = polling;
+    this.#cell = cell;
+  }
+
+  /** After a failure or a late answer, `read` gets no time to wait, because the proof is overdue. */
+  async next<T>(read: (waitMs: number | undefined) => Promise<T>): Promise<{ readonly answer: T; readonly proof: Proof }> {
+    const { persist, now } = this.#polling;
+    const waits = this.#ageMs > proofEveryMs ? [] : [proofEveryMs];
+    const answer = await persist(async () => {
+      const waitMs = waits.pop();
+      const dueMs = now() + (waitMs ?? 0);
+      const found = await read(waitMs);
+      this.#ageMs = Math.max(0, now() - dueMs);
+      return found;
+    });
+    return { answer, proof: new Proof(this.#cell, this.#ageMs) };
+  }
 }
 
 /** One thing's state now and after each change, by long polls. `shown`: the index of a state that the consumer has. */
@@ -22,13 +56,15 @@ export const pollFeed = <State>(polled: Polled<State>, shown?: number): Feed<Sta
   items: states(polled, shown),
 });
 
-async function* states<State>({ read, indexOf, persist }: Polled<State>, shown: number | undefined): AsyncGenerator<State | Proof> {
+async function* states<State>(polled: Polled<State>, shown: number | undefined): AsyncGenerator<State | Proof> {
+  const polls = new LongPolls(polled);
   for (let index = shown; ; ) {
-    // After a failure it doesn't wait, because the proof is overdue.
-    const polls: Poll[] = index === undefined ? [] : [{ index, waitMs: proofEveryMs }];
-    const state = await persist(() => read(polls.pop() ?? {}));
-    if (indexOf(state) !== index) yield state;
-    index = indexOf(state);
-    yield new Proof();
+    const known = index;
+    const { answer, proof } = await polls.next((waitMs) =>
+      polled.read(known === undefined || waitMs === undefined ? {} : { index: known, waitMs }),
+    );
+    index = polled.indexOf(answer);
+    if (index !== known) yield answer;
+    yield proof;
   }
 }

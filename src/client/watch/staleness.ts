@@ -1,12 +1,14 @@
 import type { TimeSource } from '../../core/awake-timer.ts';
 import { staleAfterMs } from '../../core/proofs.ts';
 
-/** Says that all changes of a cell, up to this moment, have come before it. */
+/** Says that all changes of a cell, up to `ageMs` ago, have come before it. */
 export class Proof {
   readonly cell: number;
+  readonly ageMs: number;
 
-  constructor(cell = 0) {
+  constructor(cell = 0, ageMs = 0) {
     this.cell = cell;
+    this.ageMs = ageMs;
   }
 }
 
@@ -81,8 +83,8 @@ class Staleness {
     this.#running = undefined;
   }
 
-  onProof({ cell }: Proof): void {
-    this.#provenMs.set(cell, this.#clockMs);
+  onProof({ cell, ageMs }: Proof): void {
+    this.#provenMs.set(cell, Math.max(this.#provenMs.get(cell) ?? 0, this.#clockMs - ageMs));
     if (this.#state === 'current' || this.#leftMs <= 0) return;
     this.#state = 'current';
     this.#listener.onCurrent();

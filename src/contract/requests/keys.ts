@@ -29,3 +29,9 @@ export const transactionBody = z.strictObject({
 export const keyQuery = z.strictObject({ consistency, index: count(Number.MAX_SAFE_INTEGER).optional(), wait: duration.default(30_000) });
 export const keyDeleteQuery = z.strictObject({ ifVersion: count(Number.MAX_SAFE_INTEGER).optional() });
 export const keyListQuery = z.strictObject({ consistency, prefix: z.string().max(maxKeyLength).default(''), limit, cursor });
+export const watchQuery = z.strictObject({
+  consistency,
+  prefix: z.string().max(maxKeyLength).default(''),
+  cursor: cursor.describe('of the last answer, from any node'),
+  wait: duration.default(0),
+});

@@ -92,6 +92,22 @@ describe('daemon: keys', () => {
     });
   }
 
+  it('are watched as a whole, from an empty prefix on', async () => {
+    const both = () => run('kv', 'txn', '--put', 'db/password=new', '--put', 'db/host=b', ...at);
+
+    const text = await watched(
+      ['db/', '--whole'],
+      [
+        ['-- 0 keys', both],
+        ['-- 2 keys', nothing],
+      ],
+    );
+    const json = await watched(['db', '--whole', '-o', 'json'], [['\n', nothing]]);
+
+    expect(text.replaceAll(/version \d+/g, 'N')).to.equal('-- 0 keys\ndb/host  N  b\ndb/password  N  new\n-- 2 keys\n');
+    expect(JSON.parse(json).items.map(({ value }: { value: string }) => value)).to.deep.equal(['b', 'new']);
+  });
+
   it('come from an argument, a file or stdin', async () => {
     const file = join(tmpdir(), `quorate-value-${process.pid}`);
     writeFileSync(file, 'from a file');
