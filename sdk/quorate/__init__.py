@@ -30,11 +30,22 @@ from ._keys import KeyChange
 from ._locks import HeldLock
 from ._records import Record
 from ._step_function import Step
+from ._typed_records import (
+    AgentRecord,
+    KeyLifetime,
+    KeyRecord,
+    KeyUpdate,
+    KeyWrite,
+    LockHolderRecord,
+    LockRecord,
+    LockWaiterRecord,
+)
 from ._worker import AsyncWorker, Worker
 
 __version__ = "1.4.0"
 
 __all__ = [
+    "AgentRecord",
     "AsyncClient",
     "AsyncWorker",
     "Client",
@@ -42,6 +53,13 @@ __all__ = [
     "Fatal",
     "HeldLock",
     "KeyChange",
+    "KeyLifetime",
+    "KeyRecord",
+    "KeyUpdate",
+    "KeyWrite",
+    "LockHolderRecord",
+    "LockRecord",
+    "LockWaiterRecord",
     "NoResultError",
     "Paused",
     "QuorateError",

@@ -10,12 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractAsyncContextManager
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Callable, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Literal, Protocol, TypeVar, overload
 
 from ._client import _BATCH_LOOK, Client, _has_ended
 from ._locks import HeldLock, _AsyncLockBlock, _LockBlock
 from ._records import Record
 from ._timing import _POLL, _now
+from ._typed_records import KeyRecord, KeyUpdate, LockRecord
 from ._watches import _key_watch, _Listener, _lock_watch, _prefix_watch
 
 # Python 3.9 lacks these names. Type checkers bring their own `typing_extensions`.
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
     _P = ParamSpec("_P")
     _R = TypeVar("_R", covariant=True)
+    _Item = TypeVar("_Item", bound=Record)
 
     class _ClientMethod(Protocol[_P, _R]):
         __name__: str
@@ -41,9 +43,9 @@ def _twin(method: _ClientMethod[_P, _R]) -> Callable[Concatenate[AsyncClient, _P
 
 
 def _iterating_twin(
-    method: _ClientMethod[_P, Iterator[Record]],
-) -> Callable[Concatenate[AsyncClient, _P], AsyncIterator[Record]]:
-    async def call(self: AsyncClient, /, *args: _P.args, **fields: _P.kwargs) -> AsyncIterator[Record]:
+    method: _ClientMethod[_P, Iterator[_Item]],
+) -> Callable[Concatenate[AsyncClient, _P], AsyncIterator[_Item]]:
+    async def call(self: AsyncClient, /, *args: _P.args, **fields: _P.kwargs) -> AsyncIterator[_Item]:
         items = method(self._client, *args, **fields)
         while item := await asyncio.get_running_loop().run_in_executor(self._threads, next, items, None):
             yield item
@@ -130,18 +132,43 @@ class AsyncClient:
 
     def watch(
         self, key: str, *, on_stale: _Listener | None = None, on_current: _Listener | None = None
-    ) -> AsyncGenerator[Record | None, None]:
+    ) -> AsyncGenerator[KeyRecord | None, None]:
         """Like Client.watch. The listeners run in the event loop, and may be async. A cancellation ends the watch."""
         return _key_watch(self._client._nodes, key, on_stale, on_current).async_changes()
 
+    @overload
     def watch_prefix(
-        self, prefix: str, *, on_stale: _Listener | None = None, on_current: _Listener | None = None
-    ) -> AsyncGenerator[Record, None]:
-        return _prefix_watch(self._client._nodes, prefix, on_stale, on_current).async_changes()
+        self,
+        prefix: str,
+        *,
+        whole: Literal[False] = False,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+    ) -> AsyncGenerator[KeyUpdate, None]: ...
+
+    @overload
+    def watch_prefix(
+        self,
+        prefix: str,
+        *,
+        whole: Literal[True],
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+    ) -> AsyncGenerator[dict[str, KeyRecord], None]: ...
+
+    def watch_prefix(
+        self,
+        prefix: str,
+        *,
+        whole: bool = False,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+    ) -> AsyncGenerator[KeyUpdate | dict[str, KeyRecord], None]:
+        return _prefix_watch(self._client._nodes, prefix, whole, on_stale, on_current).async_changes()
 
     def watch_lock(
         self, name: str, *, on_stale: _Listener | None = None, on_current: _Listener | None = None
-    ) -> AsyncGenerator[Record, None]:
+    ) -> AsyncGenerator[LockRecord, None]:
         return _lock_watch(self._client._nodes, name, on_stale, on_current).async_changes()
 
     async def close(self) -> None:

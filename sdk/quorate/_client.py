@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import accumulate
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable, Literal, TypeVar, overload
 from urllib.parse import quote
 
 from ._encoding import _MAX_BODY_BYTES, _json_text, _path, _target
@@ -23,6 +23,7 @@ from ._locks import HeldLock, _condition_of, _lock_path, _LockBlock
 from ._nodes import _Nodes
 from ._records import Record, _fields
 from ._timing import _ANSWER, _POLL, _now, _pause
+from ._typed_records import AgentRecord, KeyLifetime, KeyRecord, KeyUpdate, KeyWrite, LockRecord, _lock_of
 from ._watches import _key_watch, _Listener, _lock_watch, _prefix_watch
 
 _FINAL = ("succeeded", "dead", "cancelled", "expired")
@@ -198,13 +199,14 @@ class Client:
         where: Mapping[str, str] | None = None,
         swarm: str | None = None,
         status: str | None = None,
-    ) -> Iterator[Record]:
+    ) -> Iterator[AgentRecord]:
         """Yields the agents that have all capabilities of `all`, at least one of `any`, and none of `none`.
 
         Each item of `where` must match a label or a published value. Read an agent's values as `agent["values"]`.
         """
         pairs = dict(where) if where else None
-        return self._items("/v1/agents", all=all, any=any, none=none, where=pairs, swarm=swarm, status=status)
+        found = self._items("/v1/agents", all=all, any=any, none=none, where=pairs, swarm=swarm, status=status)
+        return (AgentRecord(each) for each in found)
 
     def publish(self, agent: str, values: Mapping[str, str | None], *, generation: int | None = None) -> dict[str, str]:
         """Publishes small values of an agent by gossip, without a leader. None removes one. Returns all that it has."""
@@ -323,10 +325,10 @@ class Client:
         if any(lacking.values()):
             raise QuorateError("unavailable", f"the list may lack items: {json.dumps(lacking)}", 503, lacking)
 
-    def get(self, key: str) -> Record | None:
+    def get(self, key: str) -> KeyRecord | None:
         """Returns `value` and `version`, or None if there is no such key."""
         try:
-            return self.request("GET", _path("kv", key))
+            return KeyRecord(self.request("GET", _path("kv", key)))
         except QuorateError as error:
             if _is_absence(error):
                 return None
@@ -340,24 +342,24 @@ class Client:
         if_version: int | None = None,
         ttl_ms: int | None = None,
         if_held: HeldLock | tuple[str, int] | None = None,
-    ) -> Record:
+    ) -> KeyWrite:
         """Returns `version`. With `if_version=0`, writes only if there is no such key. With `ttl_ms`, it expires.
 
         With `if_held`, a lock or its name and fence, it raises `lock_lost` for a former holder, and writes nothing.
         """
         options = _fields(if_version=if_version, ttl_ms=ttl_ms, if_held=_condition_of(if_held))
-        return self.request("PUT", _path("kv", key), {"value": value, **options})
+        return KeyWrite(self.request("PUT", _path("kv", key), {"value": value, **options}))
 
-    def touch(self, key: str, *, if_version: int | None = None) -> Record:
+    def touch(self, key: str, *, if_version: int | None = None) -> KeyLifetime:
         """Gives a key its full time to live again. Raises `not_found` if it has expired, or `version_mismatch`."""
         with _explaining_old_node("touch"):
-            return self.request("POST", "/v1/touch", _fields(key=key, if_version=if_version))
+            return KeyLifetime(self.request("POST", "/v1/touch", _fields(key=key, if_version=if_version)))
 
     def delete(self, key: str, *, if_version: int | None = None) -> Record:
         """To delete a key under a lock's fence, use `txn`."""
         return self.request("DELETE", _path("kv", key), if_version=if_version)
 
-    def txn(self, changes: Iterable[KeyChange], *, if_held: HeldLock | tuple[str, int] | None = None) -> Record:
+    def txn(self, changes: Iterable[KeyChange], *, if_held: HeldLock | tuple[str, int] | None = None) -> KeyWrite:
         """Writes, deletes and checks up to 128 keys, all or none. Returns the `version` of all written keys.
 
         If a version differs, it raises `version_mismatch`, whose `data` has the `key` and its `version`.
@@ -365,7 +367,7 @@ class Client:
         """
         body = _fields(changes=[_body_of_change(change) for change in changes], if_held=_condition_of(if_held))
         answer = self.request("POST", "/v1/txn", body)
-        return Record(answer, version=answer["index"])
+        return KeyWrite(answer, version=answer["index"])
 
     def watch(
         self,
@@ -374,7 +376,7 @@ class Client:
         on_stale: _Listener | None = None,
         on_current: _Listener | None = None,
         stop: threading.Event | None = None,
-    ) -> Generator[Record | None, None, None]:
+    ) -> Generator[KeyRecord | None, None, None]:
         """Yields a key now and after each change, or None while it doesn't exist. Quick changes may arrive as one.
 
         After 10 s without a proof that it is current, a watch calls `on_stale`, or else logs a warning. It goes on,
@@ -382,16 +384,42 @@ class Client:
         """
         return _key_watch(self._nodes, key, on_stale, on_current).changes(stop)
 
+    @overload
     def watch_prefix(
         self,
         prefix: str,
         *,
+        whole: Literal[False] = False,
         on_stale: _Listener | None = None,
         on_current: _Listener | None = None,
         stop: threading.Event | None = None,
-    ) -> Generator[Record, None, None]:
-        """Like `watch`, for all keys with a prefix. A change has `key` and `deleted`, or also `value` and `version`."""
-        return _prefix_watch(self._nodes, prefix, on_stale, on_current).changes(stop)
+    ) -> Generator[KeyUpdate, None, None]: ...
+
+    @overload
+    def watch_prefix(
+        self,
+        prefix: str,
+        *,
+        whole: Literal[True],
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+        stop: threading.Event | None = None,
+    ) -> Generator[dict[str, KeyRecord], None, None]: ...
+
+    def watch_prefix(
+        self,
+        prefix: str,
+        *,
+        whole: bool = False,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+        stop: threading.Event | None = None,
+    ) -> Generator[KeyUpdate | dict[str, KeyRecord], None, None]:
+        """Like `watch`, for all keys with a prefix. Their changes come in the order of their versions.
+
+        With `whole`, each item is a dict of all these keys. It never shows a part of a transaction.
+        """
+        return _prefix_watch(self._nodes, prefix, whole, on_stale, on_current).changes(stop)
 
     def lock(
         self,
@@ -411,10 +439,10 @@ class Client:
         """
         return _LockBlock(self._nodes, self._timeout, name, slots, wait, ttl, value, owner)
 
-    def get_lock(self, name: str) -> Record:
+    def get_lock(self, name: str) -> LockRecord:
         """Returns the `holders` and `waiters` of a lock. A free lock has none."""
         with _explaining_old_node("a lock"):
-            return self.request("GET", _lock_path(name))
+            return _lock_of(self.request("GET", _lock_path(name)))
 
     def watch_lock(
         self,
@@ -423,7 +451,7 @@ class Client:
         on_stale: _Listener | None = None,
         on_current: _Listener | None = None,
         stop: threading.Event | None = None,
-    ) -> Generator[Record, None, None]:
+    ) -> Generator[LockRecord, None, None]:
         """Like `watch`, for the holders and waiters of a lock."""
         return _lock_watch(self._nodes, name, on_stale, on_current).changes(stop)
 

@@ -8,22 +8,22 @@ import inspect
 import queue
 import threading
 import warnings
-from collections.abc import AsyncGenerator, Generator, Iterator, Sequence
+from collections.abc import AsyncGenerator, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Callable, Generic, TypeVar
+from typing import Any, Callable, Generic
 
 from ._concurrency import _start
 from ._encoding import _path
-from ._feeds import _key_feed, _lock_feed, _prefix_feeds, _Proof, _Reader
+from ._feeds import _Change, _Feed, _key_feed, _lock_feed, _Proof, _Reader
 from ._locks import _lock_path
 from ._nodes import _Nodes
-from ._records import Record
+from ._prefix_feeds import _prefix_feeds, _whole_feeds
 from ._reports import _log
 from ._timing import _SLICE, _now_with_sleep
+from ._typed_records import KeyRecord, LockRecord
 
 _STALE_AFTER = 10.0
-_Change = TypeVar("_Change")
 _Listener = Callable[[], object]
 
 
@@ -37,7 +37,7 @@ class _Watch(Generic[_Change]):
         self,
         nodes: _Nodes,
         name: str,
-        open_feeds: Callable[[_Reader], Sequence[Iterator[_Change | _Proof]]],
+        open_feeds: Callable[[_Reader], Sequence[_Feed[_Change]]],
         on_stale: _Listener | None,
         on_current: _Listener | None,
     ) -> None:
@@ -50,7 +50,7 @@ class _Watch(Generic[_Change]):
         self._on_stale, self._on_current = on_stale, on_current
         self._reader, self._open_feeds = _Reader(nodes), open_feeds
         # Items with the number of their feed. The feeds wait for a slow program.
-        self._items: queue.Queue[tuple[int, _Change | _Proof | Exception]] = queue.Queue(1)
+        self._items: queue.Queue[tuple[int, Iterable[_Change] | _Proof | Exception]] = queue.Queue(1)
         self._waited = 0.0
         # The value of `_waited` at each feed's last proof.
         self._proven = [0.0]
@@ -61,7 +61,10 @@ class _Watch(Generic[_Change]):
             while stop is None or not stop.is_set():
                 taken = self._take()
                 self._tell()
-                yield from taken
+                for change in taken:
+                    yield change
+                    if stop is not None and stop.is_set():
+                        return
 
     async def async_changes(self) -> AsyncGenerator[_Change, None]:
         thread = ThreadPoolExecutor(1, "quorate")
@@ -91,7 +94,7 @@ class _Watch(Generic[_Change]):
         except Exception as error:
             self._offer(0, error)
 
-    def _pass_on(self, number: int, feed: Iterator[_Change | _Proof]) -> None:
+    def _pass_on(self, number: int, feed: _Feed[_Change]) -> None:
         try:
             for item in feed:
                 if not self._offer(number, item):
@@ -99,7 +102,7 @@ class _Watch(Generic[_Change]):
         except Exception as error:
             self._offer(number, error)
 
-    def _offer(self, number: int, item: _Change | _Proof | Exception) -> bool:
+    def _offer(self, number: int, item: Iterable[_Change] | _Proof | Exception) -> bool:
         """False if the watch has ended."""
         while not self._reader.ended.is_set():
             with contextlib.suppress(queue.Full):
@@ -108,7 +111,7 @@ class _Watch(Generic[_Change]):
         return False
 
     def _take(self) -> list[_Change]:
-        """Waits a short time. Returns one change, or none."""
+        """Waits a short time. Returns the changes of one answer, or none."""
         began = _now_with_sleep()
         try:
             number, item = self._items.get(timeout=_SLICE)
@@ -119,9 +122,9 @@ class _Watch(Generic[_Change]):
         if isinstance(item, Exception):
             raise item
         if isinstance(item, _Proof):
-            self._proven[number] = self._waited
+            self._proven[number] = max(self._proven[number], self._waited - item.age)
             return []
-        return [item]
+        return list(item)
 
     def _tell(self) -> object:
         is_stale = self._waited - min(self._proven) >= _STALE_AFTER
@@ -134,7 +137,7 @@ class _Watch(Generic[_Change]):
 
 def _key_watch(
     nodes: _Nodes, key: str, on_stale: _Listener | None, on_current: _Listener | None
-) -> _Watch[Record | None]:
+) -> _Watch[KeyRecord | None]:
     if not key:
         raise ValueError("a watch needs a key; to follow all keys, call watch_prefix('')")
     if key.endswith("/"):
@@ -143,11 +146,15 @@ def _key_watch(
 
 
 def _prefix_watch(
-    nodes: _Nodes, prefix: str, on_stale: _Listener | None, on_current: _Listener | None
-) -> _Watch[Record]:
+    nodes: _Nodes, prefix: str, whole: bool, on_stale: _Listener | None, on_current: _Listener | None
+) -> _Watch[Any]:
+    if whole:
+        return _Watch(nodes, prefix, lambda reader: _whole_feeds(reader, prefix), on_stale, on_current)
     return _Watch(nodes, prefix, lambda reader: _prefix_feeds(reader, prefix), on_stale, on_current)
 
 
-def _lock_watch(nodes: _Nodes, name: str, on_stale: _Listener | None, on_current: _Listener | None) -> _Watch[Record]:
+def _lock_watch(
+    nodes: _Nodes, name: str, on_stale: _Listener | None, on_current: _Listener | None
+) -> _Watch[LockRecord]:
     path = _lock_path(name)
     return _Watch(nodes, name, lambda reader: [_lock_feed(reader, path)], on_stale, on_current)

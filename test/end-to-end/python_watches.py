@@ -2,14 +2,19 @@
 
 import asyncio
 import logging
+import pickle
+import re
+import signal
+import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
 from python_cable import Cable
 from python_cases import ENDPOINTS, BriskWorker, client, equal, refusal, running, token, until
-from quorate import AsyncClient, Client, Record, Worker
+from quorate import AgentRecord, AsyncClient, Client, KeyRecord, LockHolderRecord, LockRecord, Record, Worker
 
 
 def test_watches_follow_a_key_a_prefix_and_a_lock() -> None:
@@ -28,6 +33,109 @@ def test_watches_follow_a_key_a_prefix_and_a_lock() -> None:
         watch.close()
     until(lambda: threading.active_count() == 1)
     equal(refusal(next, Client(token=token("read", keys="own/").token).watch_prefix("app/")), "forbidden")
+
+
+def test_a_prefix_comes_in_the_order_of_its_versions() -> None:
+    client.put("order/v3", "")
+    client.put("order/current", "v3")
+    watch = client.watch_prefix("order/")
+    equal([next(watch).key, next(watch).key], ["order/v3", "order/current"])
+    for part in range(16):
+        client.txn({"key": f"order/{125 * part + at}", "value": ""} for at in range(125))
+    equal([next(watch).key for _ in range(2000)], [f"order/{at}" for at in range(2000)])
+    watch.close()
+
+
+def test_a_whole_watch_shows_no_part_of_a_transaction() -> None:
+    def values(keys: dict[str, KeyRecord]) -> list[tuple[str, str]]:
+        return [(name, key.value) for name, key in keys.items()]
+
+    async def first() -> dict[str, KeyRecord]:
+        return await AsyncClient().watch_prefix("db/", whole=True).__anext__()
+
+    watch = client.watch_prefix("db/", whole=True)
+    equal(next(watch), {})
+    version = client.txn([{"key": "db/password", "value": "new"}, {"key": "db/host", "value": "b"}]).version
+    both = next(watch)
+    client.delete("db/password")
+    equal(next(watch), {"db/host": {"key": "db/host", "value": "b", "version": version}})
+    equal(values(both), [("db/host", "b"), ("db/password", "new")])
+    equal(values(asyncio.run(first())), [("db/host", "b")])
+    watch.close()
+
+
+def test_a_prefix_is_watched_at_an_older_node() -> None:
+    own = Client()
+    ask = own._nodes.ask
+
+    def ask_older(method: str, path: str, *more: Any, **fields: Any) -> Record:
+        return ask(method, path.replace("/v1/watch", "/v1/unknown"), *more, **fields)
+
+    own._nodes.ask = ask_older  # type: ignore[method-assign]
+    client.put("older/a", "1")
+    changes = own.watch_prefix("older/")
+    wholes = own.watch_prefix("older/", whole=True)
+    equal((next(changes).value, list(next(wholes))), ("1", ["older/a"]))
+    client.txn([{"key": "older/a", "delete": True}, {"key": "older/b", "value": "2"}])
+    equal((next(changes), next(changes).value), ({"key": "older/a", "deleted": True}, "2"))
+    equal(list(next(wholes)), ["older/b"])
+
+
+def test_a_proof_that_has_waited_in_a_buffer_does_not_count() -> None:
+    client.put("frozen/a", "1")
+    cable = Cable(ENDPOINTS[0])
+    program = """if True:
+        import sys, quorate
+        listeners = dict(on_stale=lambda: print("stale"), on_current=lambda: print("current"))
+        for change in quorate.Client(sys.argv[1], learn_voters=False).watch_prefix("frozen/", **listeners):
+            print(change.value)"""
+    told: list[str] = []
+    with subprocess.Popen([sys.executable, "-uc", program, cable.url], stdout=subprocess.PIPE, text=True) as watcher:
+        threading.Thread(target=lambda: told.extend(line.strip() for line in watcher.stdout or [])).start()
+        try:
+            until(lambda: told)
+            # Lets it begin its next poll. If it hasn't, it wakes up stale all the same.
+            time.sleep(0.3)
+            watcher.send_signal(signal.SIGSTOP)
+            time.sleep(12.5)
+            cable.is_cut = True
+            client.put("frozen/a", "2")
+            watcher.send_signal(signal.SIGCONT)
+            until(lambda: len(told) >= 2)
+            cable.is_cut = False
+            until(lambda: len(told) >= 4)
+        finally:
+            watcher.kill()
+    equal(told, ["1", "stale", "2", "current"])
+
+
+def test_typed_records_are_dicts_with_the_fields_of_the_api() -> None:
+    def declared(record: type) -> set[str]:
+        names = (name for each in record.__mro__ for name in vars(each).get("__annotations__", []))
+        return {re.sub("_(.)", lambda found: found[1].upper(), name) for name in names}
+
+    schemas = client.request("GET", "/openapi.json").components["schemas"]
+    equal(declared(KeyRecord), set(schemas["Key"]["properties"]))
+    equal(declared(LockRecord), set(schemas["Lock"]["properties"]))
+    equal(declared(LockHolderRecord), set(schemas["Lock"]["properties"]["holders"]["items"]["properties"]))
+    equal(declared(AgentRecord) | {"values"}, set(schemas["Agent"]["properties"]))
+    with client.lock("typed", value="mine") as held:
+        lock = client.get_lock("typed")
+    equal((lock.holders[0].fence, lock["holders"][0]["value"]), (held.fence, "mine"))
+    equal((isinstance(lock, Record), pickle.loads(pickle.dumps(lock))), (True, lock))
+
+
+def misspelt_fields_do_not_pass_mypy(twin: AsyncClient) -> None:
+    """Never called. mypy reports an `ignore` that is not needed."""
+    print(next(client.watch_prefix("app/")).vaule)  # type: ignore[attr-defined]
+    print(next(client.watch_prefix("app/", whole=True))["app/a"].vaule)  # type: ignore[attr-defined]
+    print(client.put("app/a", "").verison)  # type: ignore[attr-defined]
+    print(client.get_lock("a").holders[0].fnece)  # type: ignore[attr-defined]
+    print(next(client.agents()).capabilites)  # type: ignore[attr-defined]
+
+    async def of_twin() -> None:
+        print([agent.capabilites async for agent in twin.agents()])  # type: ignore[attr-defined]
+        print([key and key.vaule async for key in twin.watch("a")])  # type: ignore[attr-defined]
 
 
 def test_watches_say_when_they_are_stale_and_catch_up_before_they_are_current() -> None:

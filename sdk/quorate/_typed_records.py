@@ -1,0 +1,112 @@
+"""The answers whose fields a type checker knows: keys, their changes, locks and agents."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+from ._records import Record
+
+
+class _TypedRecord(Record):
+    """A field that an answer lacks raises AttributeError. Read an optional one with `get`, by its name in the API."""
+
+    if TYPE_CHECKING:
+        # Hides the method from type checkers, so that they refuse a field that is not declared.
+        __getattr__: None  # type: ignore[assignment, misc]
+
+
+class KeyRecord(_TypedRecord):
+    """A key. `ttl_ms` is optional."""
+
+    key: str
+    value: str
+    version: int
+    ttl_ms: int
+
+
+class KeyUpdate(KeyRecord):
+    """A change in a watched prefix. If `deleted` is True, the only other field is `key`."""
+
+    deleted: bool
+
+
+class KeyWrite(_TypedRecord):
+    """The answer to a write. That of a transaction has no `key`."""
+
+    key: str
+    version: int
+    index: int
+
+
+class KeyLifetime(_TypedRecord):
+    """The answer to a renewal."""
+
+    key: str
+    version: int
+    expires_in_ms: int
+
+
+class LockWaiterRecord(_TypedRecord):
+    """`owner`, `value` and `token` are optional."""
+
+    owner: str
+    value: str
+    token: str
+    ttl_ms: int
+    since: str
+
+
+class LockHolderRecord(LockWaiterRecord):
+    fence: int
+
+
+class LockRecord(_TypedRecord):
+    """A lock. A free one has no `slots`."""
+
+    name: str
+    version: int
+    slots: int
+    holders: list[LockHolderRecord]
+    waiters: list[LockWaiterRecord]
+
+
+class AgentRecord(_TypedRecord):
+    """An agent. Its published values are `agent["values"]`, because `values` is a method of each dict."""
+
+    id: str
+    generation: int
+    capabilities: list[str]
+    swarms: list[str]
+    status: str
+    node: str
+    last_seen_ms: float | None
+    heard_by: str | None
+    concurrency: int
+    weight: int
+    labels: dict[str, str]
+    ttl_ms: float
+    reported: dict[str, Any]
+    reported_ms: float | None
+    # The other fields are optional.
+    account: str
+    breaker: dict[str, Any]
+    cells: list[int]
+    drain_ends_at: str
+    evidence: dict[str, Any]
+    group: str
+    hold_ms: float
+    learned: list[dict[str, Any]]
+    load: float
+    missing_cells: list[dict[str, Any]]
+    queues: list[str]
+    repository: str
+    rest: dict[str, Any]
+    role: str
+    soft: bool
+    steps: bool
+
+
+def _lock_of(answer: Mapping[str, Any]) -> LockRecord:
+    holders = [LockHolderRecord(each) for each in answer["holders"]]
+    return LockRecord(answer, holders=holders, waiters=[LockWaiterRecord(each) for each in answer["waiters"]])
