@@ -70,10 +70,19 @@ function oneFewer(
   clients: Clients,
   kind: Exclude<
     keyof Clients,
-    'areLagging' | 'areSleepy' | 'arePatient' | 'areQuick' | 'areChatty' | 'areStepping' | 'areLocking' | 'areImpatient' | 'areJoined'
+    | 'areLagging'
+    | 'areSleepy'
+    | 'arePatient'
+    | 'areQuick'
+    | 'areChatty'
+    | 'areStepping'
+    | 'areLocking'
+    | 'areImpatient'
+    | 'areWatching'
+    | 'areJoined'
   >,
 ): Clients {
-  const { areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areLocking, areImpatient, ...left } = {
+  const { areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areLocking, areImpatient, areWatching, ...left } = {
     ...clients,
     [kind]: (clients[kind] ?? 0) - 1,
   };
@@ -87,6 +96,7 @@ function oneFewer(
     ...(areStepping && left.people > 0 && { areStepping }),
     ...(areLocking && left.people > 0 && { areLocking }),
     ...(areImpatient && left.rivals !== 0 && { areImpatient }),
+    ...(areWatching && left.rivals !== 0 && { areWatching }),
   };
 }
 

@@ -101,6 +101,13 @@ export interface KeyRead {
   readonly beganUs: number;
 }
 
+/** The keys that the watcher of a prefix has at a mark. */
+export interface WatchMark {
+  readonly prefix: string;
+  readonly index: LogIndex;
+  readonly view: ReadonlyMap<string, Pick<KeyEntry, 'value' | 'version'>>;
+}
+
 /**
  * A property that holds at every moment of every run. It is told of all events in order, and throws a `Violation` at
  * the first one that breaks it. It checks only the latest change.
@@ -190,6 +197,7 @@ export interface Invariant {
   onBeating?(agent: AgentId): ((fence: number, ttlMs: number) => void) | undefined;
   /** The one watcher of tasks gets an event. */
   onWatched?(event: ClusterEvent): void;
+  onMark?(mark: WatchMark): void;
   onCompleted?(task: TaskId, result: string): void;
 
   /** Faults are over, and this is the state of a node that has applied all committed entries. */

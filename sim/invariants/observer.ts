@@ -16,7 +16,7 @@ import { allInvariants } from './all.ts';
 import { deedsIn } from './batch-deeds.ts';
 import { Coverage } from './coverage.ts';
 import { Disk } from './disk.ts';
-import type { Invariant, KeyRead, NodeView, ReplicaView } from './invariant.ts';
+import type { Invariant, KeyRead, NodeView, ReplicaView, WatchMark } from './invariant.ts';
 import type { PartFacts } from './parts/checked-parts.ts';
 import { FramesAreReadAsSent } from './parts/frames.ts';
 import { Transitions } from './transitions.ts';
@@ -359,6 +359,10 @@ export class Observer {
     for (const each of this.#tell.onWatched) each.onWatched?.(event);
   }
 
+  marked(mark: WatchMark): void {
+    for (const each of this.#tell.onMark) each.onMark?.(mark);
+  }
+
   completed(task: TaskId, result: string): void {
     for (const each of this.#tell.onCompleted) each.onCompleted?.(task, result);
   }
@@ -432,6 +436,7 @@ function audiences(all: readonly Invariant[]) {
     onRenewing: of('onRenewing'),
     onBeating: of('onBeating'),
     onWatched: of('onWatched'),
+    onMark: of('onMark'),
     onCompleted: of('onCompleted'),
     onWhole: of('onWhole'),
     atEnd: of('atEnd'),

@@ -3,7 +3,7 @@ import type { RaftMessage } from '../../src/raft/messages.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, KeyRead, NodeView } from './invariant.ts';
+import type { Deed, Invariant, KeyRead, NodeView, WatchMark } from './invariant.ts';
 import { isQuorum } from './quorums.ts';
 
 /**
@@ -134,6 +134,8 @@ interface KeyVersion {
 /**
  * Every read, in any mode, returns the key as the log up to the read's index has it (prefix property; Terry et al.
  * 1994; ARCHITECTURE.md, "Reads"). So a `local` read may be stale but never wrong, and no acknowledged write is lost.
+ *
+ * `marks-match-log` is the same for the view of a watcher at each mark (docs/reference/watches.md).
  */
 export class ReadsMatchLog implements Invariant {
   readonly name = 'reads-match-log';
@@ -151,6 +153,14 @@ export class ReadsMatchLog implements Invariant {
     this.#compare(`a ${consistency} read at ${index}`, key, known, found);
   }
 
+  onMark({ prefix, index, view }: WatchMark): void {
+    for (const key of new Set([...view.keys(), ...this.#keys.keys()])) {
+      if (!key.startsWith(prefix) && !view.has(key)) continue;
+      const known = key.startsWith(prefix) ? this.#versions(key).findLast((version) => version.index <= index) : undefined;
+      this.#compare(`a watcher at the mark ${index}`, key, known, view.get(key), 'marks-match-log');
+    }
+  }
+
   onWhole(state: ClusterState): void {
     for (const [key, versions] of this.#keys) this.#compare('the healed state', key, versions.at(-1), state.keys.get(key));
   }
@@ -160,10 +170,11 @@ export class ReadsMatchLog implements Invariant {
     key: string,
     known: KeyVersion | undefined,
     found: { readonly value: string; readonly version: LogIndex } | undefined,
+    name: string = this.name,
   ): void {
     hold(
       known?.value === found?.value && (found === undefined || found.version === known?.index),
-      this.name,
+      name,
       () => `${what} found ${found?.value} with version ${found?.version} under ${key}, but the log has ${known?.value} of ${known?.index}`,
     );
   }

@@ -60,7 +60,13 @@ function checkPeople({
     throw new ScenarioError(`people count on room for their tasks and keys: leave out people or ${tight}`);
 }
 
-function checkRivals({ clients: { rivals = 0, areImpatient, people, tenants = 0 }, cells = 0, limits, endsQuietly }: Plan): void {
+function checkRivals({
+  clients: { rivals = 0, areImpatient, areWatching, people, tenants = 0 },
+  cells = 0,
+  limits,
+  endsQuietly,
+}: Plan): void {
+  if (areWatching && rivals === 0) throw new ScenarioError('watching needs rivals, as in: clients rivals 1 watching');
   if (areImpatient && rivals === 0) throw new ScenarioError('impatient needs rivals, as in: clients rivals 2 impatient');
   if (rivals === 0) return;
   if (endsQuietly === true) throw new ScenarioError('rivals never stop: leave out quiet end');

@@ -27,6 +27,7 @@ const manners = [
   ['stepping', 'areStepping'],
   ['locking', 'areLocking'],
   ['impatient', 'areImpatient'],
+  ['watching', 'areWatching'],
   ['joined', 'areJoined'],
 ] as const;
 
@@ -77,6 +78,7 @@ export function formatClients({
     more.areLocking === true ? ' locking' : '',
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
+    more.areWatching === true ? ' watching' : '',
     ...(['tenants', 'sessions', 'publishers', 'claimers', 'models', 'keys'] as const).map((name) => count(name, more[name])),
     more.areJoined === true ? ' joined' : '',
   ].join('');

@@ -2,7 +2,7 @@ import { SeededRandom } from '../../src/core/random.ts';
 import { withChores, withGates } from './draw-chores.ts';
 import { type Below, withFeatures } from './draw-machines.ts';
 import { drawPlan } from './draw-plan.ts';
-import { withBatches, withClaimers, withImpatience, withKeys, withLocks, withSteps, withUsers } from './draw-users.ts';
+import { withBatches, withClaimers, withImpatience, withKeys, withLocks, withSteps, withUsers, withWatchers } from './draw-users.ts';
 import { withLoad } from './load.ts';
 import { isUsual, type Plan, type Step } from './plan.ts';
 
@@ -23,6 +23,7 @@ export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faul
     withBatches,
     withSteps,
     withLocks,
+    withWatchers,
   ]);
 
 /** Three or five, and one fewer in one plan of eight: half of the voters are no majority. */

@@ -44,3 +44,11 @@ export const withLocks = (plan: Plan, below: Below): Plan =>
   plan.clients.people === 0 || plan.steps.some(({ action }) => action.kind === 'twist') || below(3) > 0
     ? plan
     : { ...plan, clients: { ...plan.clients, areLocking: true } };
+
+/** Two of three plans with rivals also have watchers of a prefix, unless a node may have other keys than the log. */
+export const withWatchers = (plan: Plan, below: Below): Plan =>
+  plan.clients.rivals === undefined ||
+  plan.steps.some(({ action }) => ['twist', 'rewrite', 'corrupt'].includes(action.kind)) ||
+  below(3) === 0
+    ? plan
+    : { ...plan, clients: { ...plan.clients, areWatching: true } };

@@ -304,6 +304,8 @@ export interface Clients {
   readonly rivals?: number;
   /** The rivals instead read at all nodes what they write, and give up on calls. */
   readonly areImpatient?: true;
+  /** Beside the rivals, programs watch a prefix. They are slow, frozen and cut off. */
+  readonly areWatching?: true;
   /**
    * Clients that use queues, gates, groups and schedules. With any, six agents and an operator of their own join them.
    */

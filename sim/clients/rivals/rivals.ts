@@ -1,5 +1,8 @@
 import { queueRoutes } from '../../../src/api/routes/queues.ts';
+import { watchRoute } from '../../../src/api/routes/watch.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
+import type { Surroundings } from '../../../src/client/surroundings.ts';
+import { watchPath } from '../../../src/client/watch/cell-reader.ts';
 import { Worker } from '../../../src/client/worker/worker.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { agentId } from '../../../src/core/ids.ts';
@@ -18,6 +21,7 @@ import { Batches } from './batches.ts';
 import { Contests } from './contests.ts';
 import { Onlooker } from './onlooker.ts';
 import { insist, type RivalPorts } from './ports.ts';
+import { PrefixWatchers, smallPages } from './prefix-watchers.ts';
 import { Races } from './races.ts';
 import { Scripts } from './scripts.ts';
 import { SlowReader } from './slow-reader.ts';
@@ -55,9 +59,21 @@ export class Rivals {
     this.#readersLines = new Lines({ ...parts, rooms: this.#reader.rooms });
   }
 
-  start({ clients: { rivals = 0, areImpatient }, limits }: Plan): void {
+  start({ clients: { rivals = 0, areImpatient, areWatching }, limits }: Plan): void {
     if (areImpatient === true) this.#race(rivals);
     else this.#compete(rivals, limits);
+    if (areWatching === true) this.#watchPrefix();
+  }
+
+  #watchPrefix(): void {
+    const ports = this.#ports;
+    const programs = new PrefixWatchers(ports, (wrap) => this.#client(this.#lines, {}, undefined, wrap));
+    ports.spawn(this.#repeat(150, () => programs.write()));
+    for (const watcher of programs.watchers) {
+      this.watchers.push(watcher);
+      ports.spawn(watcher.watch());
+      ports.spawn(this.#repeat(3000, () => watcher.disturb()));
+    }
   }
 
   #race(rivals: number): void {
@@ -138,18 +154,20 @@ export class Rivals {
     spawn(insist(this.#ports, () => worker.start()));
   }
 
-  /** Adds the routes of queues. They are built for each request, because only a few are made. */
+  /** Adds the routes of queues, and makes the pages of watches small. These routes are built for each request. */
   #doorOf(node: number): ReturnType<LinesParts['doorOf']> {
     const door = this.#parts.doorOf(node);
     if (door === undefined) return undefined;
-    const httpFor = ({ pathname }: URL): HttpDoor =>
-      pathname.startsWith('/v1/queues') ? new HttpDoor(door.service, queueRoutes(door.service)) : door.http;
+    const httpFor = ({ pathname }: URL): HttpDoor => {
+      if (pathname === watchPath) return new HttpDoor(door.service, [], () => [watchRoute(door.service, smallPages)]);
+      return pathname.startsWith('/v1/queues') ? new HttpDoor(door.service, queueRoutes(door.service)) : door.http;
+    };
     return { ...door, http: { answer: (request) => httpFor(request.url).answer(request) } };
   }
 
-  #client(lines: Lines, computer: Computer = {}, only?: number): QuorateClient {
+  #client(lines: Lines, computer: Computer = {}, only?: number, wrap = (usual: Surroundings): Surroundings => usual): QuorateClient {
     const endpoints = only !== undefined ? [urlOf(only)] : Array.from({ length: this.#parts.nodes }, (_, node) => urlOf(node));
     const id = (): string => `id-${++this.#ids}`;
-    return new QuorateClient({ endpoints, timeoutMs: 5000 }, surroundingsOf(this.#parts, lines, id, computer));
+    return new QuorateClient({ endpoints, timeoutMs: 5000 }, wrap(surroundingsOf(this.#parts, lines, id, computer)));
   }
 }

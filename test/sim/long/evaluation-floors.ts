@@ -27,6 +27,7 @@ const floors: Readonly<Record<string, number>> = {
   'certified-only': 300,
   'budgets-hold': 500,
   'chain-is-of-the-log': 200_000,
+  'changes-come-in-order': 200,
   'checkpoints-stay': 1000,
   'choices-are-right': 20,
   'claims-are-answered': 1000,
@@ -46,6 +47,7 @@ const floors: Readonly<Record<string, number>> = {
   'locks-exclude': 30,
   'locks-go-in-order': 200,
   'locks-pass-on': 30,
+  'marks-match-log': 1000,
   'only-holders-write': 30,
   'outages-are-free': 3,
   'patience-ends': 1,
@@ -294,6 +296,7 @@ export const broadScenarios: readonly string[] = [
   'uneven-links',
   'upgrade-to-queues',
   'upgrade-without-the-dead',
+  'watched-prefix',
 ];
 
 /** Names the invariants that these runs evaluated too rarely. By default the floors are those of scenarios. */
