@@ -26,7 +26,7 @@ import type { TracesFlags } from './traces.ts';
 
 const executable = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
 
-const floorLoads = loadNames.filter((name) => name !== 'locks');
+const floorLoads = loadNames.filter((name) => name !== 'locks' && name !== 'prefix');
 
 /** Benchmarks of the project itself. Those that users need are `quorate bench`. */
 function createTools(main: Context): Command {

@@ -117,6 +117,16 @@ function etcdTarget(leader: string): Target {
       });
       watch({ 1: { 1: key, 3: 1 } });
     },
+    putAll: (keys, done) => grpc.call('etcdserverpb.KV/Txn', { 2: keys.map(({ key, value }) => ({ 2: { 1: key, 2: value } })) }, done),
+    watchPrefix: (prefix, last, onLast) => {
+      const connection = new GrpcClient(leader);
+      watchers.push(connection);
+      // An answer ends with the value of its last event.
+      const watch = connection.stream('etcdserverpb.Watch/Watch', (bytes, end) => {
+        if (bytes.toString('latin1', end - last.length, end) === last) onLast();
+      });
+      watch({ 1: { 1: prefix, 2: `${prefix}~`, 3: 1 } });
+    },
     unwatch,
     locker: async (i) => {
       const connection = (lockers[i] ??= new GrpcClient(leader));

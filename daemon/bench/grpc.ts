@@ -1,17 +1,19 @@
 import { connect, type Socket } from 'node:net';
 
-/** Fields of a protobuf message by their numbers. */
+/** Fields of a protobuf message by their numbers. A list is a repeated field. */
 export interface Message {
-  readonly [field: number]: string | number | Message;
+  readonly [field: number]: string | number | Message | Message[];
 }
 
 export const encodeMessage = (message: Message): Buffer =>
   Buffer.concat(
-    Object.entries(message).flatMap(([field, value]) => {
-      if (typeof value === 'number') return [varint(8 * Number(field)), varint(value)];
-      const bytes = typeof value === 'string' ? Buffer.from(value) : encodeMessage(value);
-      return [varint(8 * Number(field) + 2), varint(bytes.length), bytes];
-    }),
+    Object.entries(message).flatMap(([field, given]) =>
+      (Array.isArray(given) ? given : [given]).flatMap((value: string | number | Message) => {
+        if (typeof value === 'number') return [varint(8 * Number(field)), varint(value)];
+        const bytes = typeof value === 'string' ? Buffer.from(value) : encodeMessage(value);
+        return [varint(8 * Number(field) + 2), varint(bytes.length), bytes];
+      }),
+    ),
   );
 
 function varint(value: number): Buffer {
@@ -19,6 +21,9 @@ function varint(value: number): Buffer {
   for (; value > 127; value = Math.floor(value / 128)) bytes.push((value % 128) + 128);
   return Buffer.from([...bytes, value]);
 }
+
+/** The message ends at `end` in the bytes. */
+type OnMessage = (bytes: Buffer, end: number) => void;
 
 /** A stream, or the connection itself as stream 0, with its flow control (RFC 9113 §5.2). */
 interface Stream {
@@ -31,7 +36,7 @@ interface Stream {
   /** Whether nothing follows `unsent`. */
   isLast: boolean;
   received: Buffer;
-  readonly onMessage: () => void;
+  readonly onMessage: OnMessage;
   readonly onEnd: () => void;
 }
 
@@ -46,9 +51,9 @@ const ownWindow = 2 ** 24;
 const maxFrame = 16_384;
 
 /**
- * Client of a gRPC server, as far as a load needs it: it counts answers and doesn't read them. With `node:http2` a call
- * takes four times the processor time that it takes etcd's Go client. The server would look slower than it is, because
- * it shares the machine with the load.
+ * Client of a gRPC server, as far as a load needs it: it counts answers and doesn't decode them. With `node:http2` a
+ * call takes four times the processor time that it takes etcd's Go client. The server would look slower than it is,
+ * because it shares the machine with the load.
  */
 export class GrpcClient {
   readonly #socket: Socket;
@@ -85,7 +90,7 @@ export class GrpcClient {
   }
 
   /** Opens a stream of requests and answers, and returns the function that sends a request. */
-  stream(method: string, onMessage: () => void): (request: Message) => void {
+  stream(method: string, onMessage: OnMessage): (request: Message) => void {
     const opened = this.#open(method, onMessage, () => {});
     return (request) => this.#put(opened, request, false);
   }
@@ -94,7 +99,7 @@ export class GrpcClient {
     this.#socket.destroy();
   }
 
-  #open(method: string, onMessage: () => void, onEnd: () => void): Stream {
+  #open(method: string, onMessage: OnMessage, onEnd: () => void): Stream {
     const opened = stream(this.#nextId, this.#streamWindow, onMessage, onEnd);
     this.#nextId += 2;
     this.#streams.set(opened.id, opened);
@@ -183,7 +188,7 @@ export class GrpcClient {
   }
 }
 
-const stream = (id: number, window: number, onMessage = (): void => {}, onEnd = (): void => {}): Stream => ({
+const stream = (id: number, window: number, onMessage: OnMessage = () => {}, onEnd = (): void => {}): Stream => ({
   id,
   window,
   taken: 0,
@@ -195,11 +200,11 @@ const stream = (id: number, window: number, onMessage = (): void => {}, onEnd = 
 });
 
 /** Counts the messages in the bytes, and returns the rest. */
-function readMessages(bytes: Buffer, onMessage: () => void): Buffer {
+function readMessages(bytes: Buffer, onMessage: OnMessage): Buffer {
   let at = 0;
   while (bytes.length - at >= 5 && bytes.length - at - 5 >= bytes.readUInt32BE(at + 1)) {
     at += 5 + bytes.readUInt32BE(at + 1);
-    onMessage();
+    onMessage(bytes, at);
   }
   return bytes.subarray(at);
 }

@@ -37,7 +37,7 @@ export async function benchKv(options: KvBench, report: (figures: KvFigures) => 
   const { nodes, valueBytes, beside, rounds = beside === undefined ? 1 : 3 } = options;
   if (beside === 'etcd') await checkEtcd(options.env);
   const systems = ['quorate', ...(beside === undefined ? [] : [beside])] as const;
-  for (const load of options.load) {
+  for (const load of new Set(options.load.flatMap((each) => (each === 'watchers' ? ([each, 'prefix'] as const) : each)))) {
     const measured: KvFigures[] = [];
     for (let round = 1; round <= rounds; round++)
       for (const system of systems)
@@ -76,7 +76,7 @@ export type Figures = Pick<KvFigures, 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999
 type LoadOptions = Pick<KvBench, 'seconds' | 'valueBytes' | 'interrupt'> & { readonly warmUp?: number };
 
 export const warmUp = (target: Target, load: LoadName, options: LoadOptions): Promise<unknown> =>
-  measure(target, load, load === 'locks' ? Math.max(...loads.locks.outstanding) : warmUpCalls, options);
+  measure(target, load, load === 'locks' || load === 'prefix' ? Math.max(...loads[load].outstanding) : warmUpCalls, options);
 
 export async function measure(
   target: Target,
@@ -85,8 +85,8 @@ export async function measure(
   { seconds, valueBytes, interrupt, warmUp: warmUpSeconds }: LoadOptions,
 ): Promise<Figures> {
   const call = await loads[load].start(target, 'v'.repeat(valueBytes), outstanding);
-  // One write at a time reaches all watchers.
-  const lanes = load === 'watchers' ? 1 : outstanding;
+  // One write or burst at a time reaches all watchers.
+  const lanes = load === 'watchers' || load === 'prefix' ? 1 : outstanding;
   if (warmUpSeconds !== 0) await repeat(call, lanes, 1000, interrupt);
   return await repeat(call, lanes, 1000 * seconds, interrupt);
 }
@@ -116,7 +116,8 @@ async function repeat(call: Call, lanes: number, durationMs: number, interrupt: 
   const ended = new AbortController();
   await Promise.race([isOver, once(interrupt, 'abort', { signal: ended.signal })]).finally(() => ended.abort());
   if (interrupt.aborted) throw interrupted();
-  const opsPerSecond = Math.round((1000 * latencies.count) / (performance.now() - startedMs));
+  const rate = (1000 * latencies.count) / (performance.now() - startedMs);
+  const opsPerSecond = rate < 10 ? Number(rate.toFixed(2)) : Math.round(rate);
   return { opsPerSecond, ...latencies.figures, failed };
 }
 

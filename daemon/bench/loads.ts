@@ -20,6 +20,10 @@ export interface Target {
   heartbeat(i: number, done: Done): void;
   /** Follows a key that nothing has written yet, over a connection of its own. */
   watch(key: string, onChange: () => void): void;
+  /** Writes the keys in one transaction. */
+  readonly putAll?: (keys: readonly { readonly key: string; readonly value: string }[], done: Done) => void;
+  /** Follows a prefix that nothing has written yet, and calls back whenever a key gets the value `last`. */
+  readonly watchPrefix?: (prefix: string, last: string, onLast: () => void) => void;
   /** Closes the connections of all watchers. */
   unwatch(): void;
   /** Makes a client with a connection of its own. Its call takes the one lock, and releases it at once. */
@@ -45,7 +49,20 @@ const keyOf = (i: number): string => `bench-${i}`;
 /** A value of the same length that differs from its neighbours. A batch would have equal values only once. */
 const distinctValue = (value: string, i: number): string => `${i}${value}`.slice(0, value.length);
 
-export const loadNames = ['writes', 'reads', 'http', 'heartbeats', 'watchers', 'locks'] as const;
+/** A burst has 2,000 keys. etcd allows 128 in a transaction. */
+const burst = { transactions: 16, keys: 125 };
+
+/** Writes the transactions of a burst one after the other. */
+function putBurst(target: Target, prefix: string, valueOf: (key: number) => string, done: Done, transaction = 0): void {
+  if (transaction === burst.transactions) return done(true);
+  const numbers = Array.from({ length: burst.keys }, (_, at) => transaction * burst.keys + at);
+  return defined(target.putAll, 'the target has transactions')(
+    numbers.map((number) => ({ key: `${prefix}${String(number).padStart(4, '0')}`, value: valueOf(number) })),
+    (isOk) => (isOk ? putBurst(target, prefix, valueOf, done, transaction + 1) : done(false)),
+  );
+}
+
+export const loadNames = ['writes', 'reads', 'http', 'heartbeats', 'watchers', 'prefix', 'locks'] as const;
 export type LoadName = (typeof loadNames)[number];
 
 export const loads: Readonly<Record<LoadName, Load>> = {
@@ -86,6 +103,28 @@ export const loads: Readonly<Record<LoadName, Load>> = {
       return (_, done) => {
         [missing, onLast] = [watchers, done];
         target.put(key, value, (isOk) => {
+          if (!isOk) done(false);
+        });
+      };
+    },
+  },
+  prefix: {
+    outstanding: [100],
+    start: (target, value, watchers) => {
+      const prefix = `${randomUUID().slice(0, 8)}/`;
+      const last = 'the last of its burst';
+      let missing = 0;
+      let onAll: Done = () => {};
+      const onLast = (): void => {
+        if (--missing === 0) onAll(true);
+      };
+      target.unwatch();
+      for (let i = 0; i < watchers; i++) defined(target.watchPrefix, 'the target has prefixes')(prefix, last, onLast);
+      const valueOf = (key: number): string => (key === burst.transactions * burst.keys - 1 ? last : distinctValue(value, key));
+      return (_, done) => {
+        missing = watchers;
+        onAll = done;
+        putBurst(target, prefix, valueOf, (isOk) => {
           if (!isOk) done(false);
         });
       };

@@ -4,6 +4,7 @@ import { realSurroundings } from '../../src/client/surroundings.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
 import { HttpCalls } from './http-calls.ts';
 import type { Target } from './loads.ts';
+import { pollPrefix } from './prefix-poller.ts';
 
 /** The client's default, whose timer each call pays for. */
 const limits = { timeoutMs: 10_000 };
@@ -12,15 +13,15 @@ const limits = { timeoutMs: 10_000 };
 export async function quorateTarget(endpoints: readonly string[]): Promise<Target> {
   const stream = new ClientStream(new Nodes(endpoints, realSurroundings), realSurroundings);
   const client = createClient({ endpoints });
-  const watchers: QuorateClient[] = [];
+  const watchers: Pick<QuorateClient, 'close'>[] = [];
   const unwatch = (): void => {
     for (const watcher of watchers.splice(0)) watcher.close();
   };
   const status = await client.status();
-  const { leader } = status;
   /** Index of the newest write. A watcher begins after it. */
   let from = status.appliedIndex;
-  const http = new HttpCalls(leader?.http ?? endpoints[0] ?? '');
+  const url = status.leader?.http ?? endpoints[0] ?? '';
+  const http = new HttpCalls(url);
   const generations: number[] = [];
   const lockers: QuorateClient[] = [];
   const request = async (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): Promise<void> => {
@@ -51,6 +52,8 @@ export async function quorateTarget(endpoints: readonly string[]): Promise<Targe
         for await (const event of watcher.events({ from, kinds: ['key'] })) if (event.kind === 'key' && event.key === key) onChange();
       })();
     },
+    putAll: (keys, done) => http.call('POST', '/v1/txn', { changes: keys }, done),
+    watchPrefix: (prefix, last, onLast) => void watchers.push({ close: pollPrefix(url, prefix, last, onLast) }),
     unwatch,
     locker: (i) => {
       const locker = (lockers[i] ??= createClient({ endpoints }));
