@@ -1,3 +1,4 @@
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { LogIndex } from '../core/ids.ts';
 import type { EventLog } from '../replica/event-log.ts';
 import type { KeyValue } from '../state/key-value.ts';
@@ -12,6 +13,7 @@ interface WatchedReplica {
 
 /** Serializing more would delay the node's heartbeats. */
 const usualLimits: WatchPageLimits = { text: 2 * 1024 * 1024, listedKeys: 10_000 };
+const maxSharedPages = 32;
 /** The characters of a change in JSON, besides its key and value. */
 const frameText = 40;
 
@@ -24,6 +26,8 @@ const textOf = (change: WatchedChange): number => frameText + change.key.length 
 export class PrefixWatches implements PrefixService {
   readonly #replica: WatchedReplica;
   readonly #waits: Pick<Waits, 'untilPrefixChanges'>;
+  /** The newest pages of each state. Watchers at one position get the same page, which is serialized once. */
+  readonly #pages = new WeakMap<object, BoundedMap<string, WeakRef<WatchPage>>>();
 
   constructor(replica: WatchedReplica, waits: Pick<Waits, 'untilPrefixChanges'>) {
     this.#replica = replica;
@@ -31,6 +35,15 @@ export class PrefixWatches implements PrefixService {
   }
 
   page(prefix: string, from: WatchPosition | undefined, limits = usualLimits): WatchPage {
+    const name = JSON.stringify([this.#replica.appliedIndex, prefix, from, limits]);
+    const pages = this.#pages.get(this.#replica.state) ?? new BoundedMap<string, WeakRef<WatchPage>>(maxSharedPages);
+    const page = pages.get(name)?.deref() ?? this.#newPage(prefix, from, limits);
+    pages.set(name, new WeakRef(page));
+    this.#pages.set(this.#replica.state, pages);
+    return page;
+  }
+
+  #newPage(prefix: string, from: WatchPosition | undefined, limits: WatchPageLimits): WatchPage {
     const changes = from && this.#changesAfter(prefix, from);
     if (from === undefined || changes === undefined) return this.#withListing(prefix, undefined, [], limits);
     const fitting = this.#fitting(changes, limits);

@@ -99,6 +99,17 @@ describe('node: the watch of a prefix', () => {
     expect([changes.length, mark]).to.deep.equal([4, undefined]);
   });
 
+  it('makes one page for all watchers at a position, until the state changes', () => {
+    const { watches, write } = watchedKeys();
+    write({ 'app/a': '1' });
+    const page = watches.page('app/', { index: 0 });
+
+    expect(watches.page('app/', { index: 0 })).to.equal(page);
+    expect(watches.page('other/', { index: 0 }).changes).to.deep.equal([]);
+    write({ 'app/a': '2' });
+    expect(watches.page('app/', { index: 0 }).changes).to.deep.equal([{ key: 'app/a', value: '2', version: 2 }]);
+  });
+
   it('needs no reset after more writes to other prefixes than the node keeps events', async () => {
     const { watches, write, poll } = watchedKeys(10);
     poll();

@@ -2,7 +2,7 @@ import { watchAnswer } from '../../contract/answers/keys.ts';
 import { watchQuery } from '../../contract/requests/keys.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { clusterTag } from '../../node/members/genesis.ts';
-import type { NodeService, WatchPageLimits, WatchPosition } from '../../node/service.ts';
+import type { NodeService, WatchPage, WatchPageLimits, WatchPosition } from '../../node/service.ts';
 import { route, type Route } from '../route.ts';
 
 const badCursor = (why: string): QuorateError =>
@@ -16,6 +16,15 @@ function positionIn(cursor: string, cluster: number): WatchPosition | undefined 
   const [, tag, index, listedTo] = /^(-?\d{1,16})\.(\d{1,16})(?:\.(.+))?$/s.exec(cursor) ?? [];
   if (tag === undefined) throw badCursor('must be the cursor of an earlier answer');
   return Number(tag) === cluster ? { index: Number(index), listedTo } : undefined;
+}
+
+const texts = new WeakMap<WatchPage, string>();
+
+function textOf(page: WatchPage, cluster: number): string {
+  const { reset, changes, mark, next } = page;
+  const text = texts.get(page) ?? JSON.stringify({ reset, changes, mark, cursor: cursorOf(cluster, next) });
+  texts.set(page, text);
+  return text;
 }
 
 /** The simulator has smaller `limits`. */
@@ -39,11 +48,9 @@ export function watchRoute(node: NodeService, limits?: WatchPageLimits): Route {
         const waited = await node.watches.wait(prefix, wait, signal);
         // Without a change, only another read shows that this node is not cut off.
         await (waited.hasChanged ? turn() : read(consistency));
-        check({ keys: [prefix] });
         page = node.watches.page(prefix, waited.from, limits);
       }
-      const { reset, changes, mark, next } = page;
-      return { body: { reset, changes, mark, cursor: cursorOf(cluster, next) } };
+      return { contentType: 'application/json; charset=utf-8', body: textOf(page, cluster) };
     },
   });
 }
