@@ -14,13 +14,18 @@ export interface Context {
    * aborts, or SIGHUP; then only a moment is left.
    */
   readonly stopSlowly: (graceMs: number) => AbortSignal;
-  /** If SIGINT leads to the exit code 130, the process ends by that signal. Only then does a shell stop its script. */
-  readonly passOnCtrlC: () => void;
+  /**
+   * Gives these signals to the listener from now on, in place of `interrupt`. If SIGINT leads to the exit code 130, the
+   * process ends by that signal, because only then does a shell stop its script.
+   */
+  readonly catchSignals: (signals: readonly NodeJS.Signals[], listener: (signal: NodeJS.Signals) => void) => void;
   /** Runs a job that blocks the event loop, so that `interrupt` can't abort: a signal ends the process immediately. */
   readonly blocking: <T>(job: () => T) => T;
   readonly stdinIsTerminal: boolean;
   readonly stdoutIsTerminal: boolean;
   readonly stderrIsTerminal: boolean;
+  /** Stdin is no terminal, and stdout and stderr go to files, as under `nohup`. */
+  readonly isRedirected: boolean;
   /** Writes to stdout as given. */
   readonly out: (text: string) => void;
   readonly outBytes: (bytes: Uint8Array) => void;
@@ -48,11 +53,12 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   executable: '',
   interrupt: new AbortController().signal,
   stopSlowly: () => new AbortController().signal,
-  passOnCtrlC: () => {},
+  catchSignals: () => {},
   blocking: (job) => job(),
   stdinIsTerminal: false,
   stdoutIsTerminal: false,
   stderrIsTerminal: false,
+  isRedirected: false,
   readStdin: () => Promise.resolve(''),
   async *stdinPieces() {
     yield Buffer.from((await parts.readStdin?.(Infinity)) ?? '');

@@ -127,13 +127,16 @@ const context: Context = {
   stopSlowly: (graceMs) => {
     slowStop = { graceMs, hurry: new AbortController() };
     // Node.js undoes what `nohup` does to the signal, so that shows only in where input and output go.
-    process.on('SIGHUP', isatty(0) || isWatched(1) || isWatched(2) ? hurry : () => {});
+    process.on('SIGHUP', context.isRedirected ? () => {} : hurry);
     return slowStop.hurry.signal;
   },
-  passOnCtrlC: () => {
-    process.once('exit', (code) => {
-      if (code === exitCodes.interrupted && interrupt.signal.reason === 'SIGINT') process.kill(process.pid, 'SIGINT');
-    });
+  catchSignals: (caught, listener) => {
+    for (const signal of caught) process.on(signal, listener).off(signal, onSignal);
+    process.once('SIGINT', () =>
+      process.once('exit', (code) => {
+        if (code === exitCodes.interrupted) process.off('SIGINT', listener).kill(process.pid, 'SIGINT');
+      }),
+    );
   },
   blocking: (job) => {
     clearTimeout(listening);
@@ -150,6 +153,7 @@ const context: Context = {
   stdinIsTerminal: isatty(0),
   stdoutIsTerminal: process.stdout.isTTY,
   stderrIsTerminal: process.stderr.isTTY,
+  isRedirected: !isatty(0) && !isWatched(1) && !isWatched(2),
   out: writeOut,
   outBytes: writeOut,
   err: (text) => void process.stderr.write(text),

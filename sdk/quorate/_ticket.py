@@ -70,19 +70,27 @@ class _Ticket:
         return "it was not renewed in time" if self._age >= self._ttl - self._warning else None
 
     def give_back(self, patience: float = _BRIEFLY) -> None:
-        """Releases the lock, or leaves its line. If no node confirms that in time, the ticket expires."""
+        """Releases the lock, or leaves its line. If no node confirms that in time, a thread goes on trying.
+
+        The ticket would not expire meanwhile, because the cluster gives it its full time again after an outage.
+        """
         self._end(QuorateError("aborted", "the ticket was returned"))
         if self._joining.acquire(timeout=_BRIEFLY):
             self._joining.release()
-        end = _now() + min(patience, self._ttl)
+        self._return(_now() + min(patience, self._ttl))
+        if self._may_exist:
+            _start(self._return, math.inf)
+
+    def _return(self, end: float) -> None:
         while self._may_exist and (left := end - _now()) > 0:
             try:
                 self._nodes.ask("DELETE", self._path, None, min(left, self._answer_within))
                 self._may_exist = False
             except QuorateError as error:
-                if not error.is_temporary:
-                    return
-                time.sleep(self._retry_after)
+                if error.is_temporary:
+                    time.sleep(self._retry_after)
+                else:
+                    self._may_exist = False
 
     @property
     def _age(self) -> float:

@@ -78,6 +78,35 @@ describe('client: a lock', () => {
     expect(await end()).to.equal('lock_lost');
   });
 
+  it('shows the loss at the next look of a function that has blocked its process', async () => {
+    const looks = [(signal: AbortSignal) => signal.aborted, (signal: AbortSignal) => signal.reason?.code];
+    const cluster = new MemoryCluster();
+    const holders = [holder(cluster, { ttlMs: 3000, slots: 3 }), ...looks.map(() => holder(cluster, { ttlMs: 3000, slots: 3 }))];
+    await cluster.run(100);
+    const [first, ...others] = holders.map(({ seen }) => seen.lock?.signal as AbortSignal);
+
+    const afterMs = cluster.now() + 8000;
+    cluster.now = () => afterMs;
+
+    expect(() => first?.throwIfAborted()).to.throw('was lost');
+    expect(looks.map((look, at) => look(others[at] as AbortSignal))).to.deep.equal([true, 'lock_lost']);
+  });
+
+  it('returns a lost ticket as soon as the cluster is back', async () => {
+    const cluster = new MemoryCluster();
+    const { end } = holder(cluster);
+    await cluster.run(100);
+    for (const node of cluster.nodes) node.crash();
+    await cluster.run(28_000);
+    expect(await end()).to.equal('lock_lost');
+    await cluster.run(60_000);
+
+    for (const node of cluster.nodes) node.isDown = false;
+    await cluster.run(3000);
+
+    expect(ticketsOf(cluster)).to.deep.equal([]);
+  });
+
   it('counts its time from when a renewal was sent, however late the answer comes', async () => {
     const cluster = new MemoryCluster(1);
     const { seen } = holder(cluster, { ttlMs: 8000 });

@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/index.ts';
-import { factsOf } from '../../src/executor/process/process-list.ts';
+import { factsOf, listProcesses } from '../../src/executor/process/process-list.ts';
 import { Cable } from './cable.ts';
 import { DevCluster, executable, servedCall, steady, until } from './dev-cluster.ts';
 
@@ -14,10 +14,14 @@ describe('end to end: `quorate lock`', () => {
   let cluster: DevCluster;
   let client: QuorateClient;
   const children: ChildProcess[] = [];
+  /** It loads a package that only the project's folder has. */
+  const env = { ...process.env, NODE_OPTIONS: '--require tracer' };
 
   before(async () => {
     cluster = await DevCluster.up(3, ...steady);
     client = createClient({ endpoints: cluster.endpoints });
+    mkdirSync(pathOf('node_modules'));
+    writeFileSync(pathOf('node_modules/tracer.js'), '');
   });
 
   afterEach(() => {
@@ -31,7 +35,7 @@ describe('end to end: `quorate lock`', () => {
 
   function lock(name: string, flags: readonly string[], script: string, endpoints = cluster.endpoints) {
     const args = [executable, 'lock', name, '--endpoints', endpoints.join(), '--no-learn-voters', ...flags, '--', 'sh', '-c', script];
-    const child = spawn(process.execPath, args, { cwd: cluster.directory });
+    const child = spawn(process.execPath, args, { cwd: cluster.directory, env, detached: true });
     children.push(child);
     const ended = Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)]);
     return { child, ended: ended.then(([[code], out, err]) => ({ code: code as number | null, out, err })) };
@@ -55,12 +59,12 @@ describe('end to end: `quorate lock`', () => {
     client.lock(name, { waitMs: 20_000 }, () => pidsIn(name).filter((pid) => factsOf(pid) !== undefined));
 
   it('gives its command stdin, stdout and the fence, and exits as the command does', async () => {
-    const piped = lock('plain', [], 'read -r word; echo "$word $QUORATE_LOCK_FENCE"; exit 42');
+    const piped = lock('plain', [], 'read -r word; echo "$word $QUORATE_LOCK_FENCE $NODE_OPTIONS"; exit 42');
     piped.child.stdin.end('hello\n');
 
     const [first, killed] = [await piped.ended, await lock('plain', [], 'kill -USR1 $$').ended];
 
-    expect(first.out).to.match(/^hello \d+\n$/);
+    expect(first.out).to.match(/^hello \d+ --require tracer\n$/);
     expect([first.code, first.err, killed.code]).to.deep.equal([42, '', 138]);
   });
 
@@ -83,17 +87,54 @@ describe('end to end: `quorate lock`', () => {
     const { ended } = await stubborn('success', [], undefined, 'true');
 
     expect(await leftAtNextGrant('success')).to.deep.equal([]);
-    expect((await ended).code).to.equal(0);
+    expect(await ended)
+      .to.include({ code: 0 })
+      .and.have.property('err')
+      .that.contains(`(pid ${pidsIn('success')[1]}): left running`);
   });
 
-  for (const signal of ['SIGKILL', 'SIGHUP'] as const)
-    it(`ends the command at ${signal}, and passes the lock on long before its time to live is over`, async () => {
-      const { child } = await stubborn(signal, ['--ttl', '1h']);
+  it('keeps a daemon with --leave-running, unless a signal has ended the command', async () => {
+    const kept = await stubborn('kept', ['--leave-running'], undefined, 'exit 3');
+    const killed = await stubborn('killed', ['--leave-running'], undefined, 'kill -9 $$');
 
-      child.kill(signal);
+    const left = [await leftAtNextGrant('kept'), await leftAtNextGrant('killed')];
+    const outcomes = [await kept.ended, (await killed.ended).code];
+    for (const pid of left.flat()) process.kill(pid, 'SIGKILL');
 
-      expect(await leftAtNextGrant(signal)).to.deep.equal([]);
-    });
+    expect(left).to.deep.equal([pidsIn('kept').slice(1), []]);
+    expect(outcomes).to.deep.equal([{ code: 3, out: '', err: '' }, 137]);
+  });
+
+  it('ends the command at SIGKILL, names it, and passes the lock on long before its time to live is over', async () => {
+    const { child, ended } = await stubborn('SIGKILL', ['--ttl', '1h']);
+
+    child.kill('SIGKILL');
+
+    expect(await leftAtNextGrant('SIGKILL')).to.deep.equal([]);
+    expect((await ended).err).to.contain(`ended sh (pid ${pidsIn('SIGKILL')[0]})`);
+  });
+
+  it('replaces a watchdog that is killed', async () => {
+    const { child } = await stubborn('replaced', ['--ttl', '1h']);
+    const watchdogs = async () =>
+      ((await listProcesses()) ?? []).filter(({ parent, session }) => parent === child.pid && session !== child.pid).map(({ pid }) => pid);
+    const first = await watchdogs();
+
+    for (const pid of first) process.kill(pid, 'SIGKILL');
+    await until('new ones', async () => (await watchdogs()).filter((pid) => !first.includes(pid)).length === 2 || undefined);
+
+    expect(first).to.have.length(2);
+  });
+
+  it('kills the command at a second SIGTERM', async () => {
+    const { child, ended } = await stubborn('second', ['--ttl', '1h']);
+
+    const repeating = setInterval(() => child.kill('SIGTERM'), 400);
+    const left = await leftAtNextGrant('second').finally(() => clearInterval(repeating));
+
+    expect(left).to.deep.equal([]);
+    expect((await ended).err).to.contain('a second SIGTERM');
+  });
 
   it('ends what the command of an inner lock has left behind, and passes both locks on, when the outer one is killed', async () => {
     const script = '(setsid sleep 600 >/dev/null 2>&1 & echo $$ $! > outer.new); mv outer.new outer; sleep 600';
@@ -129,7 +170,8 @@ describe('end to end: `quorate lock`', () => {
     expect(await ended)
       .to.include({ code: 5 })
       .and.have.property('err')
-      .that.contains('was lost');
+      .that.contains('was lost')
+      .and.contains(`sleep (pid ${pidsIn('frozen')[1]})`);
   });
 
   it('ends the command when it is cut off', async () => {

@@ -63,6 +63,15 @@ def test_a_holder_that_is_cut_off_is_told_before_its_lock_passes() -> None:
         equal((error.code, error.__cause__), ("lock_lost", None))
 
 
+def test_a_lost_ticket_is_returned_once_the_cluster_answers_again() -> None:
+    cable = Cable(ENDPOINTS[0])
+    with Client(cable.url, learn_voters=False, timeout=1).lock("returned", ttl=3600):
+        cable.is_cut = True
+    equal(len(owners("returned", "holders")), 1)
+    cable.is_cut = False
+    until(lambda: not owners("returned", "holders"))
+
+
 def test_a_holder_outlasts_a_silent_node_and_an_outage_of_half_its_ttl() -> None:
     cables = [Cable(endpoint) for endpoint in ENDPOINTS[:2]]
     with Client([cable.url for cable in cables], learn_voters=False).lock("lasting", ttl=12) as lock:

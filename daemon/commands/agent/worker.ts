@@ -90,6 +90,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   const done = new AbortController();
   try {
     const host = { client, rules, maySpawn, stallMs: options.stallMs, env, stop: anySignal(stop, done.signal), hurry, log };
+    if (driver !== undefined || judge !== undefined) await watchdog.prove();
     const ready = options.access?.opened;
     const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, ready }));
     const executor = create && (await onceRemoteAnswers(create, stop, options));

@@ -16,6 +16,7 @@ interface LockFlags {
   readonly wait?: number;
   readonly ttl?: number;
   readonly value?: string;
+  readonly leaveRunning?: boolean;
   readonly watch?: boolean;
 }
 
@@ -37,6 +38,7 @@ export function addLockCommand(program: Command, context: Context): void {
       durationFrom(durationText(minTtlMs), durationText(maxTtlMs)),
     )
     .option('--value <text>', "shown to readers of the lock, such as an elected leader's address")
+    .option('--leave-running', "after the command's own exit, keep the processes that it has left, such as a daemon")
     .option('--watch', 'without a command: print holders and waiters now and at every change')
     .addHelpText('after', example('quorate lock deploy -- ./deploy.sh'))
     .action(async (name: string, argv: readonly string[], { watch = false, ...flags }: LockFlags, command: Command) => {
@@ -47,7 +49,7 @@ export function addLockCommand(program: Command, context: Context): void {
         if (!isDeepStrictEqual(typedArguments(program).slice(-argv.length), argv))
           throw usageError("the command's arguments are mixed with those of quorate", afterDashes);
         const options = { slots: flags.slots, waitMs: flags.wait, ttlMs: flags.ttl, value: flags.value };
-        const code = await runUnderLock(name, options, argv, session);
+        const code = await runUnderLock({ name, options, command: argv, leavesRunning: flags.leaveRunning === true }, session);
         if (code !== 0) throw new CommandExit(code);
         return;
       }

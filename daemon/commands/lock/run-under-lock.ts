@@ -1,34 +1,46 @@
 import { createClient } from '../../../src/client/client.ts';
 import type { HeldLock, LockObserver, LockOptions } from '../../../src/client/calls/hold-lock.ts';
-import { anySignal } from '../../../src/core/any-signal.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
+import { inheritedDescriptors, isUnderNohup } from '../../../src/executor/process/inheritance.ts';
+import { LockedCommand, passedSignals } from '../../../src/executor/process/locked-command.ts';
 import { watchdog } from '../../../src/executor/process/watchdog.ts';
+import { SetupError } from '../../../src/executor/setup-error.ts';
 import { lockBounds } from '../../../src/state/bounds.ts';
-import { forPeople, interrupted } from '../../cli/errors.ts';
+import { CliError, exitCodes, forPeople, interrupted } from '../../cli/errors.ts';
 import type { Session } from '../../cli/session.ts';
 import { reachOf } from '../../cli/settings.ts';
-import { runLocked } from '../../../src/executor/process/locked-command.ts';
+
+export interface LockedRun {
+  readonly name: string;
+  readonly options: LockOptions;
+  readonly command: readonly string[];
+  readonly leavesRunning: boolean;
+}
 
 /** Waits for the lock, runs the command, and returns its exit code once the lock is released. */
-export async function runUnderLock(name: string, options: LockOptions, command: readonly string[], session: Session): Promise<number> {
-  const { interrupt, stopSlowly, passOnCtrlC, env } = session.context;
+export async function runUnderLock({ name, options, command, leavesRunning }: LockedRun, session: Session): Promise<number> {
+  const { interrupt, catchSignals, isRedirected, env, err } = session.context;
   const { endpoints, memory, token, tls, learnVoters, timeoutMs } = session.settings;
-  // The command decides how long it takes to stop. A second signal doesn't wait for it.
-  const hurry = stopSlowly(Infinity);
-  passOnCtrlC();
-  const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });
+  const inherited = { descriptors: inheritedDescriptors(), ignoresHangup: isUnderNohup(isRedirected) };
   const waiting = new AbortController();
-  const endWait = (): void => waiting.abort();
+  let locked: LockedCommand | undefined;
+  if (interrupt.aborted) waiting.abort();
+  catchSignals(passedSignals, (signal) => {
+    if (signal === 'SIGHUP' && inherited.ignoresHangup) return;
+    if (locked === undefined) waiting.abort();
+    else void locked.onSignal(signal);
+  });
   const run = ({ fence, signal }: HeldLock): Promise<number> => {
-    interrupt.removeEventListener('abort', endWait);
-    return runLocked(command, { ...env, QUORATE_LOCK_FENCE: `${fence}` }, { force: anySignal(signal, hurry), interrupt });
+    const note = (line: string): void => err(`quorate: ${line}\n`);
+    locked = new LockedCommand({ ...inherited, command, env: { ...env, QUORATE_LOCK_FENCE: `${fence}` }, leavesRunning, note });
+    return locked.run(signal);
   };
-  if (interrupt.aborted) endWait();
-  interrupt.addEventListener('abort', endWait);
+  const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });
   const held = client.tickets.hold(name, { ...options, signal: waiting.signal }, run, observerOf(name, options, session));
   try {
     return await forPeople(
       held.catch((error: unknown) => {
+        if (error instanceof SetupError) throw new CliError(exitCodes.error, error.message, error.next);
         throw error instanceof QuorateError && error.code === 'aborted' ? interrupted() : error;
       }),
     );

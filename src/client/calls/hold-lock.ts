@@ -26,7 +26,7 @@ export interface HeldLock {
   readonly name: string;
   /** Higher than the fence of every earlier holder. */
   readonly fence: number;
-  /** Aborts before the lock can pass to another client, unless this process is frozen. */
+  /** Aborts before the lock can pass to another client. If this process was frozen or blocked, the next look shows it. */
   readonly signal: AbortSignal;
 }
 
@@ -64,12 +64,24 @@ export async function holdLock<T>(
     limit(via.surroundings, { signal: via.closed, timeoutMs: Infinity }, () => lose('the client was closed')),
     ticket.guard((leftMs) => observer?.onTime(leftMs), lose),
   ];
-  const [outcome] = await Promise.allSettled([begin(work, { name, fence, signal: stop.signal })]);
+  const [outcome] = await Promise.allSettled([begin(work, { name, fence, signal: checking(stop.signal, () => ticket.check()) })]);
   for (const end of ends) end();
   await giveBack(ticket, lostBecause === undefined ? Math.min(via.timeoutMs, request.ttlMs) : briefMs, observer);
   if (lostBecause !== undefined) throw lockLost(name, lostBecause, outcome.status === 'rejected' ? outcome.reason : undefined);
   if (outcome.status === 'rejected') throw outcome.reason;
   return outcome.value;
+}
+
+/** Makes each look at the signal call `check` first, which may abort it. */
+function checking(signal: AbortSignal, check: () => void): AbortSignal {
+  for (const name of ['aborted', 'reason', 'throwIfAborted']) {
+    const get = (): unknown => {
+      check();
+      return Reflect.get(AbortSignal.prototype, name, signal);
+    };
+    Object.defineProperty(signal, name, { get });
+  }
+  return signal;
 }
 
 async function begin<T>(work: (lock: HeldLock) => T | Promise<T>, lock: HeldLock): Promise<T> {

@@ -24,6 +24,8 @@ const timesOf = (ttlMs: number) => ({
 
 /** A node answers a `turn` after a minute, also without news. */
 const longestTurnMs = 70_000;
+/** Time for each attempt to return a ticket during an outage. */
+const returnEveryMs = 2000;
 
 /**
  * - `unsent`: no node has taken it.
@@ -65,6 +67,11 @@ export class OwnTicket {
   /** The time for which the lock can't pass to another client. */
   get leftMs(): number {
     return this.#phase === 'ended' ? 0 : this.#endMs - this.#now;
+  }
+
+  /** Looks at the clock, because no timer fires while the program blocks. It may call the `onLost` of `guard`. */
+  check(): void {
+    if (this.leftMs <= this.#times.warningMs) this.#onNews();
   }
 
   /** Joins the line. An outage is waited out for `patienceMs`. */
@@ -128,16 +135,35 @@ export class OwnTicket {
     };
   }
 
-  /** Releases the lock, or leaves its line. False if no node has confirmed that in `patienceMs`. */
+  /**
+   * Releases the lock, or leaves its line. False if no node has confirmed that in `patienceMs`. Then it goes on until the
+   * client is closed, because the cluster gives every ticket its full time again after an outage.
+   */
   async giveBack(patienceMs: number): Promise<boolean> {
     const mayExist = this.#phase === 'unsure' || this.#phase === 'standing';
     this.#end(returned);
     if (!mayExist) return true;
+    const isGone = await this.#return(patienceMs);
+    if (!isGone) void this.#return(Infinity);
+    return isGone;
+  }
+
+  #return(patienceMs: number): Promise<boolean> {
     const command = { op: 'ReturnTicket', lock: this.#request.lock, ticket: this.id } as const;
-    return await this.#persistently(patienceMs, undefined, (timeoutMs) => this.#via.write(command, { timeoutMs })).then(
+    const send = (leftMs: number): Promise<unknown> => {
+      // The stream's pauses grow in an outage, and others wait for this ticket.
+      this.#via.cells.endPause(this.#cell);
+      return this.#via.write(command, { timeoutMs: leftMs === Infinity ? returnEveryMs : leftMs });
+    };
+    return this.#persistently(patienceMs, undefined, send).then(
       () => true,
       (error: unknown) => failedWith(error, 'not_found'),
     );
+  }
+
+  get #cell(): number | undefined {
+    const { home } = this.#via.cells;
+    return home && cellOf(this.#request.lock, home.of);
   }
 
   get #now(): number {
@@ -190,10 +216,9 @@ export class OwnTicket {
     const { cells } = this.#via;
     const { renewEveryMs, answerMs } = this.#times;
     this.#setTimer(renewEveryMs, () => {
-      const cell = cells.home && cellOf(this.#request.lock, cells.home.of);
       this.#urgeSince(sentMs);
-      if (this.#now - sentMs >= answerMs) cells.reconnect(answerMs, cell);
-      cells.endPause(cell);
+      if (this.#now - sentMs >= answerMs) cells.reconnect(answerMs, this.#cell);
+      cells.endPause(this.#cell);
     });
   }
 

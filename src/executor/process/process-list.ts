@@ -8,6 +8,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 /** A process that has not ended. */
 export interface ListedProcess {
   readonly pid: number;
+  /** The name of its program. Its arguments may have secrets. */
+  readonly name: string;
   readonly parent: number;
   readonly group: number;
   /** Its session. `ps` has no portable column for that, so there it is its group. */
@@ -33,27 +35,35 @@ function source(): 'proc' | 'ps' | 'none' {
 }
 
 /** The fields of proc_pid_stat(5) from the state to the start time. Undefined if the process has ended. */
-function liveFieldsOf(pid: number | string): readonly string[] | undefined {
-  const stat = procFile(pid, 'stat');
+function liveFieldsIn(stat: string): readonly string[] | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 20);
   return stat === '' || fields[0] === 'Z' || fields[0] === 'X' ? undefined : fields;
 }
+
+const printable = (name: string): string => name.replaceAll(/\p{Cc}/gu, '?');
+
+/** The most to which this process can raise its `RLIMIT_RSS`. */
+export const hardResidentLimitKiB = (): number =>
+  Number(/^Max resident set +\S+ +(\d+)/m.exec(procFile('self', 'limits'))?.[1] ?? Infinity) / 1024;
 
 const listByProc = (): ListedProcess[] =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((pid) => {
-      const [, parent, group, session] = liveFieldsOf(pid) ?? [];
+      const stat = procFile(pid, 'stat');
+      const [, parent, group, session] = liveFieldsIn(stat) ?? [];
       if (session === undefined) return [];
+      const name = printable(stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')')));
       const bytes = /^Max resident set +(\d+)/m.exec(procFile(pid, 'limits'))?.[1];
       const residentLimitKiB = bytes === undefined ? undefined : Number(bytes) / 1024;
-      return { pid: Number(pid), parent: Number(parent), group: Number(group), session: Number(session), residentLimitKiB };
+      return { pid: Number(pid), name, parent: Number(parent), group: Number(group), session: Number(session), residentLimitKiB };
     });
 
 export function listByPs(): ListedProcess[] {
-  const table = execFileSync('ps', ['-A', '-o', 'pid,ppid,pgid,stat'], { encoding: 'latin1', stdio: 'pipe' });
-  return [...table.matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]/gm)].map(([, pid, parent, group]) => ({
+  const table = execFileSync('ps', ['-A', '-o', 'pid,ppid,pgid,stat,comm'], { encoding: 'latin1', stdio: 'pipe' });
+  return [...table.matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* *(.*)/gm)].map(([, pid, parent, group, name = '']) => ({
     pid: Number(pid),
+    name: printable(name),
     parent: Number(parent),
     group: Number(group),
     session: Number(group),
@@ -78,6 +88,9 @@ export interface ProcessFacts {
   readonly start?: string;
   /** Its arguments, each followed by a space. Empty while the process dies. */
   readonly commandLine?: string;
+  readonly group?: number;
+  /** It has a controlling terminal. */
+  readonly hasTerminal?: boolean;
   /** It is stopped, as by SIGSTOP. */
   readonly isFrozen?: boolean;
   /** It has a terminal, which another job is using. */
@@ -89,12 +102,14 @@ export const factsOf = (pid: number): ProcessFacts | undefined =>
   pid > 0 ? { proc: factsByProc, ps: factsByPs, none: factsBySignal }[source()](pid) : undefined;
 
 function factsByProc(pid: number): ProcessFacts | undefined {
-  const fields = liveFieldsOf(pid);
+  const fields = liveFieldsIn(procFile(pid, 'stat'));
   if (fields === undefined) return undefined;
   const [state, , group, , , foreground] = fields;
   return {
     start: `${procFile('sys', 'kernel/random/boot_id').trim()} ${fields[19]}`,
     commandLine: procFile(pid, 'cmdline').replaceAll('\0', ' '),
+    group: Number(group),
+    hasTerminal: foreground !== '-1',
     isFrozen: state === 'T',
     isInBackground: foreground !== '-1' && group !== foreground,
   };
@@ -110,7 +125,15 @@ export function factsByPs(pid: number): ProcessFacts | undefined {
   if (state === 'Z') return undefined;
   // Of a dying process, `ps` prints the name in brackets.
   const commandLine = /^[[(].*[\])]$/.test(args ?? '') ? '' : `${args} `;
-  return { start, commandLine, isFrozen: state === 'T', isInBackground: Number(foreground) > 0 && group !== foreground };
+  const hasTerminal = Number(foreground) > 0;
+  return {
+    start,
+    commandLine,
+    group: Number(group),
+    hasTerminal,
+    isFrozen: state === 'T',
+    isInBackground: hasTerminal && group !== foreground,
+  };
 }
 
 function factsBySignal(pid: number): ProcessFacts | undefined {

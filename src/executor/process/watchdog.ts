@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ClientOptions } from '../../client/types.ts';
+import { SetupError } from '../setup-error.ts';
 import { marking, type ProcessFamily, watchdogMark } from './process-family.ts';
 
 /** All that the reaper needs to tell the cluster that a worker, or the holder of a ticket, has died. */
@@ -11,31 +12,110 @@ export type CrashNotice = { readonly client: Pick<ClientOptions, 'endpoints' | '
 
 /**
  * Each line of its input lists the families that run, or has the notice after a `!`. At the end of the input, it gives
- * the last of each to the reaper. The notice has a token, so it goes only through pipes. If an upgrade has removed the
- * reaper, the script kills at least the leaders' groups.
+ * the last of each to the reaper. If an upgrade has removed the reaper, the script kills at least the leaders.
+ *
+ * The notice has a token, so it goes only through pipes. It may take long to deliver, so the script first closes the
+ * watched process's stderr, for whose end a pipeline waits.
  */
-const script = `${marking(watchdogMark)}left= notice=
+const script = `${marking(watchdogMark)}; left= notice=; echo ready; exec >/dev/null
 while read -r line; do case $line in !*) notice=\${line#?};; *) left=$line;; esac; done
-[ -z "$left$notice" ] || printf %s "$notice" | "$NODE" "$REAPER" $left || for each in $left; do kill -9 "-\${each%:*}"; done`;
+[ -z "$left" ] || "$NODE" "$REAPER" $left || for each in $left; do
+  case $each in *:shared) kill -9 "\${each%%:*}";; *) kill -9 "-\${each%%:*}";; esac &&
+    echo "quorate: ended the command (pid \${each%%:*}): the quorate process that ran it has died" >&3
+done
+exec 3>/dev/null
+[ -z "$notice" ] || printf %s "$notice" | "$NODE" "$REAPER" $left`;
+
+/**
+ * The variables that its programs need to start, and to reach the cluster. Others are meant for the user's programs,
+ * and can stop these: `NODE_OPTIONS` may load a package of the project, and `TMOUT` ends a shell's `read`.
+ */
+const needed = /^(?:PATH|HOME|(?:DY)?LD_LIBRARY_PATH|NODE_EXTRA_CA_CERTS|(?:QUORATE|XDG|SSL_CERT|NODE_TLS|NODE_USE)_.*)$/;
+const trustOptions = /--use-(?:openssl|system)-ca\b/g;
+
+function ownEnvironment(): NodeJS.ProcessEnv {
+  const kept = Object.entries(process.env).filter(([name]) => needed.test(name));
+  return { ...Object.fromEntries(kept), NODE_OPTIONS: process.env['NODE_OPTIONS']?.match(trustOptions)?.join(' ') };
+}
+
+/** A program of the watchdog, in a session of its own. It prints a line when it is ready, and ends with its input. */
+class WatchdogProgram {
+  /** Resolves with the reason if the program has ended before it was ready. */
+  readonly failure: Promise<string | undefined>;
+  readonly #child: ChildProcess;
+
+  /** Paths are in variables, because a person who kills the worker by a pattern of its command line would hit it too. */
+  constructor(program: string, args: readonly string[], paths: NodeJS.ProcessEnv, onGone: (wasReady: boolean) => void) {
+    const env = { ...ownEnvironment(), ...paths };
+    const child = spawn(program, args, { cwd: '/', env, detached: true, stdio: ['pipe', 'pipe', 'ignore', 2] });
+    this.#child = child;
+    child.stdin?.on('error', () => {});
+    this.failure = new Promise((resolve) => {
+      child.once('error', ({ message }) => resolve(message));
+      child.once('close', (code, signal) => resolve(`${program} has ended with ${signal ?? `exit code ${code}`}`));
+      child.stdout?.once('data', () => {
+        child.stdout?.destroy();
+        child.unref();
+        resolve(undefined);
+      });
+    });
+    child.once('close', () => void this.failure.then((why) => onGone(why === undefined)));
+  }
+
+  tell(line: string): void {
+    this.#child.stdin?.write(`${line}\n`);
+  }
+
+  end(): void {
+    this.#child.stdin?.end();
+  }
+}
+
+const startKeeper = (onGone: (wasReady: boolean) => void): WatchdogProgram =>
+  new WatchdogProgram(
+    process.execPath,
+    ['-e', 'import(process.env.KEEPER)'],
+    { KEEPER: new URL('./deadline-keeper.js', import.meta.url).href },
+    onGone,
+  );
 
 /**
  * Ends the commands of this process if it is killed and can't do so itself. Otherwise they would go on while other
  * agents run the same tasks. A shell holds the other end of a pipe, which ends with this process.
  *
- * With a deadline it also ends them if this process is frozen. A second process keeps that time.
+ * With a deadline it also ends them if this process is frozen. A second process keeps that time. Both name on this
+ * process's stderr what they end. If one of them is killed, another takes its place.
  */
 class Watchdog {
   readonly #families = new Set<ProcessFamily>();
-  #shell: ChildProcess | undefined;
+  #shell: WatchdogProgram | undefined;
   #notice = '';
-  #keeper: ChildProcess | undefined;
+  #keeper: WatchdogProgram | undefined;
   /** On the machine's monotonic clock, which all its processes share. */
   #deadlineMs: number | undefined;
+
+  /**
+   * Resolves once its programs have shown that they run here. Without a deadline, a keeper runs only for this proof: it
+   * needs all that the reaper needs to kill.
+   *
+   * @throws SetupError if one of them doesn't start.
+   */
+  async prove(): Promise<void> {
+    this.#tell();
+    const keeper = this.#keeper ?? startKeeper(() => {});
+    if (keeper !== this.#keeper) keeper.end();
+    const why = (await Promise.all([this.#shell?.failure, keeper.failure])).find((each) => each !== undefined);
+    if (why !== undefined)
+      throw new SetupError(
+        `no command begins, because the watchdog that would end it doesn't start: ${why}`,
+        'it needs /bin/sh, room for two more processes, and an installation of quorate that runs without NODE_OPTIONS',
+      );
+  }
 
   /** Sets what the cluster is told once the commands have ended. Undefined: nothing. */
   setNotice(notice: CrashNotice | undefined): void {
     this.#notice = notice === undefined ? '' : Buffer.from(JSON.stringify(notice)).toString('base64');
-    if (this.#shell !== undefined) this.#shell.stdin?.write(`!${this.#notice}\n`);
+    if (this.#shell !== undefined) this.#shell.tell(`!${this.#notice}`);
     else if (notice !== undefined) this.#tell();
   }
 
@@ -60,37 +140,31 @@ class Watchdog {
   }
 
   #tell(): void {
-    this.#shell ??= this.#start();
-    this.#shell.stdin?.write(`${[...this.#families].join(' ')}\n`);
+    this.#shell ??= this.#startShell();
+    this.#shell.tell([...this.#families].join(' '));
     this.#tellKeeper();
   }
 
   #tellKeeper(): void {
     if (this.#deadlineMs === undefined) return;
-    // The path is in a variable for the same reason as that of the reaper.
-    const env = { ...process.env, KEEPER: new URL('./deadline-keeper.js', import.meta.url).href };
-    this.#keeper ??= spawnAside(process.execPath, ['-e', 'import(process.env.KEEPER)'], env, () => (this.#keeper = undefined));
-    this.#keeper.stdin?.write(`${[this.#deadlineMs, ...this.#families].join(' ')}\n`);
+    this.#keeper ??= startKeeper((wasReady) => {
+      this.#keeper = undefined;
+      if (wasReady) this.#tellKeeper();
+    });
+    this.#keeper.tell([this.#deadlineMs, ...this.#families].join(' '));
   }
 
-  #start(): ChildProcess {
-    // Not as arguments: a person who kills the worker by a pattern of its command line would hit the shell too.
-    const env = { ...process.env, NODE: process.execPath, REAPER: fileURLToPath(new URL('./reaper.js', import.meta.url)) };
-    const shell = spawnAside('/bin/sh', ['-c', script], env, () => (this.#shell = undefined));
-    shell.stdin?.write(`!${this.#notice}\n`);
+  #startShell(): WatchdogProgram {
+    const paths = { NODE: process.execPath, REAPER: fileURLToPath(new URL('./reaper.js', import.meta.url)) };
+    const shell = new WatchdogProgram('/bin/sh', ['-c', script], paths, (wasReady) => {
+      this.#shell = undefined;
+      if (wasReady) this.#tell();
+    });
+    shell.tell(`!${this.#notice}`);
     return shell;
   }
 }
 
 const machineMs = (): number => Number(process.hrtime.bigint() / 1_000_000n);
-
-/** Starts a process in a session of its own. Without it the commands still run, and the next change starts another. */
-function spawnAside(program: string, args: readonly string[], env: NodeJS.ProcessEnv, onGone: () => void): ChildProcess {
-  const child: ChildProcess = spawn(program, args, { cwd: '/', env, detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
-  for (const event of ['error', 'exit']) child.on(event, onGone);
-  child.stdin?.on('error', () => {});
-  child.unref();
-  return child;
-}
 
 export const watchdog = new Watchdog();

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { listByPs } from '../../../src/executor/process/process-list.ts';
 import { Subprocess } from '../../../src/executor/process/subprocess.ts';
@@ -66,19 +66,21 @@ function runs(pid: number): boolean {
     expect(textOf('tidied')).to.equal('yes\n');
   });
 
-  it('end with a worker that is killed after their shell has ended', async () => {
+  it('end, and are named, if their worker is killed after their shell has ended, whatever NODE_OPTIONS loads', async () => {
     const command = `cd ${dir}; echo $$ >shell; timeout 90 sh -c 'trap "" TERM; echo $$ >pid; exec sleep 90' &`;
     const script = `import { Subprocess } from '${new URL('../../../src/executor/process/subprocess.js', import.meta.url).href}';
       new Subprocess({ command: process.argv[1], stdin: '', env: process.env });
       setInterval(() => {}, 1000);`;
-    const worker = spawn(process.execPath, ['--input-type=module', '-e', script, command], { stdio: 'ignore' });
+    writeFileSync(join(dir, 'tracer.cjs'), '');
+    const env = { ...process.env, NODE_OPTIONS: '--require ./tracer.cjs' };
+    const worker = spawn(process.execPath, ['--input-type=module', '-e', script, command], { cwd: dir, env });
     const [shell, pid] = [await pidIn('shell'), await pidIn('pid')];
     await until('the end of the shell', () => !existsSync(`/proc/${shell}`) || undefined);
 
     worker.kill('SIGKILL');
-    await once(worker, 'exit');
 
-    await until('the end of the child', () => !runs(pid) || undefined);
+    expect(await text(worker.stderr)).to.contain(`sleep (pid ${pid})`);
+    expect(runs(pid)).to.equal(false);
   });
 
   it('end before a failure is reported, so that the next attempt runs alone; those of a success stay @slow', async () => {
