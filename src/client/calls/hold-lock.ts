@@ -26,7 +26,7 @@ export interface HeldLock {
   readonly name: string;
   /** Higher than the fence of every earlier holder. */
   readonly fence: number;
-  /** Aborts before the lock can pass to another client. If this process was frozen or blocked, the next look shows it. */
+  /** Aborts before the lock can pass to another client. After a freeze or a blocking call, the next look shows it. */
   readonly signal: AbortSignal;
 }
 

@@ -136,8 +136,8 @@ export class OwnTicket {
   }
 
   /**
-   * Releases the lock, or leaves its line. False if no node has confirmed that in `patienceMs`. Then it goes on until the
-   * client is closed, because the cluster gives every ticket its full time again after an outage.
+   * Releases the lock, or leaves its line. False if no node has confirmed that in `patienceMs`. Then it goes on until
+   * the client is closed, because the cluster gives every ticket its full time again after an outage.
    */
   async giveBack(patienceMs: number): Promise<boolean> {
     const mayExist = this.#phase === 'unsure' || this.#phase === 'standing';

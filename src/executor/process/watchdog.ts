@@ -44,7 +44,7 @@ class WatchdogProgram {
   readonly failure: Promise<string | undefined>;
   readonly #child: ChildProcess;
 
-  /** Paths are in variables, because a person who kills the worker by a pattern of its command line would hit it too. */
+  /** Paths are no arguments, or a person who kills the worker by a pattern of its command line would hit it too. */
   constructor(program: string, args: readonly string[], paths: NodeJS.ProcessEnv, onGone: (wasReady: boolean) => void) {
     const env = { ...ownEnvironment(), ...paths };
     const child = spawn(program, args, { cwd: '/', env, detached: true, stdio: ['pipe', 'pipe', 'ignore', 2] });
