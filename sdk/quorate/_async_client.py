@@ -102,6 +102,7 @@ class AsyncClient:
     delete = _twin(Client.delete)
     txn = _twin(Client.txn)
     get_lock = _twin(Client.get_lock)
+    break_lock = _twin(Client.break_lock)
 
     async def wait(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""

@@ -444,6 +444,14 @@ class Client:
         with _explaining_old_node("a lock"):
             return _lock_of(self.request("GET", _lock_path(name)))
 
+    def break_lock(self, name: str) -> Record:
+        """Ends the present holders of a lock, and refuses their fences. It needs the scope `admin`.
+
+        Returns them as `broken`. The lock passes on when they have stopped, or after `graceMs` even if they still work.
+        """
+        with _explaining_old_node("breaking a lock", "1.4.0"):
+            return self.request("POST", f"{_lock_path(name)}/break")
+
     def watch_lock(
         self,
         name: str,

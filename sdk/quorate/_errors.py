@@ -76,13 +76,13 @@ def _is_absence(error: QuorateError) -> bool:
 
 
 @contextlib.contextmanager
-def _explaining_old_node(feature: str) -> Iterator[None]:
+def _explaining_old_node(feature: str, release: str = "1.3.0") -> Iterator[None]:
     try:
         yield
     except QuorateError as error:
         if error.code != "not_found" or _is_absence(error):
             raise
-        detail = f"{feature} needs a node of release 1.3.0 or later: upgrade every node"
+        detail = f"{feature} needs a node of release {release} or later: upgrade every node"
         raise QuorateError("upgrade_unfinished", detail, 409) from error
 
 

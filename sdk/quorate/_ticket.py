@@ -10,12 +10,14 @@ from typing import Any, Callable
 
 from ._concurrency import _start
 from ._encoding import _target
-from ._errors import QuorateError, _explaining_old_node
+from ._errors import QuorateError, _explaining_old_node, _is_absence
 from ._nodes import _Nodes
 from ._timing import _ANSWER, _POLL, _SLICE, _now, _now_with_sleep
 
 # Time for which a client tries to return a ticket that no work depends on. Its caller wants to go on.
 _BRIEFLY = 1.0
+# A holder asks for news of a break only after this time, so that a short hold costs no further request.
+_FIRST_ASK = 0.1
 
 
 class _Ticket:
@@ -122,10 +124,10 @@ class _Ticket:
             self._rest(self._retry_after)
 
     def _renew(self) -> None:
-        """A holder rests between its renewals. A waiter's renewal stays open instead, to learn of its turn at once."""
+        """A holder listens between its renewals. A waiter's renewal stays open, to learn of its turn at once."""
         wait = min(self._renew_every, _POLL) if self._fence is None else 0
         if self._fence is not None:
-            self._await(lambda: self._age >= self._renew_every, _now() + self._renew_every - self._age)
+            self._listen_for_loss()
         if self._ended_by is not None:
             return
         sent, target = _now_with_sleep(), _target(f"{self._path}/renew", wait)
@@ -135,6 +137,21 @@ class _Ticket:
             if not error.is_temporary:
                 raise
             self._rest(self._retry_after)
+
+    def _listen_for_loss(self) -> None:
+        """Returns when a renewal is due. A node before 1.4.0 can't tell of a loss; then the renewal does."""
+        pause = _FIRST_ASK
+        while True:
+            self._await(lambda: self._age >= self._renew_every, _now() + min(pause, self._renew_every - self._age))
+            if self._ended_by is not None or (wait := min(self._renew_every - self._age, _POLL)) <= 0:
+                return
+            try:
+                self._nodes.ask("GET", _target(self._path, wait), None, wait + self._answer_within)
+                pause = _FIRST_ASK
+            except QuorateError as error:
+                if _is_absence(error) or error.code == "unauthorized":
+                    raise
+                pause = self._retry_after if error.is_temporary else math.inf
 
     def _confirm(self, sent: float, answer: dict[str, Any]) -> None:
         with self._news:

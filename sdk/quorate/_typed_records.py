@@ -58,7 +58,11 @@ class LockWaiterRecord(_TypedRecord):
 
 
 class LockHolderRecord(LockWaiterRecord):
+    """`ended` ("broken" or "kept") and `kept_until` are optional."""
+
     fence: int
+    ended: str
+    kept_until: str
 
 
 class LockRecord(_TypedRecord):

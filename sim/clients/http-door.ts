@@ -4,6 +4,7 @@ import { problemOf } from '../../src/api/problem.ts';
 import type { RouteAnswer, Route } from '../../src/api/route.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { kvRoutes } from '../../src/api/routes/kv.ts';
+import { lockRoutes } from '../../src/api/routes/locks.ts';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
 import { type Failure, failure, QuorateError } from '../../src/core/errors.ts';
 import { parseJson } from '../../src/core/parse-json.ts';
@@ -31,8 +32,8 @@ interface Place {
 }
 
 /**
- * The production routes of keys, agents and tasks, without sockets and an HTTP server. Finds the route and formats
- * errors.
+ * The production routes of keys, locks, agents and tasks, without sockets and an HTTP server. Finds the route and
+ * formats errors.
  */
 export class HttpDoor {
   readonly #node: NodeService;
@@ -41,10 +42,12 @@ export class HttpDoor {
 
   constructor(node: NodeService, moreRoutes: readonly Route[] = [], wrap = (routes: readonly Route[]) => routes) {
     this.#node = node;
-    this.#places = wrap([...kvRoutes(node), ...agentRoutes(node), ...taskRoutes(node), ...moreRoutes]).map((route) => ({
-      route,
-      pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)').replace('*', '(?<rest>.+)')}$`),
-    }));
+    this.#places = wrap([...kvRoutes(node), ...lockRoutes(node), ...agentRoutes(node), ...taskRoutes(node), ...moreRoutes]).map(
+      (route) => ({
+        route,
+        pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)').replace('*', '(?<rest>.+)')}$`),
+      }),
+    );
   }
 
   /** Ends the requests that wait. */

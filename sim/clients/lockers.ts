@@ -1,5 +1,7 @@
 import type { HeldLock } from '../../src/client/calls/hold-lock.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { versionWith } from '../../src/core/state-rules.ts';
+import type { NodeService } from '../../src/node/service.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Plan } from '../plan/plan.ts';
 import { evaluated, refusalOf, Violation } from '../violation.ts';
@@ -13,6 +15,8 @@ export interface LockerPorts extends Pick<CustomerPorts, 'pause' | 'fail'> {
   readonly below: (bound: number) => number;
   /** True in a world without faults. Then the lockers have none of their own, and must never lose a lock. */
   readonly isCalm: boolean;
+  /** A node at random; undefined if that one is down. */
+  readonly anyNode: () => Pick<NodeService, 'state' | 'submit'> | undefined;
 }
 
 /** The machine of one program that takes locks. */
@@ -35,12 +39,16 @@ interface Call {
 
 const slotsOf: Readonly<Record<string, number>> = { mutex: 1, pool: 2 };
 const lockers = 6;
+const noWatchdog = { onTicket: (): void => {}, onWaiting: (): void => {}, onTime: (): void => {} };
+const unnarrowed = { agents: undefined, swarm: undefined, keys: undefined, ttlMs: undefined };
 /** In a world without faults, the time from the end of one function to the beginning of the next. */
 const handOverMs = 150;
 
 /**
  * Programs that take locks through the client library, and write under their fences. They are cut off while they hold
- * or wait, vanish with their machines, and go on writing after their signals have aborted.
+ * or wait, vanish with their machines, and go on writing after their signals have aborted. An administrator breaks
+ * their locks, and revokes tokens that hold or wait. The grace of a break outlasts their times to live, so a break is
+ * no exception here.
  *
  * - `locks-exclude`: a function begins only while fewer than `slots` others run whose signals have not aborted.
  * - `locks-pass-on`: in a world without faults, a waiter begins soon after a release, and no holder loses its lock.
@@ -60,11 +68,35 @@ export class Lockers {
 
   start(): void {
     for (let at = 0; at < lockers; at++) this.#boot(at < lockers / 2 ? 'mutex' : 'pool');
+    if (!this.#ports.isCalm) void this.#administer().catch((error: unknown) => this.#ports.queue.fail(error));
   }
 
   /** Ends all waits and holds. */
   drain(): void {
     this.#stop.abort();
+  }
+
+  async #administer(): Promise<void> {
+    const { clientOf, pause, below } = this.#ports;
+    const client = clientOf({});
+    for (await pause(below(2000)); !this.#stop.signal.aborted; await pause(below(3000))) {
+      const lock = below(2) === 0 ? 'mutex' : 'pool';
+      if (below(2) === 0) void client.locks.break(lock).catch(refusalOf);
+      else void this.#revokeTicket(lock).catch(refusalOf);
+    }
+  }
+
+  /** A new token joins the line, and is revoked while it waits or holds the lock. */
+  async #revokeTicket(lock: string): Promise<void> {
+    const { anyNode, pause, below } = this.#ports;
+    const node = anyNode();
+    if (node === undefined || node.state().version < versionWith.brokenLocks) return;
+    const token = `locker-token-${this.#made++}`;
+    const ticket = { lock, ticket: token, slots: slotsOf[lock] ?? 1, ttlMs: 1000, queues: true, owner: token, value: undefined };
+    await node.submit({ op: 'CreateToken', token, hash: 'a'.repeat(64), scopes: ['work'], ...unnarrowed });
+    await node.submit({ op: 'TakeTicket', ...ticket }, { by: token });
+    await pause(below(100));
+    await anyNode()?.submit({ op: 'RevokeToken', token });
   }
 
   #boot(lock: string): void {
@@ -83,8 +115,10 @@ export class Lockers {
       const waitMs = [0, below(1000), Infinity, Infinity][below(4)];
       this.#calls.add(call);
       if (!isCalm && below(4) === 0) void pause(below(1000)).then(() => this.#disturb(locker, lock));
-      const why = await locker.client
-        .lock(lock, { slots: slotsOf[lock], ttlMs: locker.ttlMs, waitMs, owner: locker.name, signal }, (held) => this.#work(call, held))
+      const options = { slots: slotsOf[lock], ttlMs: locker.ttlMs, waitMs, owner: locker.name, signal };
+      const holdMs = !isCalm && below(8) === 0 ? 1 + below(1500) : undefined;
+      const why = await locker.client.tickets
+        .hold(lock, options, (held) => this.#work(call, held), { ...noWatchdog, holdMs })
         .catch(refusalOf);
       this.#calls.delete(call);
       if (isCalm) this.#check(why === undefined || ['lock_busy', 'aborted'].includes(why.code), 'locks-pass-on', `${why?.message}`);

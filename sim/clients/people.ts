@@ -191,6 +191,7 @@ export class People {
       fail: (violation: Violation) => this.#fail(violation),
       below: (bound: number) => this.#below(bound),
       isCalm: this.#parts.isCalm,
+      anyNode: () => this.#parts.doorOf(this.#below(this.#parts.nodes))?.service,
     };
     return new Lockers(ports, plan);
   }

@@ -23,4 +23,5 @@ export const streamNeeds: ReadonlyMap<string, Scope | 'token'> = new Map<string,
   ['steps', 'work'],
   ['renew', 'work'],
   ['turn', 'work'],
+  ['loss', 'work'],
 ]);

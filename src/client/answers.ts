@@ -7,8 +7,8 @@ export const isOfEarlierRelease = (error: unknown): boolean =>
   error instanceof QuorateError && (error.code === 'upgrade_unfinished' || error.code === 'invalid_argument');
 
 /** The error for a node that has refused a valid request, because its release doesn't know a part of it. */
-export const nodeTooOld = (what: string, cause: unknown): QuorateError =>
-  new QuorateError(failure('upgrade_unfinished', `${what} needs a node of release 1.3.0 or later: upgrade every node`), { cause });
+export const nodeTooOld = (what: string, cause: unknown, release = '1.3.0'): QuorateError =>
+  new QuorateError(failure('upgrade_unfinished', `${what} needs a node of release ${release} or later: upgrade every node`), { cause });
 
 export function ofKind<K extends ResultValue['kind']>(value: ResultValue, kind: K): Extract<ResultValue, { kind: K }> {
   const isKind = (each: ResultValue): each is Extract<ResultValue, { kind: K }> => each.kind === kind;

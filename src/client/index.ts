@@ -5,7 +5,7 @@ export type { ConditionalOptions, FencedOptions, Lifetime, PutOptions, TouchOpti
 export type { WatchOptions } from './calls/watches.ts';
 export type { WholePrefix } from './watch/prefix-feed.ts';
 export type { KeyUpdate } from './watch/prefix-view.ts';
-export type { LockHolderRecord, LockRecord, LockWaiterRecord } from './calls/locks.ts';
+export type { BrokenLockRecord, LockHolderRecord, LockRecord, LockWaiterRecord } from './calls/locks.ts';
 export type { HeldLock, LockOptions } from './calls/hold-lock.ts';
 export type { LockGrant } from '../state/locking.ts';
 export type { SessionRecord } from './calls/sessions.ts';

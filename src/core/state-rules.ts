@@ -211,4 +211,6 @@ export const versionWith = {
   toldSides: 9,
   /** The permit to restart and the round of an upgrade are written also beyond the limits on keys. */
   permitNeedsNoRoom: 9,
+  /** An administrator may break a lock. The waiters of a revoked or expired token are granted nothing. */
+  brokenLocks: 9,
 } as const;

@@ -236,6 +236,8 @@ export interface LockService {
   renew(lock: string, id: string, signal?: Interruption, by?: string): Promise<Ticket>;
   /** Resolves when the ticket holds its lock, after `waitMs`, or when the signal aborts. */
   waitForTurn(lock: string, id: string, waitMs: number, signal?: Interruption): Promise<Ticket>;
+  /** Rejects as soon as the ticket has ended. Resolves after `waitMs`, or when the signal aborts. */
+  waitForEnd(lock: string, id: string, waitMs: number, signal?: Interruption): Promise<Ticket>;
   /** Resolves when the lock no longer has this version, which is 0 while it is free. Otherwise like `waitForKey`. */
   waitForChange(lock: string, version: LogIndex, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void>;
 }

@@ -16,6 +16,9 @@ export const lockBounds = {
   minTtlMs: 1000,
   defaultTtlMs: 30_000,
   maxTtlMs: 86_400_000,
+  maxHoldMs: 31 * 86_400_000,
+  /** After a break, the time in which a holder that is told can stop: SIGTERM, and 2 s later SIGKILL. */
+  graceMs: 5000,
 };
 /** Items of one `ExpireKeys` or `ExpireTickets`. So many of the longest keys fit into a command. */
 export const maxExpiredKeys = 256;

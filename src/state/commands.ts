@@ -37,6 +37,7 @@ import { auditState } from './commands/audit-state.ts';
 import { beginRequest } from './commands/begin-request.ts';
 import { beginTerm } from './commands/begin-term.ts';
 import { cancelAck } from './commands/cancel-ack.ts';
+import { breakLock } from './commands/break-lock.ts';
 import { cancelTask } from './commands/cancel-task.ts';
 import { checkpointSeat } from './commands/checkpoint-seat.ts';
 import { checkpointTask } from './commands/checkpoint-task.ts';
@@ -217,6 +218,7 @@ const types = [
   takeTicket,
   returnTicket,
   expireTickets,
+  breakLock,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -1,10 +1,11 @@
 import type { LogIndex } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { LockChange } from '../tasks/events.ts';
 import { fenceOf } from '../tasks/task.ts';
 import { lockBounds } from './bounds.ts';
 import type { CellNames } from './facts.ts';
 import { type Field, Flaw, since, text, where, whole } from './field.ts';
-import { isLockName, type Lock, lockNameRule, type Ticket } from './locks.ts';
+import { isLockName, keptUntilTs, type Lock, lockNameRule, type Ticket } from './locks.ts';
 import { type CommandOutcome, type Machine, refused } from './machine.ts';
 import { isOfOldCluster } from './successor.ts';
 
@@ -46,7 +47,7 @@ export const isFromBeforeRestore = ({ fence }: Ticket, index: LogIndex): boolean
 export function lackOfLock({ locks, index }: Machine, wanted: LockGrant | undefined): CommandOutcome | undefined {
   if (wanted === undefined) return undefined;
   const holder = locks.get(wanted.name)?.tickets.find(({ fence }) => fence === wanted.fence);
-  if (holder !== undefined && !isFromBeforeRestore(holder, index)) return undefined;
+  if (holder !== undefined && holder.ended === undefined && !isFromBeforeRestore(holder, index)) return undefined;
   return refused('lock_lost', `the lock ${wanted.name} is not held under fence ${wanted.fence}`);
 }
 
@@ -54,11 +55,22 @@ export function emitTicket({ events, index, ts }: Machine, { lock, number, owner
   events.push({ kind: 'lock', index, ts, lock, number, change, owner, fence });
 }
 
-/** Stores a lock with these tickets, and gives each free slot to the next of them. */
+const isRevokedWaiter = ({ tokens, version }: Machine, { fence, by }: Ticket): boolean =>
+  fence === undefined && by !== undefined && tokens.retired.has(by) && version >= versionWith.brokenLocks;
+
+/** Removes the waiters whose tokens have ended. A holder stays, because its work may still run. */
+export function dropRevokedWaiters(machine: Machine): void {
+  for (const lock of machine.locks.all())
+    if (lock.tickets.some((ticket) => isRevokedWaiter(machine, ticket))) lineUp(machine, lock, lock.tickets);
+}
+
+/** Stores a lock with these tickets, and gives each free slot to the next of them whose token has not ended. */
 export function lineUp(machine: Machine, { name, slots }: Pick<Lock, 'name' | 'slots'>, line: readonly Ticket[]): void {
   const { locks, index, ts } = machine;
   let grants = 0;
-  const tickets = line.map((ticket, place) => {
+  for (const ticket of line) if (isRevokedWaiter(machine, ticket)) emitTicket(machine, ticket, 'revoked');
+  const entitled = line.filter((ticket) => !isRevokedWaiter(machine, ticket));
+  const tickets = entitled.map((ticket, place) => {
     if (place >= slots || ticket.fence !== undefined) return ticket;
     const holder = { ...ticket, fence: fenceOf(index, grants++), sinceTs: ts };
     emitTicket(machine, holder, 'granted');
@@ -67,13 +79,18 @@ export function lineUp(machine: Machine, { name, slots }: Pick<Lock, 'name' | 's
   locks.put({ name, slots, version: index, tickets });
 }
 
-/** Ends tickets. All of a lock go before its slots pass on, so that no ticket that ends here is granted. */
+/**
+ * Ends tickets. All of a lock go before its slots pass on, so that no ticket that ends here is granted. A holder whose
+ * `holdMs` isn't over keeps its slot.
+ */
 export function endTickets(machine: Machine, ended: ReadonlySet<Ticket>, change: 'released' | 'expired'): void {
-  for (const ticket of ended) emitTicket(machine, ticket, change);
+  const isKept = (ticket: Ticket): boolean => ticket.fence !== undefined && ticket.ended !== 'broken' && machine.ts < keptUntilTs(ticket);
+  const remainsOf = (ticket: Ticket): readonly Ticket[] => (isKept(ticket) ? [{ ...ticket, ended: 'kept' }] : []);
+  for (const ticket of ended) emitTicket(machine, ticket, isKept(ticket) ? 'kept' : change);
   for (const lock of new Set(Array.from(ended, (ticket) => machine.locks.lockOf(ticket))))
     lineUp(
       machine,
       lock,
-      lock.tickets.filter((ticket) => !ended.has(ticket)),
+      lock.tickets.flatMap((ticket) => (ended.has(ticket) ? remainsOf(ticket) : ticket)),
     );
 }

@@ -1,5 +1,5 @@
 import { defined } from '../core/assert.ts';
-import { failure } from '../core/errors.ts';
+import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { isReachableKey, lockBounds } from './bounds.ts';
@@ -21,7 +21,21 @@ export interface Ticket {
   readonly fence: number | undefined;
   /** When it was made, and then when it got the lock. */
   readonly sinceTs: number;
+  /** Its slot stays taken for at least this long after the grant, unless the lock is broken. */
+  readonly holdMs: number | undefined;
+  /** Set once a holder has ended, while its slot is still taken. Its fence and its renewals are refused. */
+  readonly ended: TicketEnd | undefined;
 }
+
+/**
+ * - `broken`: an administrator has ended it. The slot passes on after the grace, or when the ticket is returned.
+ * - `kept`: it was returned or has expired before its `holdMs` was over.
+ */
+export const ticketEnds = ['broken', 'kept'] as const;
+export type TicketEnd = (typeof ticketEnds)[number];
+
+/** The log's time until which the slot of a holder stays taken. */
+export const keptUntilTs = ({ sinceTs, holdMs = 0 }: Ticket): number => sinceTs + holdMs;
 
 /** A lock exists while it has a ticket. Exactly its first `slots` tickets have a fence. */
 export interface Lock {
@@ -43,6 +57,11 @@ export const isLockName = (name: string): boolean =>
 export const lockNameRule = `must have 1 to ${lockBounds.nameLength} characters, no control character, and not be . or .. or begin with ${upgradeKeys}`;
 
 export const ticketEnded = failure('not_found', 'the lock has no such ticket; it may have expired');
+
+export const ticketBroken = failure('not_found', 'an administrator has broken it');
+
+/** The answer to the client of a ticket that has ended. */
+export const refusalOfEnded = (ticket: Ticket | undefined): Failure => (ticket?.ended === 'broken' ? ticketBroken : ticketEnded);
 
 /** The locks that have a holder. They are replaced, never changed. */
 export class Locks {

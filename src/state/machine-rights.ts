@@ -1,4 +1,5 @@
 import { versionWith } from '../core/state-rules.ts';
+import { dropRevokedWaiters } from './locking.ts';
 import type { Machine } from './machine.ts';
 
 // A right names the machine that it comes from, so that it can end with that machine.
@@ -10,7 +11,9 @@ export function originOf({ tokens, by, version }: Machine): { readonly madeOn?: 
 }
 
 /** Revokes tokens. A machine that is left without one also loses the join token of its admission. */
-export function revokeTokens({ tokens, members }: Machine, ids: readonly string[]): void {
+export function revokeTokens(machine: Machine, ids: readonly string[]): void {
+  const { tokens, members } = machine;
   for (const id of ids) tokens.retire(id);
   members.endTokens(({ holder }) => holder !== undefined && tokens.ofMachine(holder).length === 0);
+  dropRevokedWaiters(machine);
 }

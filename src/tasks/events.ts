@@ -27,8 +27,11 @@ export type QueueChange =
 /** Changes of a reservation. `lost`: its agent is down, has left or has registered again. */
 export type ReservationChange = 'granted' | 'renewed' | 'released' | 'expired' | 'lost';
 
-/** Changes of a lock's ticket. `joined`: it is new in the line. `released`: its client has returned it. */
-export type LockChange = 'joined' | 'granted' | 'released' | 'expired';
+/**
+ * Changes of a lock's ticket. `joined`: it is new in the line. `released`: its client has returned it. `revoked`: the
+ * token of a waiter has ended. After `broken` and `kept`, its slot is still taken until `released` or `expired`.
+ */
+export type LockChange = 'joined' | 'granted' | 'released' | 'expired' | 'revoked' | 'broken' | 'kept';
 
 /** Changes of a member. `promoted`: it became a voter. `demoted`: it stopped being one. */
 export type MemberStep = 'joined' | 'promoted' | 'demoted' | 'left' | 'leader';

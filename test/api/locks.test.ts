@@ -29,6 +29,26 @@ describe('api: locks', () => {
   const newTicket = (lock: string): string => `locks/${encodeURIComponent(lock)}/tickets/${randomUUID()}`;
   const cli = (...args: string[]) => run('--endpoints', node.base, ...args);
 
+  it('are listed, counted and broken, and pass on after the grace if their holder has vanished', async () => {
+    const vanished = newTicket('stuck');
+    const next = newTicket('stuck');
+    const { fence } = await ask(`PUT ${vanished}`, { ttlMs: 86_400_000, owner: 'gone', value: 'here' });
+    await ask(`PUT ${next}`);
+    expect((await cli('lock')).out).to.match(new RegExp(`^LOCK +WAITERS +STATE.*\nstuck +1 +holding +${String(fence)} +gone .* here\n$`));
+    expect(await (await fetch(`${node.base}/metrics`)).text()).to.match(/^quorate_lock_holders 1$[^]*^quorate_lock_waiters 1$/m);
+    const told = ask(`GET ${vanished}?wait=30s`);
+
+    expect((await cli('lock', 'stuck', '--break')).out)
+      .to.contain('of gone')
+      .and.contain('within 5s');
+
+    expect([(await told)['status'], (await ask(`POST ${vanished}/renew`))['status']]).to.deep.equal([404, 404]);
+    expect(await ask('PUT kv/late', { value: '', ifHeld: { name: 'stuck', fence } })).to.include({ code: 'lock_lost' });
+    await until('the next holder', async () => (await ask(`POST ${next}/renew?wait=5s`))['fence']);
+    await ask(`DELETE ${next}`);
+    expect([(await cli('lock')).out, (await cli('lock', 'stuck', '--break')).out]).to.deep.equal(['no lock is held\n', 'stuck is free\n']);
+  });
+
   it('are taken, awaited, renewed and released over HTTP, and show no ticket', async () => {
     const [first, second] = [newTicket('app/db'), newTicket('app/db')];
     const held = await ask(`PUT ${first}`);

@@ -132,6 +132,18 @@ describe('client: a lock', () => {
     for (const { seen, end } of holders) expect([seen.lock?.signal.reason?.code, await end()]).to.deep.equal(['lock_lost', 'lock_lost']);
   });
 
+  it('aborts the function at once when its lock is broken, however far the next renewal is', async () => {
+    const cluster = new MemoryCluster();
+    const { seen, end } = holder(cluster, { ttlMs: 86_400_000 });
+    await cluster.run(200_000);
+
+    cluster.apply({ op: 'BreakLock', lock: 'deploy', upToFence: seen.lock?.fence ?? 0 });
+    await cluster.run(100);
+
+    expect(seen.lock?.signal.reason?.message).to.contain('an administrator has broken it');
+    expect([await end(), ticketsOf(cluster)]).to.deep.equal(['lock_lost', []]);
+  });
+
   it('passes on the abort of its caller, and is held until the function has ended', async () => {
     const [cluster, stop] = [new MemoryCluster(), new AbortController()];
     const { seen, end } = holder(cluster, { signal: stop.signal });

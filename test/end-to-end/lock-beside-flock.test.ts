@@ -94,7 +94,7 @@ describe('end to end: `quorate lock` beside `flock`', () => {
     $W printf '<%s>' '' 'a  b' "it's" '$HOME' '*' $'new\nline\n' $'caf\xe9' $'caf\xe8' ü -- --help; echo
     greet() { :; }; export -f greet
     env -u PWD -u _ a.b=1 'x y=2' IFS=: OPTIND=7 PS1=x SHLVL=9 LC_ALL=none OLD=$'\xff' $W env -0 | grep -zv ^QUORATE_LOCK_FENCE= | sort -z
-    $W bash -c 'echo three >&3; cat <&5 "$0"; echo far >&40; ls /proc/$$/fd; :' <(echo sub) 3>&1 5< <(echo five) 9</dev/null 40>&1 | cat
+    $W bash -c 'echo three >&3; cat - "$0" <&5; echo far >&40; ls /proc/$$/fd; :' <(echo sub) 3>&1 5< <(echo five) 9</dev/null 40>&1 | cat
     (umask 027; ulimit -S -s 4000; nice $W sh -c 'umask; nice; grep -v -e resident -e "open files" /proc/self/limits')
     $W grep -e SigBlk -e SigIgn /proc/self/status
     $W sh -c 'tty >/dev/null; echo $?; (: </dev/tty) 2>/dev/null; echo $?; test $(cut -d" " -f6 /proc/$$/stat) = $0; echo $?' $(cut -d' ' -f6 /proc/$$/stat)

@@ -148,6 +148,34 @@ describe('end to end: `quorate lock`', () => {
     expect(await client.lock('inner', { waitMs: 20_000 }, () => 'passed on')).to.equal('passed on');
   });
 
+  it("doesn't take the watchdog of an inner lock for a process that was left running", async () => {
+    const inner = `'${process.execPath}' '${executable}' lock within --endpoints ${cluster.endpoints.join()} -- true`;
+
+    expect(await lock('around', [], inner).ended).to.deep.equal({ code: 0, out: '', err: '' });
+  });
+
+  it("begins no command if its watchdog doesn't start", async () => {
+    writeFileSync(pathOf('no-node.cjs'), "process.execPath = '/bin/false'");
+    const args = [
+      '-r',
+      './no-node.cjs',
+      executable,
+      'lock',
+      'unguarded',
+      '--endpoints',
+      cluster.endpoints.join(),
+      '--',
+      'touch',
+      'unguarded',
+    ];
+    const child = spawn(process.execPath, args, { cwd: cluster.directory, detached: true });
+
+    const [err, [code]] = await Promise.all([text(child.stderr), once(child, 'exit')]);
+
+    expect(err).to.contain('no command begins');
+    expect([code, existsSync(pathOf('unguarded')), (await client.locks.get('unguarded')).holders]).to.deep.equal([1, false, []]);
+  });
+
   it('ends by SIGINT if its command does, because a shell stops its script only then', async () => {
     // A shell may miss a SIGINT that arrives while it starts a program.
     const program = `fs.writeFileSync("loop", ""); setInterval(() => {}, 1000)`;
@@ -172,6 +200,37 @@ describe('end to end: `quorate lock`', () => {
       .and.have.property('err')
       .that.contains('was lost')
       .and.contains(`sleep (pid ${pidsIn('frozen')[1]})`);
+  });
+
+  it('ends the command at a break before the lock passes on, and exits with 5 whatever --if-busy says', async () => {
+    const { ended } = await stubborn('broken', ['--ttl', '1d', '--if-busy', '0']);
+
+    const { broken } = await client.locks.break('broken');
+
+    expect([broken.length, await leftAtNextGrant('broken')]).to.deep.equal([1, []]);
+    expect(await ended)
+      .to.include({ code: 5 })
+      .and.have.property('err')
+      .that.contains('an administrator has broken it');
+  });
+
+  it('runs a short job once with --hold, and its losers exit silently with the code of --if-busy', async () => {
+    const cron = (code: string) => lock('nightly', ['--wait', '0s', '--hold', '5m', '--if-busy', code], 'echo ran').ended;
+
+    const outcomes = [await cron('0'), await cron('0'), await cron('75')];
+
+    expect(outcomes.map(({ code, out, err }) => `${code} ${out}${err}`)).to.deep.equal(['0 ran\n', '0 ', '75 ']);
+  });
+
+  it('passes the lock on once --hold is over', async () => {
+    const { child } = lock('held', ['--hold', '1500ms'], 'touch held; read -r word');
+    await until('the command to begin', () => existsSync(pathOf('held')) || undefined);
+    const [first] = (await client.locks.get('held')).holders;
+    child.stdin.end();
+
+    const next = await client.lock('held', { waitMs: 20_000 }, () => client.locks.get('held'));
+
+    expect(Date.parse(next.holders[0]?.since ?? '')).to.be.at.least(Date.parse(first?.since ?? '') + 1500);
   });
 
   it('ends the command when it is cut off', async () => {

@@ -72,6 +72,16 @@ def test_a_lost_ticket_is_returned_once_the_cluster_answers_again() -> None:
     until(lambda: not owners("returned", "holders"))
 
 
+def test_a_holder_is_told_of_a_break_long_before_its_next_renewal() -> None:
+    def hold() -> None:
+        with client.lock("broken", ttl=86400) as lock:
+            equal(refusal(Client(token=token("work").token).break_lock, "broken"), "forbidden")
+            equal([each["fence"] for each in client.break_lock("broken").broken], [lock.fence])
+            assert not lock.sleep(30)
+
+    equal(refusal(hold), "lock_lost")
+
+
 def test_a_holder_outlasts_a_silent_node_and_an_outage_of_half_its_ttl() -> None:
     cables = [Cable(endpoint) for endpoint in ENDPOINTS[:2]]
     with Client([cable.url for cable in cables], learn_voters=False).lock("lasting", ttl=12) as lock:

@@ -43,6 +43,74 @@ const granted = (log: Log): string =>
     .map(({ owner }) => owner)
     .join('');
 
+const breakUpTo = (upToFence: number): CommandOf<'BreakLock'> => ({ op: 'BreakLock', lock: 'deploy', upToFence });
+
+describe('state: locks that are taken away or kept', () => {
+  it("refuse a broken holder's fence at once, and pass on when its ticket ends; a late copy spares the successor", () => {
+    const log = lineOf('abc', 2);
+    const fence = fenceOf(log, 'b');
+
+    log.must(breakUpTo(fence));
+    expect([log.apply(put(fence)).ok, granted(log)]).to.deep.equal([false, 'ab']);
+    expire(log, 'a');
+    log.must(breakUpTo(fence));
+
+    expect([log.apply(put(fenceOf(log, 'c'))).ok, ticketOf(log, 'b').ended]).to.deep.equal([true, 'broken']);
+  });
+
+  for (const [how, end] of [
+    ['a release', (log: Log) => log.must(giveBack('a'))],
+    ['an expiry', (log: Log) => expire(log, 'a')],
+  ] as const)
+    it(`stay taken after ${how} until holdMs after the grant, without a valid fence`, () => {
+      const log = lineOf('z');
+      log.must(take('a', { holdMs: 5000 }));
+      log.ts += 60_000;
+      log.must(giveBack('z'));
+      lineOf('b', 1, log);
+
+      end(log);
+      log.ts += 4999;
+      expire(log, 'a');
+      expect([log.apply(put(fenceOf(log, 'a'))).ok, granted(log)]).to.deep.equal([false, 'za']);
+      log.ts += 1;
+      expire(log, 'a');
+
+      expect(granted(log)).to.equal('zab');
+    });
+
+  it('are kept neither for a waiter that leaves, nor after a break', () => {
+    const log = new Log();
+    for (const owner of 'abcd') log.must(take(owner, { holdMs: 5000 }));
+
+    for (const owner of 'ba') log.must(giveBack(owner));
+    log.must(breakUpTo(fenceOf(log, 'a')));
+    log.must(breakUpTo(fenceOf(log, 'c')));
+    log.must(giveBack('c'));
+
+    expect(granted(log)).to.equal('acd');
+  });
+
+  for (const [version, end, expected] of [
+    [9, 'revoked', 'ac'],
+    [9, 'expired', 'ac'],
+    [8, 'revoked', 'ab'],
+  ] as const)
+    it(`go to ${expected} if the token of the holder a and the waiter b is ${end} in state version ${version}`, () => {
+      const log = new Log({}, version);
+      log.must(tokenCreation({ scopes: ['work'], ttlMs: 60_000 }));
+      for (const owner of 'ab') log.applyBy('ci', take(owner));
+      lineOf('c', 1, log);
+
+      if (end === 'expired') log.ts += 60_000;
+      log.must(end === 'revoked' ? { op: 'RevokeToken', token: 'ci' } : { op: 'Tick' });
+      expect(granted(log)).to.equal('a');
+      expire(log, 'a');
+
+      expect(granted(log)).to.equal(expected);
+    });
+});
+
 describe('state: locks', () => {
   it('go to their waiters in the order of arrival, one for each release, under rising fences', () => {
     const log = lineOf('abcd');

@@ -144,6 +144,7 @@ const ops: readonly Step['op'][] = [
   'TakeTicket',
   'ReturnTicket',
   'ExpireTickets',
+  'BreakLock',
   'PutHandleKey',
   'ReportCopy',
   'BeginRequest',
@@ -416,10 +417,22 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, fence: state.reservations.next?.fence ?? 0 };
     case 'TakeTicket': {
       const ticket = `${step.task}`.repeat(16);
-      return { op: step.op, lock: 'gpu', ticket, slots: 2, ttlMs: 9000, queues: step.bit, owner: agent, value: undefined };
+      return {
+        op: step.op,
+        lock: 'gpu',
+        ticket,
+        slots: 2,
+        ttlMs: 9000,
+        queues: step.bit,
+        owner: agent,
+        value: undefined,
+        holdMs: [5000][step.small % 2],
+      };
     }
     case 'ReturnTicket':
       return { op: step.op, lock: 'gpu', ticket: `${step.task}`.repeat(16) };
+    case 'BreakLock':
+      return { op: step.op, lock: 'gpu', upToFence: state.locks.get('gpu')?.tickets[step.small]?.fence ?? 0 };
     case 'ExpireTickets':
       return { op: step.op, expired: (state.locks.get('gpu')?.tickets ?? []).slice(0, step.small).map(({ number }) => ({ number })) };
     case 'ReportCopy':

@@ -52,6 +52,8 @@ const commands: readonly Command[] = [
   { op: 'TakeTicket', lock: 'gpu', ticket: 't'.repeat(16), slots: 2, ttlMs: 1000, queues: true, owner: 'host:7', value: undefined },
   { op: 'ReturnTicket', lock: 'gpu', ticket: 't'.repeat(16) },
   { op: 'ExpireTickets', expired: [{ number: 7 }] },
+  { op: 'TakeTicket', lock: 'gpu', ticket: 't', slots: 1, ttlMs: 1000, queues: false, owner: '', value: '', holdMs: 5 },
+  { op: 'BreakLock', lock: 'gpu', upToFence: 65_536 },
   { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined, ifHeld: { name: 'gpu', fence: 65_536 } },
   { op: 'BeginRequest', hash: 2 ** 53 - 1 },
   { op: 'ReportCopy', kind: 'drill', index: 7, stateHash: 'a'.repeat(64), tookMs: 900, ageMs: 60_000 },

@@ -10,6 +10,8 @@ interface Ticket {
   readonly value?: string;
   readonly since: string;
   readonly fence?: number;
+  readonly ended?: 'broken' | 'kept';
+  readonly keptUntil?: string;
 }
 
 interface Lock {
@@ -17,6 +19,12 @@ interface Lock {
   readonly slots: number;
   readonly holders: readonly Ticket[];
   readonly waiters: readonly Ticket[];
+}
+
+function stateOf({ ended, keptUntil = '' }: Ticket, place: number, slots: number): string {
+  if (place >= slots) return `waits at place ${number(place - slots + 1)}`;
+  if (ended !== undefined) return ended === 'broken' ? 'is broken' : `has ended; kept until ${clock(Date.parse(keptUntil))}`;
+  return slots === 1 ? 'holds' : `holds 1 of ${number(slots)} slots`;
 }
 
 /** The holders and waiters of all locks. Nothing is shown while no lock is held. */
@@ -30,9 +38,9 @@ export function Locks({ prefix }: { readonly prefix: string }) {
         heads={['Lock', 'State', 'Owner', 'Value', 'Since', 'Fence']}
         items={all.slice(0, windowSize)}
         keyOf={({ lock, place }) => `${place} ${lock.name}`}
-        cells={({ lock: { name, slots }, ticket: { owner, value, since, fence }, place }) => [
+        cells={({ lock: { name, slots }, ticket, ticket: { owner, value, since, fence }, place }) => [
           <code class="value">{name}</code>,
-          place >= slots ? `waits at place ${number(place - slots + 1)}` : slots === 1 ? 'holds' : `holds 1 of ${number(slots)} slots`,
+          stateOf(ticket, place, slots),
           owner && <span class="value">{owner}</span>,
           value && <code class="value">{value}</code>,
           clock(Date.parse(since)),

@@ -1,10 +1,11 @@
 import type * as z from 'zod';
-import { lockAnswer } from '../../../src/contract/answers/locks.ts';
+import { brokenLockAnswer, lockAnswer } from '../../../src/contract/answers/locks.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { isLockName, lockNameRule } from '../../../src/state/locks.ts';
 import { adviceOf, CliError, exitCodes, usageError } from '../errors.ts';
 
-const lockSchema = lenient(lockAnswer);
+export const lockSchema = lenient(lockAnswer);
+const brokenLockSchema = lenient(brokenLockAnswer);
 export type LockAnswer = z.infer<typeof lockSchema>;
 
 export function lockPath(name: string): string {
@@ -15,9 +16,17 @@ export function lockPath(name: string): string {
 /** Reads the answer, which is undefined for `not_found`. A free lock is found too, so then the node lacks the route. */
 export function lockIn(answer: unknown): LockAnswer {
   if (answer !== undefined) return lockSchema.parse(answer);
-  throw new CliError(
+  throw routeMissing('a lock', '1.3.0');
+}
+
+export function brokenLockIn(answer: unknown): z.infer<typeof brokenLockSchema> {
+  if (answer !== undefined) return brokenLockSchema.parse(answer);
+  throw routeMissing('--break', '1.4.0');
+}
+
+const routeMissing = (what: string, release: string): CliError =>
+  new CliError(
     exitCodes.conflict,
-    'a lock needs a node of release 1.3.0 or later: upgrade every node',
+    `${what} needs a node of release ${release} or later: upgrade every node`,
     adviceOf('upgrade_unfinished'),
   );
-}

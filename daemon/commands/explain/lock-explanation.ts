@@ -1,3 +1,4 @@
+import { lockBounds } from '../../../src/state/bounds.ts';
 import type { LockAnswer } from '../../cli/answers/locks.ts';
 import { visible } from '../../cli/output.ts';
 import { count, type Explanation, ms } from './explanations.ts';
@@ -13,12 +14,21 @@ export function explainLock({ name, slots = 1, holders, waiters }: LockAnswer, n
     verdict: `lock ${name} ${use}, with ${count(waiters.length, 'waiter')}`,
     reasons: [
       ...holders.flatMap((holder) => [
-        `${nameOf(holder)} has held it for ${ageOf(holder)}, under fence ${holder.fence}${valueOf(holder)}`,
-        `  its slot passes on when it releases the lock, or ${ms(holder.ttlMs)} after its last renewal`,
+        holder.ended === undefined
+          ? `${nameOf(holder)} has held it for ${ageOf(holder)}, under fence ${holder.fence}${valueOf(holder)}`
+          : `${nameOf(holder)} got it ${ageOf(holder)} ago, under fence ${holder.fence}, and ${holder.ended === 'broken' ? 'an administrator has broken it' : 'has ended'}`,
+        `  its slot passes on ${passingOf(holder)}`,
       ]),
       ...waiters.map((waiter, at) => `${nameOf(waiter)} has waited for ${ageOf(waiter)}, at place ${at + 1}${valueOf(waiter)}`),
     ],
   };
+}
+
+function passingOf({ ended, keptUntil, ttlMs }: LockAnswer['holders'][number]): string {
+  if (ended === 'broken') return `when it has stopped, or ${ms(lockBounds.graceMs)} after the break`;
+  if (ended === 'kept') return `at ${keptUntil}, because of --hold`;
+  const least = keptUntil === undefined ? '' : `, but not before ${keptUntil}`;
+  return `when it releases the lock, or ${ms(ttlMs)} after its last renewal${least}`;
 }
 
 const nameOf = ({ owner = 'a client without a name', token }: Client): string =>

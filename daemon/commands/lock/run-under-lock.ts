@@ -1,6 +1,6 @@
+import { failedWith } from '../../../src/client/answers.ts';
 import { createClient } from '../../../src/client/client.ts';
-import type { HeldLock, LockObserver, LockOptions } from '../../../src/client/calls/hold-lock.ts';
-import { QuorateError } from '../../../src/core/errors.ts';
+import type { HeldLock, LockWrapper, LockOptions } from '../../../src/client/calls/hold-lock.ts';
 import { inheritedDescriptors, isUnderNohup } from '../../../src/executor/process/inheritance.ts';
 import { LockedCommand, passedSignals } from '../../../src/executor/process/locked-command.ts';
 import { watchdog } from '../../../src/executor/process/watchdog.ts';
@@ -15,10 +15,14 @@ export interface LockedRun {
   readonly options: LockOptions;
   readonly command: readonly string[];
   readonly leavesRunning: boolean;
+  readonly holdMs: number | undefined;
+  /** The exit code if the lock is not free in time. Nothing is printed then. */
+  readonly busyCode: number | undefined;
 }
 
 /** Waits for the lock, runs the command, and returns its exit code once the lock is released. */
-export async function runUnderLock({ name, options, command, leavesRunning }: LockedRun, session: Session): Promise<number> {
+export async function runUnderLock(given: LockedRun, session: Session): Promise<number> {
+  const { name, options, command, leavesRunning, busyCode } = given;
   const { interrupt, catchSignals, isRedirected, env, err } = session.context;
   const { endpoints, memory, token, tls, learnVoters, timeoutMs } = session.settings;
   const inherited = { descriptors: inheritedDescriptors(), ignoresHangup: isUnderNohup(isRedirected) };
@@ -36,12 +40,13 @@ export async function runUnderLock({ name, options, command, leavesRunning }: Lo
     return locked.run(signal);
   };
   const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });
-  const held = client.tickets.hold(name, { ...options, signal: waiting.signal }, run, observerOf(name, options, session));
+  const held = client.tickets.hold(name, { ...options, signal: waiting.signal }, run, wrapperOf(given, session));
   try {
     return await forPeople(
       held.catch((error: unknown) => {
+        if (busyCode !== undefined && failedWith(error, 'lock_busy')) return busyCode;
         if (error instanceof SetupError) throw new CliError(exitCodes.error, error.message, error.next);
-        throw error instanceof QuorateError && error.code === 'aborted' ? interrupted() : error;
+        throw failedWith(error, 'aborted') ? interrupted() : error;
       }),
     );
   } finally {
@@ -50,10 +55,11 @@ export async function runUnderLock({ name, options, command, leavesRunning }: Lo
 }
 
 /** Lets the watchdog end the command and return the ticket if this process can't. */
-function observerOf(name: string, { ttlMs = lockBounds.defaultTtlMs }: LockOptions, { settings, printer, context }: Session): LockObserver {
+function wrapperOf({ name, options, holdMs }: LockedRun, { settings, printer, context }: Session): LockWrapper {
   /** The time that a kill may take. It comes later than the library's warning, at which the command gets SIGTERM. */
-  const killMs = Math.min(ttlMs / 20, 1000);
+  const killMs = Math.min((options.ttlMs ?? lockBounds.defaultTtlMs) / 20, 1000);
   return {
+    holdMs,
     onTicket: (ticket) => watchdog.setNotice(ticket === undefined ? undefined : { client: reachOf(settings), lock: name, ticket }),
     onWaiting: () => {
       // Not for cron, which mails all that a job prints.

@@ -1,14 +1,16 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
-import { lockAnswer, ticketAnswer } from '../../contract/answers/locks.ts';
+import { brokenLockAnswer, lockAnswer, standingAnswer, ticketAnswer } from '../../contract/answers/locks.ts';
 import { answerParts } from '../../contract/answers/parts.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
-import { lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';
+import { endQuery, lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
-import type { Lock, Ticket } from '../../state/locks.ts';
+import { lockBounds } from '../../state/bounds.ts';
+import { keptUntilTs, type Lock, type Ticket } from '../../state/locks.ts';
 import { upgradeNeeded } from '../../state/versions.ts';
+import { fenceOf } from '../../tasks/task.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
 import { dateOf, fitting } from '../views.ts';
 
@@ -52,6 +54,42 @@ export const lockRoutes = (node: NodeService): Route[] => [
       }
       const lock = node.state().locks.get(name);
       return { body: lock === undefined ? { name, version: 0, holders: [], waiters: [] } : lockView(lock) };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/locks/:name/break',
+    needs: 'admin',
+    summary: 'End the present holders of a lock; it passes on when they have stopped, or after graceMs even if they have not',
+    params: lockParams,
+    query: noQuery,
+    answers: { 200: brokenLockAnswer },
+    handle: async ({ params: { name }, idempotencyKey, read, submit }) => {
+      await read('linearizable');
+      const holders =
+        node
+          .state()
+          .locks.get(name)
+          ?.tickets.filter(({ fence }) => fence !== undefined) ?? [];
+      const upToFence = Math.max(0, ...holders.map(({ fence = 0 }) => fence));
+      const { index } = resultOf(await submit({ op: 'BreakLock', lock: name, upToFence }, idempotencyKey));
+      // A repeat has the index of the first request, and has not touched the holders since then.
+      const broken = holders.filter(({ fence = 0 }) => fence < fenceOf(index, 0)).map(ticketView);
+      return { headers: indexHeader(index), body: { index, name, broken, graceMs: lockBounds.graceMs } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/locks/:name/tickets/:ticket',
+    needs: 'work',
+    summary: 'Wait for the end of a ticket, without renewing it; 404 as soon as it has ended',
+    isWait: true,
+    params: ticketParams,
+    query: endQuery,
+    answers: { 200: standingAnswer },
+    handle: async ({ params: { name, ticket }, query, check, signal }) => {
+      check({ keys: [name] });
+      return { body: standingView(await node.locks.waitForEnd(name, ticket, query.wait, signal)) };
     },
   }),
   route({
@@ -102,21 +140,21 @@ export const lockRoutes = (node: NodeService): Route[] => [
 /** The wait doesn't renew the ticket, because its client may be gone. So it leaves most of the ticket's time. */
 async function answerAtTurn(node: NodeService, renewed: Ticket, waitMs: number, signal: Interruption): Promise<RouteAnswer> {
   const { lock: name, id, ttlMs } = renewed;
-  const { fence } = renewed.fence === undefined ? await node.locks.waitForTurn(name, id, Math.min(waitMs, ttlMs / 4), signal) : renewed;
-  return { body: { name, state: fence === undefined ? 'waiting' : 'holding', fence, expiresInMs: ttlMs } };
+  const ticket = renewed.fence === undefined ? await node.locks.waitForTurn(name, id, Math.min(waitMs, ttlMs / 4), signal) : renewed;
+  return { body: { ...standingView(ticket), expiresInMs: ttlMs } };
 }
+
+const standingView = ({ lock, fence }: Ticket) => ({ name: lock, state: fence === undefined ? 'waiting' : 'holding', fence });
 
 const lengthOf = ({ tickets }: Lock): number =>
   tickets.reduce((sum, { owner = '', value = '' }) => sum + 100 + owner.length + value.length, 0);
 
-const ticketView = ({ owner, value, by, ttlMs, sinceTs, fence }: Ticket): object => ({
-  fence,
-  owner,
-  value,
-  token: by,
-  ttlMs,
-  since: dateOf(sinceTs),
-});
+/** A holder that has ended shows no value, so that no reader takes it for the leader. */
+function ticketView(ticket: Ticket): object {
+  const { owner, value, by, ttlMs, sinceTs, fence, holdMs, ended } = ticket;
+  const keptUntil = holdMs === undefined || fence === undefined || ended === 'broken' ? undefined : dateOf(keptUntilTs(ticket));
+  return { fence, owner, value: ended === undefined ? value : undefined, token: by, ttlMs, since: dateOf(sinceTs), ended, keptUntil };
+}
 
 const lockView = ({ name, version, slots, tickets }: Lock) => ({
   name,

@@ -293,7 +293,7 @@ export class ClientConnection {
       return;
     }
     // Thousands of requests may arrive together, so only those that need a signal get one.
-    const wait = kind === 'claim' || kind === 'turn' ? new AbortController() : undefined;
+    const wait = kind === 'claim' || kind === 'turn' || kind === 'loss' ? new AbortController() : undefined;
     const end = (reply: StreamReply): void => {
       this.#requests.delete(id);
       this.#room.requests.free(bytes);
@@ -407,6 +407,7 @@ export class ClientConnection {
         return await touchFor(this.#caller, node, r);
       case 'renew':
       case 'turn':
+      case 'loss':
         return await ticketFor(kind, this.#caller, node, r, signal);
       case 'beat': {
         const beat = beatIn(r);

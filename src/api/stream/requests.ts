@@ -160,12 +160,12 @@ export async function touchFor(caller: Caller, node: Pick<NodeService, 'touch' |
   return { version, expiresInMs };
 }
 
-/** The longest wait of a `turn`. Its client asks again. */
+/** The longest wait of a `turn` or a `loss`. Its client asks again. */
 const turnWaitMs = 60_000;
 
-/** Renews the ticket of a lock, or waits for its turn. Returns its fence, or null while it waits. */
+/** Renews the ticket of a lock, or waits for its turn or its loss. Returns its fence, or null while it waits. */
 export async function ticketFor(
-  kind: 'renew' | 'turn',
+  kind: 'renew' | 'turn' | 'loss',
   caller: Caller,
   { locks, cells }: Pick<NodeService, 'locks' | 'cells'>,
   r: FieldReader,
@@ -175,6 +175,7 @@ export async function ticketFor(
   const id = r.text(maxNameLength, 1);
   checkRequest(kind, r, caller, { keys: [lock] });
   checkCell(lock, cells);
+  if (kind === 'loss') return (await locks.waitForEnd(lock, id, turnWaitMs, signal)).fence ?? null;
   const { fence } = await (kind === 'renew' ? locks.renew(lock, id, signal, caller.id) : locks.waitForTurn(lock, id, turnWaitMs, signal));
   return fence ?? null;
 }

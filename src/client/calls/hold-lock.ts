@@ -30,8 +30,10 @@ export interface HeldLock {
   readonly signal: AbortSignal;
 }
 
-/** The calls by which `quorate lock` keeps its watchdog up to date. */
-export interface LockObserver {
+/** The option that only `quorate lock` has, and the calls by which it keeps its watchdog up to date. */
+export interface LockWrapper {
+  /** The lock stays taken for at least this long after its grant. */
+  readonly holdMs?: number | undefined;
   /** A ticket is about to be sent, or none is left to return. */
   onTicket(id: string | undefined): void;
   onWaiting(): void;
@@ -48,11 +50,11 @@ export async function holdLock<T>(
   name: string,
   options: LockOptions,
   work: (lock: HeldLock) => T | Promise<T>,
-  observer?: LockObserver,
+  wrapper?: LockWrapper,
 ): Promise<T> {
   if (typeof work !== 'function') throw invalid("lock takes a name, options and a function: lock('deploy', {}, async (lock) => …)");
-  const request = requestOf(name, options, via.surroundings.processName);
-  const { ticket, fence } = await acquire(via, request, options, observer);
+  const request = { ...requestOf(name, options, via.surroundings.processName), holdMs: wrapper?.holdMs };
+  const { ticket, fence } = await acquire(via, request, options, wrapper);
   const stop = new AbortController();
   let lostBecause: string | undefined;
   const lose = (why: string): void => {
@@ -62,11 +64,11 @@ export async function holdLock<T>(
   const ends = [
     limit(via.surroundings, { signal: options.signal, timeoutMs: Infinity }, () => stop.abort(options.signal?.reason)),
     limit(via.surroundings, { signal: via.closed, timeoutMs: Infinity }, () => lose('the client was closed')),
-    ticket.guard((leftMs) => observer?.onTime(leftMs), lose),
+    ticket.guard((leftMs) => wrapper?.onTime(leftMs), lose),
   ];
   const [outcome] = await Promise.allSettled([begin(work, { name, fence, signal: checking(stop.signal, () => ticket.check()) })]);
   for (const end of ends) end();
-  await giveBack(ticket, lostBecause === undefined ? Math.min(via.timeoutMs, request.ttlMs) : briefMs, observer);
+  await giveBack(ticket, lostBecause === undefined ? Math.min(via.timeoutMs, request.ttlMs) : briefMs, wrapper);
   if (lostBecause !== undefined) throw lockLost(name, lostBecause, outcome.status === 'rejected' ? outcome.reason : undefined);
   if (outcome.status === 'rejected') throw outcome.reason;
   return outcome.value;
@@ -94,35 +96,37 @@ async function acquire(
   via: Requester,
   request: TicketRequest,
   { waitMs = Infinity, signal }: LockOptions,
-  observer: LockObserver | undefined,
+  wrapper: LockWrapper | undefined,
 ): Promise<{ readonly ticket: OwnTicket; readonly fence: number }> {
   const untilMs = via.surroundings.now() + waitMs;
   // The first request fails in the usual time, because a wrong address would otherwise look like a long line.
   for (let patienceMs = via.timeoutMs; ; patienceMs = Math.max(via.timeoutMs, untilMs - via.surroundings.now())) {
     const ticket = new OwnTicket(via, request);
-    observer?.onTicket(ticket.id);
+    wrapper?.onTicket(ticket.id);
     try {
       await ticket.take(patienceMs, signal).catch(explainOldNode);
-      if (ticket.isWaiting) observer?.onWaiting();
+      if (ticket.isWaiting) wrapper?.onWaiting();
       const turn = await ticket.awaitTurn(untilMs, signal);
       if (typeof turn === 'number') return { ticket, fence: turn };
     } catch (error) {
-      await giveBack(ticket, briefMs, observer);
+      await giveBack(ticket, briefMs, wrapper);
       throw error;
     }
-    await giveBack(ticket, briefMs, observer);
+    await giveBack(ticket, briefMs, wrapper);
     if (via.surroundings.now() >= untilMs) throw new QuorateError(failure('lock_busy', `the wait for the lock ${request.lock} has ended`));
   }
 }
 
-async function giveBack(ticket: OwnTicket, patienceMs: number, observer: LockObserver | undefined): Promise<void> {
-  if (await ticket.giveBack(patienceMs)) observer?.onTicket(undefined);
+async function giveBack(ticket: OwnTicket, patienceMs: number, wrapper: LockWrapper | undefined): Promise<void> {
+  if (await ticket.giveBack(patienceMs)) wrapper?.onTicket(undefined);
 }
 
 /** A node of an earlier release can't read the command. */
 function explainOldNode(error: unknown): never {
   const isUnknown = error instanceof QuorateError && error.failure.detail.startsWith('this release has no command');
-  throw isUnknown ? nodeTooOld('a lock', error) : error;
+  if (isUnknown) throw nodeTooOld('a lock', error);
+  const hasNoHold = error instanceof QuorateError && /^TakeTicket has \d+ fields/.test(error.failure.detail);
+  throw hasNoHold ? nodeTooOld('--hold', error, '1.4.0') : error;
 }
 
 function requestOf(name: string, options: LockOptions, processName: string | undefined): TicketRequest {

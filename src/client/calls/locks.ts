@@ -1,6 +1,6 @@
-import { nodeTooOld, orNone } from '../answers.ts';
+import { failedWith, nodeTooOld, orNone } from '../answers.ts';
 import { checkLockName } from '../arguments.ts';
-import { type HeldLock, holdLock, type LockObserver, type LockOptions } from './hold-lock.ts';
+import { type HeldLock, holdLock, type LockOptions, type LockWrapper } from './hold-lock.ts';
 import type { ReadOptions, WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 import { watchKey, type WatchOptions } from './watches.ts';
@@ -17,6 +17,19 @@ export interface LockWaiterRecord {
 
 export interface LockHolderRecord extends LockWaiterRecord {
   readonly fence: number;
+  /** It holds the lock no more, but its slot is still taken: for the grace of a break, or until `keptUntil`. */
+  readonly ended?: 'broken' | 'kept';
+  /** The date until which its slot stays taken, because of `quorate lock --hold`. */
+  readonly keptUntil?: string;
+}
+
+export interface BrokenLockRecord {
+  readonly index: number;
+  readonly name: string;
+  /** The holders as they were before the break. None if the lock was free. */
+  readonly broken: readonly LockHolderRecord[];
+  /** The lock passes on after this time, even if they have not stopped. */
+  readonly graceMs: number;
 }
 
 export interface LockRecord {
@@ -52,12 +65,20 @@ export const lockCalls = (via: Requester) => ({
     const path = pathOf(name);
     for await (const record of watchKey<LockRecord>(via, name, () => path, options)) yield known(record);
   },
+  /**
+   * Ends the present holders, and refuses their fences. The lock passes on when they have stopped, or after `graceMs`
+   * even if they still work. It needs the scope `admin`.
+   */
+  break: async (name: string, options: WriteOptions = {}): Promise<BrokenLockRecord> =>
+    await via.send<BrokenLockRecord>('POST', `${pathOf(name)}/break`, undefined, options).catch((error: unknown) => {
+      throw failedWith(error, 'not_found') ? nodeTooOld('breaking a lock', error, '1.4.0') : error;
+    }),
 });
 
 /** The calls of `quorate lock` and its watchdog. */
 export const ticketCalls = (via: Requester) => ({
-  hold: <T>(name: string, options: LockOptions, work: (lock: HeldLock) => Promise<T>, observer: LockObserver): Promise<T> =>
-    holdLock(via, name, options, work, observer),
+  hold: <T>(name: string, options: LockOptions, work: (lock: HeldLock) => Promise<T>, wrapper: LockWrapper): Promise<T> =>
+    holdLock(via, name, options, work, wrapper),
   giveBack: async (lock: string, ticket: string, options: WriteOptions): Promise<void> => {
     await via.write({ op: 'ReturnTicket', lock, ticket }, options);
   },

@@ -87,7 +87,7 @@ export const knownOptions = {
     touch: [1, touch],
   },
   sessions: { put: 'unchecked', get: [1, read], touch: [1, touch], delete: 'unchecked', list: [1, read], watch: [1, watch] },
-  locks: { get: [1, read], list: [1, read], watch: [1, watch] },
+  locks: { get: [1, read], list: [1, read], watch: [1, watch], break: [1, write] },
   queues: { list: [0, read], get: [1, read], stats: [1, read], set: [2, write], delete: [1, write] },
   routes: { get: [0, read], set: [1, { ...write, ifVersion: true }], test: [1, read] },
   groups: { list: [0, read], get: [1, read], move: [2, { ...write, fence: true }], checkpoint: [3, write], sendState: [4, write] },

@@ -2,6 +2,7 @@ import { cellOf } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { CommandOf } from '../../state/commands.ts';
+import { ticketBroken } from '../../state/locks.ts';
 import { failedWith, ofKind, reasonIn } from '../answers.ts';
 import type { Requester } from './requester.ts';
 import { lacksSessionRoom } from '../link/session.ts';
@@ -22,8 +23,12 @@ const timesOf = (ttlMs: number) => ({
   warningMs: Math.min(ttlMs / 8, 3000),
 });
 
-/** A node answers a `turn` after a minute, also without news. */
+/** A node answers a `turn` or a `loss` after a minute, also without news. */
 const longestTurnMs = 70_000;
+/** A holder asks for news of a break only after this time, so that a short hold costs no further request. */
+const firstAskMs = 100;
+/** The least time between two such requests. */
+const askEveryMs = 500;
 /** Time for each attempt to return a ticket during an outage. */
 const returnEveryMs = 2000;
 
@@ -129,7 +134,9 @@ export class OwnTicket {
     };
     this.#onNews = look;
     look();
+    const cancelAsk = this.#via.surroundings.after(firstAskMs, () => void this.#listenForLoss());
     return () => {
+      cancelAsk();
       this.#onNews();
       stop();
     };
@@ -140,7 +147,9 @@ export class OwnTicket {
    * the client is closed, because the cluster gives every ticket its full time again after an outage.
    */
   async giveBack(patienceMs: number): Promise<boolean> {
-    const mayExist = this.#phase === 'unsure' || this.#phase === 'standing';
+    // A broken ticket keeps its slot for the grace, unless it is returned.
+    const isBroken = this.#phase === 'ended' && reasonIn(this.#ended.signal.reason) === ticketBroken.detail;
+    const mayExist = this.#phase === 'unsure' || this.#phase === 'standing' || isBroken;
     this.#end(returned);
     if (!mayExist) return true;
     const isGone = await this.#return(patienceMs);
@@ -188,6 +197,21 @@ export class OwnTicket {
       unlink();
     }
     this.#throwIfStopped(signal);
+  }
+
+  /** Asks the node to answer when the ticket has ended. A node before 1.4.0 can't; then a renewal tells. */
+  async #listenForLoss(): Promise<void> {
+    const { signal } = this.#ended;
+    while (!signal.aborted && !this.#via.closed.aborted) {
+      const sentMs = this.#now;
+      try {
+        await this.#via.request('loss', [this.#request.lock, this.id], { signal, timeoutMs: longestTurnMs });
+      } catch (error) {
+        if (failedWith(error, 'not_found', 'unauthorized') && this.#phase !== 'ended') this.#end(error);
+        if (!isTemporary(error)) return;
+      }
+      await pause(this.#via.surroundings, Math.max(0, sentMs + askEveryMs - this.#now), signal, this.#via.closed);
+    }
   }
 
   #confirm(sentMs: number): void {

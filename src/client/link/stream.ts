@@ -164,7 +164,12 @@ export class ClientStream {
         this.#dialer.connect();
         throw new QuorateError(unopened);
       }
-      const id = this.#ask(kind === 'claim' ? 'waiting' : kind === 'result' || kind === 'turn' ? 'listening' : 'due', kind, args, settle);
+      const id = this.#ask(
+        kind === 'claim' ? 'waiting' : ['result', 'turn', 'loss'].includes(kind) ? 'listening' : 'due',
+        kind,
+        args,
+        settle,
+      );
       end = limit(this.#timer, limits, (why) => this.#giveUp(id, why));
     });
   }

@@ -26,6 +26,8 @@ export const turnQuery = z.strictObject({
   wait: duration.default(0).describe("how long to wait for the lock; at most a quarter of the ticket's ttlMs counts"),
 });
 
+export const endQuery = z.strictObject({ wait: duration.default(0).describe('how long to wait for the end of the ticket') });
+
 export const lockCondition = z
   .strictObject({ name, fence: index })
   .optional()

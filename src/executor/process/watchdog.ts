@@ -17,7 +17,7 @@ export type CrashNotice = { readonly client: Pick<ClientOptions, 'endpoints' | '
  * The notice has a token, so it goes only through pipes. It may take long to deliver, so the script first closes the
  * watched process's stderr, for whose end a pipeline waits.
  */
-const script = `${marking(watchdogMark)}; left= notice=; echo ready; exec >/dev/null
+const shellScript = `${marking(watchdogMark)}; left= notice=; echo ready; exec >/dev/null
 while read -r line; do case $line in !*) notice=\${line#?};; *) left=$line;; esac; done
 [ -z "$left" ] || "$NODE" "$REAPER" $left || for each in $left; do
   case $each in *:shared) kill -9 "\${each%%:*}";; *) kill -9 "-\${each%%:*}";; esac &&
@@ -38,21 +38,27 @@ function ownEnvironment(): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(kept), NODE_OPTIONS: process.env['NODE_OPTIONS']?.match(trustOptions)?.join(' ') };
 }
 
+/** They are no arguments, or a person who kills the worker by a pattern of its command line would hit these too. */
+const paths = (): NodeJS.ProcessEnv => ({
+  NODE: process.execPath,
+  REAPER: fileURLToPath(new URL('./reaper.js', import.meta.url)),
+  KEEPER: new URL('./deadline-keeper.js', import.meta.url).href,
+});
+
 /** A program of the watchdog, in a session of its own. It prints a line when it is ready, and ends with its input. */
 class WatchdogProgram {
   /** Resolves with the reason if the program has ended before it was ready. */
   readonly failure: Promise<string | undefined>;
   readonly #child: ChildProcess;
 
-  /** Paths are no arguments, or a person who kills the worker by a pattern of its command line would hit it too. */
-  constructor(program: string, args: readonly string[], paths: NodeJS.ProcessEnv, onGone: (wasReady: boolean) => void) {
-    const env = { ...ownEnvironment(), ...paths };
-    const child = spawn(program, args, { cwd: '/', env, detached: true, stdio: ['pipe', 'pipe', 'ignore', 2] });
+  constructor(script: string, onGone: (wasReady: boolean) => void) {
+    const env = { ...ownEnvironment(), ...paths() };
+    const child = spawn('/bin/sh', ['-c', script], { cwd: '/', env, detached: true, stdio: ['pipe', 'pipe', 'ignore', 2] });
     this.#child = child;
     child.stdin?.on('error', () => {});
     this.failure = new Promise((resolve) => {
       child.once('error', ({ message }) => resolve(message));
-      child.once('close', (code, signal) => resolve(`${program} has ended with ${signal ?? `exit code ${code}`}`));
+      child.once('close', (code, signal) => resolve(`its process has ended with ${signal ?? `exit code ${code}`}`));
       child.stdout?.once('data', () => {
         child.stdout?.destroy();
         child.unref();
@@ -71,13 +77,7 @@ class WatchdogProgram {
   }
 }
 
-const startKeeper = (onGone: (wasReady: boolean) => void): WatchdogProgram =>
-  new WatchdogProgram(
-    process.execPath,
-    ['-e', 'import(process.env.KEEPER)'],
-    { KEEPER: new URL('./deadline-keeper.js', import.meta.url).href },
-    onGone,
-  );
+const keeperScript = `${marking(watchdogMark)}; exec "$NODE" -e 'import(process.env.KEEPER)'`;
 
 /**
  * Ends the commands of this process if it is killed and can't do so itself. Otherwise they would go on while other
@@ -102,7 +102,7 @@ class Watchdog {
    */
   async prove(): Promise<void> {
     this.#tell();
-    const keeper = this.#keeper ?? startKeeper(() => {});
+    const keeper = this.#keeper ?? new WatchdogProgram(keeperScript, () => {});
     if (keeper !== this.#keeper) keeper.end();
     const why = (await Promise.all([this.#shell?.failure, keeper.failure])).find((each) => each !== undefined);
     if (why !== undefined)
@@ -147,7 +147,7 @@ class Watchdog {
 
   #tellKeeper(): void {
     if (this.#deadlineMs === undefined) return;
-    this.#keeper ??= startKeeper((wasReady) => {
+    this.#keeper ??= new WatchdogProgram(keeperScript, (wasReady) => {
       this.#keeper = undefined;
       if (wasReady) this.#tellKeeper();
     });
@@ -155,8 +155,7 @@ class Watchdog {
   }
 
   #startShell(): WatchdogProgram {
-    const paths = { NODE: process.execPath, REAPER: fileURLToPath(new URL('./reaper.js', import.meta.url)) };
-    const shell = new WatchdogProgram('/bin/sh', ['-c', script], paths, (wasReady) => {
+    const shell = new WatchdogProgram(shellScript, (wasReady) => {
       this.#shell = undefined;
       if (wasReady) this.#tell();
     });

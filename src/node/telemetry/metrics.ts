@@ -248,6 +248,9 @@ export class Metrics {
       () => replica.counters.staleFences,
     );
     this.#gauge('quorate_keys', 'Stored keys', () => replica.state.keys.size);
+    const holders = (): number => replica.state.locks.all().reduce((sum, { slots, tickets }) => sum + Math.min(slots, tickets.length), 0);
+    this.#gauge('quorate_lock_holders', 'Slots of locks that are taken', holders);
+    this.#gauge('quorate_lock_waiters', 'Clients that wait for a lock', () => replica.state.locks.tickets.size - holders());
     this.#gauge('quorate_sessions', 'Live sessions of applications, as /v1/sessions lists them', () => replica.state.keys.sessions);
     new Gauge({
       name: 'quorate_tasks',

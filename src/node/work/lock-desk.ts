@@ -2,7 +2,7 @@ import { QuorateError } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import type { Freshness } from '../../replica/requests/reads.ts';
 import type { Requests } from '../../replica/requests/requests.ts';
-import { type Ticket, ticketEnded } from '../../state/locks.ts';
+import { refusalOfEnded, type Ticket } from '../../state/locks.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Interruption, LockService } from '../service.ts';
 import { settle, type Waits } from '../waits.ts';
@@ -35,6 +35,13 @@ export class LockDesk implements LockService {
     return existing(find());
   }
 
+  async waitForEnd(lock: string, id: string, waitMs: number, signal?: Interruption): Promise<Ticket> {
+    const { number } = await this.#ticketOf(lock, id, signal);
+    const find = (): Ticket | undefined => this.#replica.state.locks.tickets.get(number);
+    await this.#waits.until(`ticket ${number}`, () => !isLiving(find()), waitMs, signal);
+    return existing(find());
+  }
+
   async waitForChange(lock: string, version: LogIndex, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void> {
     const hasChanged = (): boolean => {
       const present = this.#replica.state.locks.get(lock);
@@ -53,7 +60,9 @@ export class LockDesk implements LockService {
 
 const isWaiting = (ticket: Ticket | undefined): boolean => ticket !== undefined && ticket.fence === undefined;
 
+const isLiving = (ticket: Ticket | undefined): boolean => ticket !== undefined && ticket.ended === undefined;
+
 function existing(ticket: Ticket | undefined): Ticket {
-  if (ticket === undefined) throw new QuorateError(ticketEnded);
+  if (ticket === undefined || !isLiving(ticket)) throw new QuorateError(refusalOfEnded(ticket));
   return ticket;
 }

@@ -1,8 +1,9 @@
 import { failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
+import { lockBounds } from '../../state/bounds.ts';
 import { touchMismatch } from '../../state/key-value.ts';
 import { isFromBeforeRestore } from '../../state/locking.ts';
-import { ticketEnded } from '../../state/locks.ts';
+import { refusalOfEnded, keptUntilTs, ticketEnded } from '../../state/locks.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { Expiring } from './ttl-timers.ts';
 
@@ -31,8 +32,11 @@ export const expiringKeys: Expiring<string, QuestionOf<'ttl'>> = {
 export const expiringTickets: Expiring<LogIndex, QuestionOf<'ticket'>> = {
   noun: 'ticket',
   namesIn: ({ locks }) => locks.tickets,
-  lifeOf(number, { locks }) {
+  lifeOf(number, { locks, ts }) {
     const ticket = locks.tickets.get(number);
+    if (ticket?.ended === 'broken') return { version: number, ttlMs: lockBounds.graceMs };
+    // `apply` keeps the slot again if the log's time is behind. The least time spaces those attempts.
+    if (ticket?.ended === 'kept') return { version: number, ttlMs: Math.max(keptUntilTs(ticket) - ts, lockBounds.minTtlMs) };
     return ticket && { version: number, ttlMs: ticket.ttlMs };
   },
   // A grant is no sign of life, and the ticket's expiry may be in the log already.
@@ -41,6 +45,7 @@ export const expiringTickets: Expiring<LogIndex, QuestionOf<'ticket'>> = {
   namedBy: ({ number }) => number,
   refusalOf({ number }, { locks, index }) {
     const ticket = locks.tickets.get(number);
+    if (ticket?.ended !== undefined) return refusalOfEnded(ticket);
     const isVoid = ticket !== undefined && isFromBeforeRestore(ticket, index);
     return isVoid ? failure('not_found', 'the lock was granted before the cluster was restored') : undefined;
   },

@@ -1,11 +1,11 @@
 import { lockBounds } from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, name, optional, text, whole } from '../field.ts';
+import { flag, name, optional, since, text, whole } from '../field.ts';
 import { emitTicket, lineUp, lockName } from '../locking.ts';
 import type { Lock, Ticket } from '../locks.ts';
 import { accepted, type CommandOutcome, refused } from '../machine.ts';
 
-const { minTtlMs, maxTtlMs, ownerLength, valueLength, tickets: maxLine } = lockBounds;
+const { minTtlMs, maxTtlMs, maxHoldMs, ownerLength, valueLength, tickets: maxLine } = lockBounds;
 
 /** Joins the line of a lock. Unless it `queues`, it is rejected if no slot is free. A repeat changes nothing. */
 export const takeTicket = command({
@@ -20,6 +20,7 @@ export const takeTicket = command({
     queues: flag,
     owner: optional(text(0, ownerLength)),
     value: optional(text(0, valueLength)),
+    holdMs: since(9, whole(1, maxHoldMs)),
   },
   growth: 'work',
   subject: ({ lock }) => ({ keys: [lock] }),
@@ -29,7 +30,7 @@ export const takeTicket = command({
   steps: 'usual',
   check: 'none',
   audited: ({ lock }) => ({ lock }),
-  apply(machine, { lock: wanted, ticket: id, slots, ttlMs, queues, owner, value }) {
+  apply(machine, { lock: wanted, ticket: id, slots, ttlMs, queues, owner, value, holdMs }) {
     const { locks, limits, index, ts, by } = machine;
     const lock = locks.get(wanted) ?? { name: wanted, slots, version: 0, tickets: [] };
     if (lock.slots !== slots) return otherSlots(lock, slots);
@@ -43,7 +44,7 @@ export const takeTicket = command({
       return refused('overloaded', `the lock ${wanted} has ${maxLine} holders and waiters, which is the limit; retry later`);
     if (locks.tickets.size >= limits.maxTickets)
       return refused('overloaded', `all locks have ${limits.maxTickets} holders and waiters, which is the limit; retry later`);
-    const ticket = { lock: wanted, id, number: index, ttlMs, owner, value, by, fence: undefined, sinceTs: ts };
+    const ticket = { lock: wanted, id, number: index, ttlMs, owner, value, by, fence: undefined, sinceTs: ts, holdMs, ended: undefined };
     emitTicket(machine, ticket, 'joined');
     lineUp(machine, lock, [...lock.tickets, ticket]);
     return standing(locks.tickets.get(index) ?? ticket);

@@ -1,4 +1,4 @@
-import type { Lock } from '../locks.ts';
+import { type Lock, ticketEnds } from '../locks.ts';
 import { asNumber, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 /** The bounds of a lock keep its record below 3 MiB. */
@@ -7,7 +7,7 @@ export const writeLock = ({ name, slots, version, tickets }: Lock): SnapshotReco
   name,
   slots,
   version,
-  tickets.map(({ id, number, ttlMs, owner, value, by, fence, sinceTs }) => [
+  tickets.map(({ id, number, ttlMs, owner, value, by, fence, sinceTs, holdMs, ended }) => [
     id,
     number,
     ttlMs,
@@ -16,6 +16,8 @@ export const writeLock = ({ name, slots, version, tickets }: Lock): SnapshotReco
     by ?? null,
     fence ?? null,
     sinceTs,
+    // A ticket of state version 8 has neither.
+    ...(holdMs === undefined && ended === undefined ? [] : [holdMs ?? null, ended ?? null]),
   ]),
 ];
 
@@ -35,6 +37,8 @@ export function readLock(fields: RecordFields): Lock {
       by: ticket.maybe(asText),
       fence: ticket.maybe(asNumber),
       sinceTs: ticket.number(),
+      holdMs: ticket.maybe(asNumber),
+      ended: ticket.maybe((end) => end.word(ticketEnds)),
     })),
   };
 }

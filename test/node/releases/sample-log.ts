@@ -314,7 +314,11 @@ function addLocks(log: Writer): void {
     ...['b', 'c', 'd'].map((letter) => ({ ...take, ...ticket(letter) })),
     { op: 'ExpireTickets', expired: [{ number: first }] },
     { op: 'ReturnTicket', ...ticket('b') },
+    { ...take, ...ticket('e'), lock: 'nightly', holdMs: dayMs },
+    { op: 'ReturnTicket', ...ticket('e'), lock: 'nightly' },
   );
+  const stuck = log.add({ ...take, ...ticket('f'), lock: 'stuck' });
+  log.add({ op: 'BreakLock', lock: 'stuck', upToFence: fenceOf(stuck, 0) });
 }
 
 const member = (name: string) => ({ nodeId: nodeId(name), name, http: `http://${name}:7401`, peer: `${name}:7501`, promote: true });
