@@ -84,7 +84,10 @@ export class HttpDoor {
           throw new Error('only streams write their answers themselves');
         },
       });
-      if (answer.body instanceof Uint8Array) return { status: 200, text: '', bytes: answer.body };
+      if (answer.body instanceof Uint8Array)
+        return answer.contentType === undefined
+          ? { status: 200, text: '', bytes: answer.body }
+          : { status: 200, text: Buffer.from(answer.body).toString() };
       const text = typeof answer.body === 'string' ? answer.body : JSON.stringify(answer.body);
       return { status: answer.status ?? 200, text, onEnded: answer.onEnded };
     } catch (error) {

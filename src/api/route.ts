@@ -59,7 +59,7 @@ export type Sent = 'all' | 'part' | 'nothing';
 export interface RouteAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** JSON, bytes to download, or text if `contentType` says so. Undefined if the handler writes the response. */
+  /** JSON, bytes to download, or what `contentType` says. Undefined if the handler writes the response. */
   readonly body: unknown;
   readonly contentType?: string;
   /** Some items failed for now: a repeated request is executed again. */

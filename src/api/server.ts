@@ -434,7 +434,8 @@ async function serve(
       onEnded(sent);
     });
   if (answer.body === undefined) return reply;
-  if (answer.body instanceof Uint8Array) return reply.headers({ ...answer.headers, ...downloadHeaders }).send(asBuffer(answer.body));
+  if (answer.body instanceof Uint8Array && answer.contentType === undefined)
+    return reply.headers({ ...answer.headers, ...downloadHeaders }).send(asBuffer(answer.body));
   return reply
     .code(answer.status ?? 200)
     .headers({ 'cache-control': 'no-store', ...answer.headers })

@@ -229,6 +229,23 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(agents.map((agent) => [agent['id'], agent['cells']])).to.deep.equal([['both', [0, 1]]]);
   });
 
+  it('give a whole watch the keys of both, and refuse a watch over HTTP that names no cell', async () => {
+    const keys = [0, 1].map((cell) => inCell('whole/', cell)).toSorted();
+    const own = createClient({ endpoints: urls.slice(0, 1), token: admin });
+    for (const key of keys) await own.kv.put(key, 'old');
+    const watch = own.kv.watch('whole/', { whole: true });
+    const states = [(await watch.next()).value];
+
+    for (const key of keys) {
+      await own.kv.delete(key);
+      states.push((await watch.next()).value);
+    }
+    own.close();
+
+    expect(states.map((state) => [...state.keys()])).to.deep.equal([keys, keys.slice(1), []]);
+    expect(await ask(0, 'GET /v1/watch?prefix=whole/')).to.include({ status: 400 });
+  });
+
   it('let Python watch a prefix in both, and take a lock of the other one', async () => {
     const keys = [0, 1].map((cell) => inCell('python/', cell));
     const program = [

@@ -1,6 +1,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { until } from './polling.ts';
@@ -107,6 +108,14 @@ export function followsLocksGuide(folder: () => string): void {
 
     const ofLibraries = 'app/limit 100\napp/limit 250\nstale\ncurrent\napp/limit is gone\n';
     expect(watches.map(({ printed }) => shapeOf(printed))).to.deep.equal([shapeOf(output), ofLibraries, ofLibraries]);
+  });
+
+  it('has JavaScript that tsc accepts', async () => {
+    const modules = fileURLToPath(new URL('../../../node_modules', import.meta.url));
+    for (const [at, block] of blocksIn('js').entries()) save(`guide-${at}.mts`, block);
+    const flags = `--noEmit --strict --module nodenext --target es2023 --types node --typeRoots ${modules}/@types`;
+
+    expect(await shell(`node ${modules}/typescript/bin/tsc ${flags} guide-*.mts || echo failed`)).to.equal('');
   });
 
   it('has Python that mypy accepts', async () => {

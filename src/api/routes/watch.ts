@@ -18,13 +18,14 @@ function positionIn(cursor: string, cluster: number): WatchPosition | undefined 
   return Number(tag) === cluster ? { index: Number(index), listedTo } : undefined;
 }
 
-const texts = new WeakMap<WatchPage, string>();
+/** Bytes, because a text would be encoded again for each watcher. */
+const encoded = new WeakMap<WatchPage, Buffer>();
 
-function textOf(page: WatchPage, cluster: number): string {
+function bytesOf(page: WatchPage, cluster: number): Buffer {
   const { reset, changes, mark, next } = page;
-  const text = texts.get(page) ?? JSON.stringify({ reset, changes, mark, cursor: cursorOf(cluster, next) });
-  texts.set(page, text);
-  return text;
+  const bytes = encoded.get(page) ?? Buffer.from(JSON.stringify({ reset, changes, mark, cursor: cursorOf(cluster, next) }));
+  encoded.set(page, bytes);
+  return bytes;
 }
 
 /** The simulator has smaller `limits`. */
@@ -50,7 +51,7 @@ export function watchRoute(node: NodeService, limits?: WatchPageLimits): Route {
         await (waited.hasChanged ? turn() : read(consistency));
         page = node.watches.page(prefix, waited.from, limits);
       }
-      return { contentType: 'application/json; charset=utf-8', body: textOf(page, cluster) };
+      return { contentType: 'application/json; charset=utf-8', body: bytesOf(page, cluster) };
     },
   });
 }
