@@ -15,11 +15,14 @@ export const buildOf = (index: number, release: number, earlier: Build | undefin
   earlier !== undefined && index % 2 === 1 && release <= earlier.newestVersion ? earlier : ownBuild;
 
 /**
- * A cluster with an earlier build begins at a state version that both builds know.
+ * A cluster with an earlier build begins at a state version that both builds know. It has no watchers of a
+ * prefix, because the nodes of release 1.3.0 serve those only by events over HTTP, which simulated nodes lack.
  *
  * @throws ScenarioError if the plan needs a later one.
  */
-export function besideEarlier(plan: Plan, { newestVersion: known }: Build): Plan {
+export function besideEarlier(given: Plan, { newestVersion: known }: Build): Plan {
+  const { areWatching: _areWatching, ...clients } = given.clients;
+  const plan = known < newestVersion ? { ...given, clients } : given;
   const { release = newestVersion, stateVersion = release } = plan;
   if (release <= known) return plan;
   const lowered = { ...plan, release: known, stateVersion: Math.min(stateVersion, known) };

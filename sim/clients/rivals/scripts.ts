@@ -59,7 +59,9 @@ export class Scripts {
 
   async #task(id: string): Promise<void> {
     const path = `/v1/tasks/${id}`;
-    if ((await this.#write(['POST', '/v1/tasks', taskOf(id)])) !== undefined) await this.#wake(path, undefined, ['DELETE', path]);
+    const index = await this.#write(['POST', '/v1/tasks', taskOf(id)]);
+    // A node that lacks the task doesn't wait, but asks the history, which may take longer.
+    if (index !== undefined) await this.#wake(path, undefined, ['DELETE', path], index);
   }
 
   async #agent(id: string): Promise<void> {
@@ -107,13 +109,17 @@ export class Scripts {
     return (await Promise.race([waiting, this.#ports.pause(timeoutMs)]))?.status === 201;
   }
 
-  /** Makes a write for which a local read waits at every node: of a task, or of a key `after` a version. */
-  async #wake(path: string, after: number | undefined, write: Request): Promise<number | undefined> {
+  /**
+   * Makes a write for which a local read waits at every node: of a task, or of a key `after` a version. The read must
+   * end soon at the nodes that had applied `known` before it.
+   */
+  async #wake(path: string, after: number | undefined, write: Request, known = 0): Promise<number | undefined> {
     const read = `${path}?consistency=local&wait=${waitMs}ms${after === undefined ? '' : `&index=${after}`}`;
     // A node's clock may be fast.
     const soonMs = this.#ports.now() + waitMs / 4;
     const waits = Array.from({ length: this.#ports.nodes }, (_, node) => {
-      const wait = { node, hasEnded: false, applied: this.#follow(node) };
+      const isDue = (this.#ports.doorOf(node)?.service.state().index ?? 0) >= known;
+      const wait = { node, isDue, hasEnded: false, applied: this.#follow(node) };
       const onEnd = ({ status, state, version = 0 }: Answer): void => {
         wait.hasEnded = true;
         const isNew = after === undefined ? state === 'cancelled' : version > after;
@@ -126,7 +132,7 @@ export class Scripts {
     if (index === undefined) return undefined;
     for (const wait of waits) {
       const detail = (): string => `${read} still waits at n${wait.node + 1}, which has applied the change at ${index}`;
-      this.#ports.spawn(wait.applied(index).then(() => hold(wait.hasEnded, 'waits-end-in-time', detail)));
+      this.#ports.spawn(wait.applied(index).then(() => hold(wait.hasEnded || !wait.isDue, 'waits-end-in-time', detail)));
     }
     return index;
   }
