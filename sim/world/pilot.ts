@@ -39,7 +39,7 @@ const noticedUs = 5_000_000;
  * - The voters that are up are a quorum before and after each exchange, and the spare is one of them.
  * - The voters keep their number, no member leaves, and no region gains a majority.
  * - Nothing is exchanged while a link works one way, or is lost between two nodes that the leader reaches.
- * - No node's role changes more than twice.
+ * - No voter loses its role once that has changed twice.
  * - `due` names an exchange that is needed and permitted. A healed cluster is not whole until there is none.
  */
 export class Pilot implements Invariant {
@@ -106,7 +106,11 @@ export class Pilot implements Invariant {
     for (const node of [...voters, ...outgoing].filter((each) => voters.includes(each) !== outgoing.includes(each))) {
       const count = (this.#changes.get(node) ?? 0) + 1;
       this.#changes.set(node, count);
-      hold(count <= 2 || this.#world.queue.nowUs > 3_600_000_000, this.name, () => `the role of ${node} has changed ${count} times`);
+      hold(
+        count <= 2 || voters.includes(node) || this.#world.queue.nowUs > 3_600_000_000,
+        this.name,
+        () => `the role of ${node} has changed ${count} times`,
+      );
     }
   }
 

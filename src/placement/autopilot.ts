@@ -50,7 +50,7 @@ export interface LeaderView extends MemberView {
   readonly approved: Exchange | undefined;
 }
 
-/** More changes of one node's role within an hour show a fault that exchanges don't mend. */
+/** A voter whose role has changed so often within an hour keeps it, because exchanges don't mend that fault. */
 const maxChanges = 2;
 /** A new leader first has to hear all members. */
 const settlingMs = 60_000;
@@ -132,7 +132,7 @@ function needOf(view: LeaderView): Finding {
   const missed = withRole(view, 'voter').filter(({ missedMs }) => missedMs > 0);
   const lost = missed.filter((voter) => isLost(view, voter));
   const replacing = lost.length === 0 ? undefined : replacement(view, lost);
-  if (replacing?.reason === 'exchange') return replacing;
+  if (replacing?.reason === 'exchange' || replacing?.reason === 'spare_not_ready') return replacing;
   const doubtful = missed.find((voter) => !lost.includes(voter));
   // The layout waits too, so that no node loses its role because it restarts.
   if (doubtful !== undefined) return replacing ?? patience(view, doubtful);
@@ -150,20 +150,39 @@ function patience(view: LeaderView, voter: Observed): Finding {
   };
 }
 
-/** Chooses a spare for one of these voters: of the same region and zone, else one that keeps the layout best. */
+/**
+ * Chooses a spare for one of these voters: the one with which the cluster survives most. Among equals, one of the same
+ * region and zone, else one that keeps the layout best.
+ */
 function replacement(view: LeaderView, voters: readonly Observed[]): Finding {
   const { stableForMs, replaceAfterMs } = view.policy;
   const spares = withRole(view, 'spare').filter(({ missedMs }) => missedMs === 0);
   const ready = spares.filter(({ isCaughtUp, healthyMs }) => isCaughtUp && healthyMs >= Math.min(stableForMs, replaceAfterMs));
   const distance = ({ voter, spare }: Pair): number => (regionOf(voter) === regionOf(spare) ? Number(zoneOf(voter) !== zoneOf(spare)) : 2);
-  const pairs = pairsOf(voters, ready).toSorted((a, b) => byApproval(a, b) || distance(a) - distance(b) || byLayout(view, a, b));
-  const chosen = choose(view, pairs, ({ voter }) => missing(voter));
+  const pairs = pairsOf(voters, ready).toSorted(
+    (a, b) => byApproval(a, b) || byExposure(view, a, b) || byChanges(a, b) || distance(a) - distance(b) || byLayout(view, a, b),
+  );
+  const awaited = awaitedSpare(view, pairs, spares);
+  const chosen = awaited === undefined ? choose(view, pairs, ({ voter }) => missing(voter)) : undefined;
   if (chosen !== undefined) return chosen;
   const said = voters.slice(0, 1).map(missing).join();
-  const [spare] = spares;
+  const spare = awaited ?? spares[0];
   return spare === undefined
     ? { reason: 'no_spare', detail: `${said}, and no spare is up; start one with \`quorate start --join URL --token TOKEN --spare\`` }
     : { reason: 'spare_not_ready', detail: `${said}, and spare ${spare.name} has not been up to date for long enough` };
+}
+
+/**
+ * A spare that is not ready yet, and with which the cluster would survive more than with the best of `pairs`. It may
+ * never get ready, so autopilot waits for it only until the voter has been missed for twice its time.
+ */
+function awaitedSpare(view: LeaderView, pairs: readonly Pair[], spares: readonly Observed[]): Observed | undefined {
+  const best = pairs.find((pair) => limitOf(view, pair) === undefined);
+  if (best === undefined || best.voter.missedMs >= 2 * view.policy.replaceAfterMs) return undefined;
+  return spares.find((spare) => {
+    const pair = { voter: best.voter, spare };
+    return byApproval(pair, best) <= 0 && byExposure(view, pair, best) < 0 && limitOf(view, pair) === undefined;
+  });
 }
 
 function mendingOf(view: LeaderView): Finding {
@@ -177,7 +196,7 @@ function mendingOf(view: LeaderView): Finding {
   const cost = ({ voter }: Pair): number => (isLost(view, voter) ? 0 : voter.id === view.leader ? 2 : 1);
   const pairs = pairsOf(withRole(view, 'voter'), spares)
     .filter((pair) => pair.spare.isCaughtUp && mendsLayout(view, pair))
-    .toSorted((a, b) => byApproval(a, b) || byLayout(view, a, b) || cost(a) - cost(b));
+    .toSorted((a, b) => byApproval(a, b) || byExposure(view, a, b) || byLayout(view, a, b) || byChanges(a, b) || cost(a) - cost(b));
   const waiting = `${problem}, and no spare that fits has been healthy for ${seconds(view.policy.stableForMs)}`;
   const why = ({ spare }: Pair): string => problems.find((each) => each.startsWith(`region ${regionOf(spare)} `)) ?? problem;
   return choose(view, pairs, why) ?? { reason: 'layout_broken', detail: waiting };
@@ -207,9 +226,9 @@ function limitOf(view: MemberView, pair: Pair): Finding | undefined {
   const up = Math.min(...[withRole(view, 'voter'), after].map((voters) => voters.filter(({ missedMs }) => missedMs === 0).length));
   if (up < needed)
     return { reason: 'no_quorum', detail: `${up} of ${after.length} voters are up; a change needs ${needed}, so start another` };
-  const restless = [voter, spare].find(({ changes }) => changes >= maxChanges);
-  if (restless === undefined) return undefined;
-  const detail = `the role of ${restless.name} has changed ${restless.changes} times within an hour; find the cause, or use \`quorate member exchange\``;
+  // Each exchange demotes a voter, so this limit alone ends them. A spare may only have stood in for another.
+  if (!isRestless(voter)) return undefined;
+  const detail = `the role of ${voter.name} has changed ${voter.changes} times within an hour; find the cause, or use \`quorate member exchange\``;
   return { reason: 'too_many_changes', detail };
 }
 
@@ -223,10 +242,36 @@ function problemsOf({ layout, members, isGuarded }: MemberView): readonly string
   return surveyOf(layout, surveyed, isGuarded).problems;
 }
 
-/** Each such exchange lowers `disorder`, so they come to an end. */
+/** Each such exchange lowers `disorder` or `exposure` and raises neither, so they come to an end. */
 function mendsLayout(view: MemberView, pair: Pair): boolean {
   const isStable = pair.spare.missedMs === 0 && pair.spare.healthyMs >= view.policy.stableForMs;
-  return isStable && disorder(view, votersAfter(view, pair)) < disorder(view, withRole(view, 'voter')) && problemsOf(view).length > 0;
+  const gains = [disorder, exposure].map((measure) => measure(view, withRole(view, 'voter')) - measure(view, votersAfter(view, pair)));
+  return isStable && Math.min(...gains) >= 0 && Math.max(...gains) > 0 && problemsOf(view).length > 0;
+}
+
+const isRestless = ({ changes }: Observed): boolean => changes >= maxChanges;
+
+const byChanges = (a: Pair, b: Pair): number => Number(isRestless(a.spare)) - Number(isRestless(b.spare));
+
+const byExposure = (view: MemberView, a: Pair, b: Pair): number =>
+  exposure(view, votersAfter(view, a)) - exposure(view, votersAfter(view, b));
+
+/**
+ * Measures the single losses that these voters would not survive, with the missed ones counted as gone. A region that
+ * would stop the writes weighs most, then one that would stop the certificates of a guarded cluster, then a zone.
+ */
+function exposure(view: MemberView, voters: readonly Observed[]): number {
+  const up = voters.filter(({ missedMs }) => missedMs === 0);
+  const fatalAmong = (places: readonly string[], needed: number): number =>
+    [...new Set(places)].filter((place) => up.length - places.filter((other) => other === place).length < needed).length;
+  const regions = survivesRegion(view) ? up.map(regionOf) : [];
+  const zones = up.filter((voter) => zoneOf(voter) !== '').map((voter) => `${regionOf(voter)} ${zoneOf(voter)}`);
+  const counts = [
+    fatalAmong(regions, majority(voters.length)),
+    view.isGuarded ? fatalAmong(regions, byzantineQuorum(voters.length)) : 0,
+    fatalAmong(zones, majority(voters.length)),
+  ];
+  return counts.reduce((sum, count) => sum * (voters.length + 1) + count, 0);
 }
 
 const byApproval = (a: Pair, b: Pair): number => Number(a.spare.needsPeople === true) - Number(b.spare.needsPeople === true);
