@@ -7,20 +7,24 @@ import type { StateEvent } from '../../src/tasks/events.ts';
 import { defaultSettings } from '../../src/tasks/queues.ts';
 import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import type { Assignment } from '../../src/tasks/choices.ts';
-import { schedule } from '../../src/tasks/scheduler.ts';
+import { knownBreakersOf, schedule } from '../../src/tasks/scheduler.ts';
 import type { SelfReport } from '../../src/tasks/strategies/strategy.ts';
 import { maxAssignmentsPerCommand } from '../../src/tasks/task.ts';
 import type { DemandEntry } from '../../src/tasks/workers.ts';
 
 /** The state and the scheduler of a leader, without Raft, disk and network. Each command is applied at once. */
 export class BareLeader {
-  readonly state = new ClusterState();
+  readonly state: ClusterState;
   readonly reports = new Map<AgentId, SelfReport>();
   readonly memory = new SchedulerMemory(({ id }) => this.reports.get(id));
   /** Every agent asks for as many tasks as it may hold, unless this is changed. */
   readonly demand = new Map<AgentId, DemandEntry>();
   ts = 1_700_000_000_000;
   #submitted = 0;
+
+  constructor(version?: number) {
+    this.state = new ClusterState({}, version);
+  }
 
   /** Applies a command that must succeed. */
   apply(command: Command): readonly StateEvent[] {
@@ -77,7 +81,7 @@ export class BareLeader {
 
   /** Applies assignments, none of which may be skipped. */
   assign(assignments = this.choose()): readonly Assignment[] {
-    if (assignments.length > 0) this.apply({ op: 'AssignTasks', assignments });
+    if (assignments.length > 0) this.apply({ op: 'AssignTasks', assignments, ...knownBreakersOf(this.state, assignments) });
     for (const { task, agent } of assignments) {
       const assigned = this.state.tasks.get(task);
       assert(assigned?.state === 'assigned' && assigned.agent === agent, 'apply accepts what the scheduler has chosen');

@@ -1,3 +1,4 @@
+import { taskId } from '../core/ids.ts';
 import { hasInstructions, type Instructions } from '../core/instructions.ts';
 import { weightOfJson } from '../core/json-text.ts';
 import { repositoryAmong } from '../core/source.ts';
@@ -6,7 +7,7 @@ import { byText } from '../core/text-order.ts';
 import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
 import type { HandedTask } from '../replica/work/claims.ts';
 import type { ClusterState } from '../state/state.ts';
-import { trialTsOf } from '../tasks/gates/agent.ts';
+import { breakersApply } from '../tasks/gates/agent.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { reasonsOf } from '../tasks/gates/explain.ts';
 import { isOmitted } from '../tasks/handed-texts.ts';
@@ -118,10 +119,12 @@ export const handedView = ({ payload, after, ...task }: HandedTask): Record<stri
 
 function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): Record<string, unknown> | undefined {
   if (agent.breaker === undefined) return undefined;
-  const { failures, trialTs } = agent.breaker;
+  const { failures, trialTs, lastTask } = agent.breaker;
   if (trialTs === undefined) return { state: 'closed', failures };
+  const failed = state.tasks.get(taskId(lastTask));
+  const isIgnored = failed === undefined ? state.registry.areMostBroken : !breakersApply(state, failed, ts);
   return {
-    state: trialTsOf(state, agent) === undefined ? 'ignored' : ts < trialTs ? 'open' : 'half-open',
+    state: isIgnored ? 'ignored' : ts < trialTs ? 'open' : 'half-open',
     failures,
     trialAt: dateOf(trialTs),
   };

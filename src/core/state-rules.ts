@@ -213,4 +213,8 @@ export const versionWith = {
   permitNeedsNoRoom: 9,
   /** An administrator may break a lock. The waiters of a revoked or expired token are granted nothing. */
   brokenLocks: 9,
+  /** Breakers are ignored for a task if most agents that could take it have an open one. Before, all agents count. */
+  breakersByTask: 9,
+  /** A member whose breaker has been open for its time may get the seat, which closes the breaker. */
+  seatsAfterOpenTime: 9,
 } as const;

@@ -103,5 +103,8 @@ export function registrationLength({
   return length;
 }
 
+/** True while the agent's breaker is open, also once its open time is over. */
+export const isBroken = ({ breaker }: Agent): boolean => breaker?.trialTs !== undefined;
+
 /** Number of tasks that the agent may hold. */
 export const capacityOf = ({ concurrency, ahead = 0 }: Agent): number => concurrency + ahead;

@@ -5,7 +5,7 @@ import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
 import { byText } from '../core/text-order.ts';
-import { type Agent, type AgentState, type Breaker, type AgentProfile, registrationLength, type Rest } from './agent.ts';
+import { type Agent, type AgentState, type Breaker, type AgentProfile, isBroken, registrationLength, type Rest } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
 import { SortedList } from './sorted-list.ts';
@@ -21,7 +21,7 @@ const maxRestedAccounts = 10_000;
 
 const mayRest = ({ rest, account }: Agent): boolean => (rest ?? account) !== undefined;
 
-const rankOf = ({ breaker, role }: Agent): number => 2 * Number(breaker?.trialTs !== undefined) + Number(role !== 'primary');
+const rankOf = (agent: Agent): number => 2 * Number(isBroken(agent)) + Number(agent.role !== 'primary');
 const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a.registeredIndex - b.registeredIndex || byText(a.id, b.id);
 
 /**
@@ -52,6 +52,8 @@ export class Registry {
   readonly #queues = new Map<string, number>();
   /** Number of agents that are up and have an open breaker. */
   #broken = 0;
+  /** Those of them that are in a group. */
+  readonly #brokenMembers = new Set<Agent>();
   #text = 0;
   #downText = 0;
   #labels = 0;
@@ -154,12 +156,28 @@ export class Registry {
     return this.#broken;
   }
 
-  /**
-   * True if most agents that are up have an open breaker. Then the tasks are probably at fault, so breakers are
-   * ignored.
-   */
+  /** The members of groups that are up and have an open breaker, in any order. */
+  brokenMembers(): Iterable<Agent> {
+    return this.#brokenMembers;
+  }
+
+  /** True if most agents that are up have an open breaker. */
   get areMostBroken(): boolean {
     return 2 * this.#broken > this.#up.size;
+  }
+
+  /** The same among those of these agents that `counts`. They must be up. The answer doesn't depend on their order. */
+  areMostBrokenAmong(ids: Iterable<AgentId>, counts: (agent: Agent) => boolean): boolean {
+    let broken = 0;
+    let sound = 0;
+    for (const id of ids) {
+      const agent = this.#record(id);
+      if (!counts(agent)) continue;
+      if (isBroken(agent)) broken++;
+      // All open breakers of the cluster would be no majority any more.
+      else if (++sound >= this.#broken) return false;
+    }
+    return broken > sound;
   }
 
   /** The agents that are up, and may be resting. */
@@ -340,8 +358,10 @@ export class Registry {
     if (members.size === 0) this.#groups.delete(agent.group);
   }
 
-  #countBroken({ state, breaker }: Agent, by: 1 | -1): void {
-    if (state === 'up' && breaker?.trialTs !== undefined) this.#broken += by;
+  #countBroken(agent: Agent, by: 1 | -1): void {
+    if (agent.state !== 'up' || !isBroken(agent)) return;
+    this.#broken += by;
+    if (agent.group !== undefined) this.#brokenMembers[by > 0 ? 'add' : 'delete'](agent);
   }
 
   #countPrimary(agent: Agent, by: 1 | -1): void {

@@ -1,5 +1,6 @@
 import { maxPriority } from './limits.ts';
 import type { PendingGroup } from './pending-tasks.ts';
+import type { StoredTask } from './stored-task.ts';
 import type { Task } from './task.ts';
 
 /** The default of a queue's `agingMs`. */
@@ -30,15 +31,18 @@ export class Aging {
     if (this.#overtakenTs.size > 0) this.#overtakenTs.delete(laneOf(task));
   }
 
-  /** A task with the priority `by` has started while these groups were ready. */
-  onOvertaken(groups: readonly PendingGroup[], by: number, ts: number): void {
+  /**
+   * Tasks with priorities up to `by` have started while these groups were ready. `hasLost` says whether one of them was
+   * more urgent than a lane, and took something that the lane needs.
+   */
+  onOvertaken(groups: readonly PendingGroup[], by: number, ts: number, hasLost: (group: PendingGroup, first: StoredTask) => boolean): void {
     if (this.#overtakenTs.size > maxLanes) this.#overtakenTs.clear();
-    for (const { signature, lanes } of groups)
-      for (const [priority, tasks] of lanes) {
+    for (const group of groups)
+      for (const [priority, tasks] of group.lanes) {
         const first = priority < by ? tasks.first() : undefined;
         if (first === undefined) continue;
-        const lane = laneOf({ priority, signature });
-        if ((this.#overtakenTs.get(lane) ?? -1) < first.notBeforeTs) this.#overtakenTs.set(lane, ts);
+        const lane = laneOf(first);
+        if ((this.#overtakenTs.get(lane) ?? -1) < first.notBeforeTs && hasLost(group, first)) this.#overtakenTs.set(lane, ts);
       }
   }
 }

@@ -1,7 +1,6 @@
 import type { AgentId } from '../core/ids.ts';
-import type { Agent } from '../registry/agent.ts';
+import { type Agent, isBroken } from '../registry/agent.ts';
 import { restAt } from './resting.ts';
-import { isBroken } from './seating.ts';
 import type { StoredTask } from './stored-task.ts';
 import { lastAttemptOf, namedAgentOf, type Task } from './task.ts';
 import type { RoundFacts } from './workers.ts';

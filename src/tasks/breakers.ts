@@ -1,9 +1,8 @@
 import { versionWith } from '../core/state-rules.ts';
-import type { Agent } from '../registry/agent.ts';
-import { trialTsOf } from './gates/agent.ts';
+import { type Agent, isBroken } from '../registry/agent.ts';
 import { hasOutage, outageFailures } from './gates/outage.ts';
 import { forgetRests } from './resting.ts';
-import { fillSeat, isBroken } from './seating.ts';
+import { fillSeat } from './seating.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
 import { indexOfFence, type Task } from './task.ts';
 
@@ -83,7 +82,9 @@ export function closeBreaker(machine: TaskMachine, agent: Agent): void {
 /** Counts an assignment. If it is a trial of the agent, the next one has to wait. */
 export function countTrial(machine: TaskMachine, task: Task): void {
   const agent = holderOf(machine, task);
-  if (agent?.breaker === undefined || trialTsOf(machine, agent) === undefined) return;
+  if (agent?.breaker?.trialTs === undefined) return;
+  const isTrial = machine.version < versionWith.breakersByTask ? !machine.registry.areMostBroken : machine.ts >= agent.breaker.trialTs;
+  if (!isTrial) return;
   machine.registry.setBreaker(agent.id, { ...agent.breaker, trialTs: machine.ts + machine.queues.of(task).settings.breaker.trialMs });
 }
 

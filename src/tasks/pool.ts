@@ -1,5 +1,5 @@
 import { Heap } from './heap.ts';
-import type { Candidate, Strategy } from './strategies/strategy.ts';
+import { type Candidate, hasFreeSlot, type Strategy } from './strategies/strategy.ts';
 
 /** An agent that asks for work, during one round of the scheduler. */
 export interface FreeAgent extends Candidate {
@@ -19,9 +19,11 @@ interface Place {
   load: number;
   order: number;
   turn: number;
+  /** Its score in the present choice; negative for a probe. */
+  score: number;
 }
 
-/** Agents that a score compares. */
+/** Agents that a score compares, and among which one that fails yields to others. */
 const maxScored = 16;
 
 /** Ties go to the larger weight, then to the agent whose last task is longest ago, then to the smaller id. */
@@ -52,12 +54,13 @@ export class Pool {
   }
 
   add(member: FreeAgent): void {
-    this.#enter({ pool: this, member, load: 0, order: 0, turn: 0 });
+    this.#enter({ pool: this, member, load: 0, order: 0, turn: 0, score: 0 });
   }
 
   /**
    * Gives one more task to the first agent of the pools that `accepts` it. With a `score`, to the one with the lowest
-   * among the first 16. `onChosen` is called before the agent enters its pool again.
+   * among the first 16. An agent that fails more than others of those 16 may yield. `onChosen` is called before
+   * the agent enters its pool again.
    */
   static choose(
     pools: readonly Pool[],
@@ -66,27 +69,30 @@ export class Pool {
     onChosen: (member: FreeAgent) => void,
   ): FreeAgent | undefined {
     let best: Place | undefined;
-    let lowest = Infinity;
-    let taken: Place[] | undefined;
-    for (let left = score === undefined ? 1 : maxScored; left > 0; ) {
+    const taken: Place[] = [];
+    const accepted: Place[] = [];
+    while (accepted.length < maxScored) {
       const place = Pool.#takeFirst(pools);
       if (place === undefined) break;
-      const isAccepted = accepts(place.member);
-      if (!isAccepted || score !== undefined) (taken ??= []).push(place);
-      if (!isAccepted) continue;
-      left--;
-      const value = score?.(place.member) ?? 0;
-      if (value >= lowest) continue;
-      best = place;
-      lowest = value;
+      taken.push(place);
+      if (!accepts(place.member)) continue;
+      accepted.push(place);
+      place.score = score?.(place.member) ?? 0;
+      if (best === undefined || place.score < best.score) best = place;
+      if (score === undefined && !Pool.#mayYield(best)) break;
     }
-    for (let place = taken?.pop(); place !== undefined; place = taken?.pop()) if (place !== best) place.pool.#front.push(place);
+    if (best !== undefined && Pool.#mayYield(best)) best = bestUnyielding(accepted);
+    for (let place = taken.pop(); place !== undefined; place = taken.pop()) if (place !== best) place.pool.#front.push(place);
     if (best === undefined) return undefined;
     best.member.load++;
     best.member.free--;
     onChosen(best.member);
     best.pool.#enter(best);
     return best.member;
+  }
+
+  static #mayYield({ pool, member, score }: Place): boolean {
+    return score >= 0 && member.given.record.isFailing && pool.#strategy.takesTurns !== true;
   }
 
   static #takeFirst(pools: readonly Pool[]): Place | undefined {
@@ -120,6 +126,12 @@ export class Pool {
     this.#next = 0;
     return undefined;
   }
+}
+
+/** The first with the lowest score that doesn't yield. The one that fails least never does. */
+function bestUnyielding(places: readonly Place[]): Place | undefined {
+  const free = places.filter(({ member }) => hasFreeSlot(member)).map(({ member }) => member.given.record);
+  return places.toSorted((a, b) => a.score - b.score).find(({ member }) => !member.given.record.tryYield(free));
 }
 
 const earlier = (a: Place | undefined, b: Place | undefined): Place | undefined =>

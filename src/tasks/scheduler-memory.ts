@@ -8,6 +8,7 @@ import type { Queue, Queues } from './queues.ts';
 import { strategies } from './strategies/all.ts';
 import { type Costs, LearningGuard } from './strategies/learning-guard.ts';
 import { Learning } from './strategies/learning.ts';
+import { TrackRecord } from './strategies/track-record.ts';
 import type { Given, SelfReport, Strategy } from './strategies/strategy.ts';
 
 /** The leader's memory of the tasks that it started in a queue. */
@@ -32,6 +33,8 @@ export interface AgentTurns extends Given {
 const maxRemembered = 100_000;
 /** Limit of the types whose last trial a queue remembers. A forgotten one counts as never tried. */
 const maxTrials = 1000;
+/** Choices by the score that follow each probe. With few tasks, all agents would otherwise be probed in turn. */
+const choicesPerProbe = 3;
 
 /**
  * The scheduler's memory from one round to the next. Only `learning` outlives a leadership: with a new leader,
@@ -52,6 +55,8 @@ export class SchedulerMemory {
   readonly #agents = new Map<AgentId, AgentTurns>();
   /** The share of the agent that `weighted` chose last, by the signature of the task. */
   readonly #levels = new Map<string, number>();
+  /** The choices that must pass before the next probe, by the signature of the task. */
+  readonly #beforeProbe = new BoundedMap<string, number>(maxRemembered);
   readonly #compared = new Map<TaskId, Costs>();
   #refillTs = Infinity;
 
@@ -68,7 +73,7 @@ export class SchedulerMemory {
   ofAgent(id: AgentId): AgentTurns {
     const known = this.#agents.get(id);
     if (known !== undefined) return known;
-    const turns = { turn: 0, share: 0, level: 0, activeTs: 0 };
+    const turns = { turn: 0, share: 0, level: 0, activeTs: 0, record: new TrackRecord() };
     this.#agents.set(id, turns);
     return turns;
   }
@@ -101,6 +106,17 @@ export class SchedulerMemory {
     trials.touch(type, this.choices);
   }
 
+  /** Whether the next task of this kind may go to an agent that the score has kept idle. */
+  mayProbe(signature: string): boolean {
+    return !this.#beforeProbe.has(signature);
+  }
+
+  onScoredChoice(signature: string, isProbe: boolean): void {
+    const left = isProbe ? choicesPerProbe : (this.#beforeProbe.get(signature) ?? 0) - 1;
+    if (left > 0) this.#beforeProbe.set(signature, left);
+    else if (left === 0) this.#beforeProbe.delete(signature);
+  }
+
   /** Notes a choice of a strategy that learns. */
   onGuardedChoice({ guard }: QueueTurns, task: TaskId): void {
     const costs = guard.onChoice();
@@ -116,6 +132,7 @@ export class SchedulerMemory {
       else if (event.kind === 'task' && event.ran !== undefined) {
         const turns = this.#agents.get(event.ran.agent);
         if (turns !== undefined) turns.activeTs = event.ts;
+        turns?.record.onAttemptEnded(event.ran, event.type, event.ts);
         const strategy: Strategy = strategies[queues.get(event.queue)?.settings.strategy ?? 'least-used'];
         if (strategy.learns !== true) continue;
         const { agent, ms, outcome } = event.ran;
@@ -128,6 +145,6 @@ export class SchedulerMemory {
 
   /** The leadership has ended. */
   forget(): void {
-    for (const map of [this.#queues, this.#agents, this.#levels, this.#compared, this.reserved]) map.clear();
+    for (const map of [this.#queues, this.#agents, this.#levels, this.#beforeProbe, this.#compared, this.reserved]) map.clear();
   }
 }

@@ -1,6 +1,6 @@
 import type { AgentId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
-import type { Agent } from '../registry/agent.ts';
+import { type Agent, isBroken } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import { isPassedOver, waitsForOther } from './avoidance.ts';
 import { type Assignment, Choices } from './choices.ts';
@@ -19,7 +19,7 @@ import { RunnerSpread } from './runner-spread.ts';
 import { areSiblings } from './runs.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
-import type { Strategy } from './strategies/strategy.ts';
+import { hasFreeSlot, type Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
 import { byTurn, isSuspect, lastAttemptOf, owningBatchOf, type Task } from './task.ts';
@@ -50,6 +50,8 @@ const maxSkipped = 2 ** 14;
 const lookupsPerSkip = 32;
 /** With more lanes for each agent that asks, it is cheaper to find out first which types the agents accept. */
 const lanesPerAgent = 4;
+/** Limit of the chosen agents that are examined for each waiting lane. With more, the lane counts as overtaken. */
+const maxRivals = 16;
 
 /** A queue with open gates and ready tasks. */
 interface Line {
@@ -61,6 +63,8 @@ interface Line {
   room: number;
   /** The highest priority of the tasks that this round has chosen. */
   highest: number;
+  /** The same for each agent that has got one. */
+  readonly highestAt: Map<Agent, number>;
 }
 
 /** The first task of a lane, and those behind it. */
@@ -160,8 +164,16 @@ class Round {
       this.#serve(line, head, isContested ? 1 : limit - chosen.size);
       if (line.room >= 1 && line.heads.first !== undefined) lines.push(line);
     }
-    for (const { turns, groups, highest } of waiting) if (highest > 0) turns.aging.onOvertaken(groups, highest, this.#facts.ts);
+    for (const line of waiting)
+      if (line.highest > 0)
+        line.turns.aging.onOvertaken(line.groups, line.highest, this.#facts.ts, (group, first) => this.#hasLost(line, group, first));
     return chosen.all();
+  }
+
+  /** False if the more urgent tasks have only gone to agents for other work, and share no limit with this one. */
+  #hasLost({ room, highestAt }: Line, group: PendingGroup, first: StoredTask): boolean {
+    if (room < Infinity || first.extras?.key !== undefined || group.batch !== undefined || highestAt.size > maxRivals) return true;
+    return [...highestAt].some(([agent, priority]) => priority > first.priority && this.#workers.takes(agent, group));
   }
 
   #lineOf(name: string): Line {
@@ -179,6 +191,7 @@ class Round {
       heads: new Heap(hasTurnBefore),
       groups: [],
       highest: 0,
+      highestAt: new Map(),
       room: room < Infinity ? room - this.#comingIn(name) : room,
     };
     this.#lines.set(name, line);
@@ -263,7 +276,7 @@ class Round {
     if (chosen === undefined) {
       lane.passedOver++;
       this.#advance(line, lane);
-    } else this.#slice(line, lane, task, chosen, needsSlot || chosen.byType !== undefined ? 1 : most);
+    } else this.#slice(line, lane, task, chosen, needsSlot || chosen.byType !== undefined || isBroken(chosen.agent) ? 1 : most);
   }
 
   /** Gives the worker that was chosen for a task those like it that follow, as far as it has room. */
@@ -282,16 +295,27 @@ class Round {
 
   /** Lets the queue's strategy choose among the agents that `accepts`, and counts the start. */
   #take(line: Line, task: StoredTask, group: Candidates, accepts: (worker: FreeAgent) => boolean): FreeAgent | undefined {
-    const { memory } = this.#facts;
+    const { memory, ts } = this.#facts;
     const { queue, turns } = line;
     const { strategy: name, weights } = queue.settings;
     const strategy: Strategy = strategies[name];
     const isScored = strategy.score !== undefined && (strategy.learns !== true || turns.guard.mayLearn);
     const knowledge = { weights, learning: memory.learning, reportOf: memory.reportOf };
-    const score = isScored ? (worker: FreeAgent): number => strategy.score?.(worker, task, knowledge) ?? 0 : undefined;
-    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, task, name)), accepts, score, (worker) =>
-      this.#countStart(line, task, worker),
-    );
+    const mayProbe = isScored && memory.mayProbe(task.signature);
+    const overdueMsOf = (worker: FreeAgent): number => {
+      const overdueMs = worker.given.record.probeOverdueMs(task.type, ts);
+      return mayProbe && hasFreeSlot(worker) ? overdueMs : -1;
+    };
+    // No strategy's score is negative, so the probe that is most overdue comes first.
+    const score = (worker: FreeAgent): number => {
+      const overdueMs = overdueMsOf(worker);
+      return overdueMs < 0 ? (strategy.score?.(worker, task, knowledge) ?? 0) : -1 - overdueMs;
+    };
+    const pools = (group.pools ??= this.#workers.poolsFor(group.pending, task, name));
+    return Pool.choose(pools, accepts, isScored ? score : undefined, (worker) => {
+      if (isScored) memory.onScoredChoice(task.signature, overdueMsOf(worker) >= 0);
+      this.#countStart(line, task, worker);
+    });
   }
 
   #countStart(line: Line, task: StoredTask, worker: FreeAgent): void {
@@ -304,6 +328,7 @@ class Round {
     const given = memory.ofAgent(agent.id);
     given.turn = ++memory.choices;
     given.activeTs = this.#facts.ts;
+    given.record.onChosen(task.type, this.#facts.ts);
     if (name === 'weighted') {
       // An agent that is new, or was busy, starts level with the others that get such tasks.
       given.share = memory.levelled(task.signature, given.share) + 1 / agent.weight;
@@ -315,6 +340,7 @@ class Round {
     if (hasOutage(queue)) memory.onTrial(turns, task.type);
     turns.aging.onStarted(task);
     line.highest = Math.max(line.highest, task.priority);
+    if (task.priority > (line.highestAt.get(agent) ?? 0)) line.highestAt.set(agent, task.priority);
     line.room--;
     this.#workers.onChosen(worker, task);
     this.#spread.onChosen(task, agent.id);
@@ -383,18 +409,37 @@ function* leastTriedFirst(tasks: Iterable<StoredTask>): Generator<StoredTask, vo
 /** The order within a lane is the same: the task that has been due longest comes first. */
 const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? byTurn(a.task, b.task) < 0 : a.urgency > b.urgency);
 
+/** The field of `AssignTasks` that names the chosen agents with an open breaker. */
+export function knownBreakersOf(
+  { version, registry }: GateTables,
+  assignments: readonly Assignment[],
+): { readonly knownBreakers?: readonly AgentId[] } {
+  if (registry.broken === 0 || version < versionWith.breakersByTask) return {};
+  const knownBreakers = [...new Set(assignments.map(({ agent }) => agent))].filter((id) => {
+    const agent = registry.get(id);
+    return agent !== undefined && isBroken(agent);
+  });
+  return knownBreakers.length === 0 ? {} : { knownBreakers };
+}
+
 /**
  * Whether an assignment is valid when it is applied, whatever the leader knew when it proposed it. Only the leader
  * knows which types an agent takes, so from version 2 on, it alone decides whether a task avoids the agent.
  */
-export function mayAssign(machine: GateTables & { readonly ts: number }, task: StoredTask, agent: Agent, generation: number): boolean {
+export function mayAssign(
+  machine: GateTables & { readonly ts: number },
+  task: StoredTask,
+  agent: Agent,
+  generation: number,
+  breakerApplies?: boolean,
+): boolean {
   const { version, registry, ts } = machine;
   return (
     task.state === 'pending' &&
     (task.deadlineTs === undefined || task.deadlineTs > ts) &&
     task.attempt < lastAttemptOf(task) &&
     agent.generation === generation &&
-    closedGates(machine, task, agent, ts).length === 0 &&
+    closedGates(machine, task, agent, ts, breakerApplies).length === 0 &&
     (version >= versionWith.leaderAvoidsAgents || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))
   );
 }
@@ -403,7 +448,7 @@ export function mayAssign(machine: GateTables & { readonly ts: number }, task: S
  * How many tasks like this one may be assigned together, if `mayAssign` holds for it. A queue with a limit counts each
  * start before it allows the next.
  */
-export const assignableOf = (machine: GateTables & { readonly ts: number }, task: Task, agent: Agent): number =>
+export const assignableOf = (machine: GateTables & { readonly ts: number }, task: Task, agent: Agent, breakerApplies: boolean): number =>
   roomIn(machine, machine.queues.of(task), machine.ts) < Infinity
     ? 1
-    : Math.min(roomAt(machine, agent, machine.ts, true), roomInBudget(machine, task));
+    : Math.min(roomAt(machine, agent, machine.ts, true, breakerApplies), roomInBudget(machine, task));

@@ -1,6 +1,6 @@
 import type { AgentId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
-import { isAgentClosed, mayWorkIn, roomAt } from './gates/agent.ts';
+import { isAgentClosed, isBreakerInForce, mayWorkIn, roomAt } from './gates/agent.ts';
 import { budgetGate } from './gates/budget.ts';
 import { runningGate } from './gates/running.ts';
 import { unnamed } from './passing.ts';
@@ -68,7 +68,9 @@ export function wantedOf(
       if (asked === undefined || agent === undefined || asked.types?.has(task.type) === false) continue;
       const byType = typedLeft.get(id) ?? asked.byType;
       if (!mayWorkIn(tables, task.swarm, agent) || (byType !== undefined && !hasSlot(byType, task.type))) continue;
-      if (Math.min(asked.slots, roomAt(tables, agent, ts, false)) <= used || isAgentClosed(tables, lost, agent, ts, false)) continue;
+      const breakerApplies = isBreakerInForce(tables, lost, agent, ts);
+      const room = Math.min(asked.slots, roomAt(tables, agent, ts, false, breakerApplies));
+      if (room <= used || isAgentClosed(tables, lost, agent, ts, false, breakerApplies)) continue;
       isHolderAsking ||= id === task.agent;
       if (id === task.agent) continue;
       slotsUsed.set(id, used + 1);

@@ -502,6 +502,11 @@ export class TaskTable {
     this.#pending.advance(ts);
   }
 
+  /** The unfinished tasks whose timers are due first. */
+  earliestTimers(count: number): readonly StoredTask[] {
+    return this.#timers.leading(count);
+  }
+
   /** The next unfinished task whose timer is due at `ts`, ordered by time and id. */
   nextTimer(ts: number): StoredTask | undefined {
     const task = this.#timers.first();

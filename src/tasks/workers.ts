@@ -1,7 +1,18 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
-import type { Agent } from '../registry/agent.ts';
-import { awaitedFor, holdsSuspect, isAble, isBackup, isMeantFor, mayWorkIn, roomAt, servesQueue } from './gates/agent.ts';
+import { type Agent, isBroken } from '../registry/agent.ts';
+import {
+  awaitedFor,
+  breakersApply,
+  holdsSuspect,
+  isAble,
+  isBackup,
+  isMeantFor,
+  mayWorkIn,
+  roomAt,
+  servesQueue,
+  trialRoomAt,
+} from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
 import { handedLength, textsOf } from './handed-texts.ts';
 import { maxExcluded, maxTakerLookups } from './limits.ts';
@@ -77,6 +88,7 @@ export class Workers {
   /** Agents that are about to get a suspect. */
   readonly #withSuspect = new Set<AgentId>();
   readonly #forTakers = { lookups: maxTakerLookups };
+  readonly #forBreakers = { lookups: maxTakerLookups };
   /** None is dropped during the round: `schedule` allows for making each once. */
   readonly #crowds = new Map<string, Crowd>();
   /** All free agents, by type. Tells which types none of them takes, once there are many requirements or lanes. */
@@ -132,13 +144,29 @@ export class Workers {
 
   readonly #takesSuspect = ({ agent }: FreeAgent): boolean => !this.#withSuspect.has(agent.id) && !holdsSuspect(this.#facts.work, agent);
 
+  /** False if the agent's breaker is open, and its trial is not due or has been given. */
+  readonly #passesBreaker = ({ agent, load }: FreeAgent): boolean =>
+    !isBroken(agent) || load - agent.load < trialRoomAt(agent, this.#facts.ts);
+
+  /** Whether open breakers keep the group's tasks from their agents. */
+  #breakersApply(group: PendingGroup, task: Task): boolean {
+    const { work, ts, memory } = this.#facts;
+    if (work.registry.broken === 0) return false;
+    const before = this.#forBreakers.lookups;
+    const applies = breakersApply(work, task, ts, (agent) => this.takes(agent, group), this.#forBreakers);
+    memory.lookups += before - this.#forBreakers.lookups;
+    return applies;
+  }
+
   /**
    * The free agents that may get the tasks of the group, of which `task` is one. With any others in the pools, each of
    * thousands of lanes would ask thousands of agents without success.
    */
   poolsFor(group: PendingGroup, task: Task, strategy: StrategyName): readonly Pool[] {
     const { type, requires, swarm, queue } = group;
-    const stays = isSuspect(task) ? this.#takesSuspect : undefined;
+    const applies = this.#breakersApply(group, task);
+    const conditions = [...(isSuspect(task) ? [this.#takesSuspect] : []), ...(applies ? [this.#passesBreaker] : [])];
+    const stays = conditions.length === 0 ? undefined : (worker: FreeAgent): boolean => conditions.every((holds) => holds(worker));
     const awaited = awaitedFor(this.#facts.work, task, this.#facts.ts);
     if (awaited !== undefined) {
       const [worker, pool] = [this.#of(awaited), new Pool(strategies[strategy], stays)];
@@ -147,7 +175,7 @@ export class Workers {
     }
     if ((this.#asked !== undefined || this.#crowds.size >= manyCrowds) && !this.accept(type)) return [];
     // Queues that no agent names have the same agents.
-    const name = `${isSuspect(task)} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${needsOf(group)}`;
+    const name = `${isSuspect(task)} ${applies} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${needsOf(group)}`;
     const admit = (worker: Asking): boolean =>
       servesQueue(worker.agent, queue) &&
       isMeantFor(this.#facts.work, requires, worker.agent) &&
@@ -198,7 +226,7 @@ export class Workers {
     const [asked, agent] = [demand.get(id), work.registry.get(id)];
     if (asked === undefined || agent?.state !== 'up' || isBackup(work, agent)) return undefined;
     const coming = this.#coming.get(id) ?? 0;
-    const free = memory.reserved.has(id) ? 0 : Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true) - coming));
+    const free = memory.reserved.has(id) ? 0 : Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true, false) - coming));
     return {
       agent,
       types: asked.types === undefined ? anyType : [...asked.types].filter((type) => this.#wanted.has(type)),
@@ -211,7 +239,7 @@ export class Workers {
   }
 
   /** Whether the agent could take the group's tasks, now or once it has less to do. */
-  #takes(agent: Agent, group: PendingGroup): boolean {
+  takes(agent: Agent, group: PendingGroup): boolean {
     const { work, demand } = this.#facts;
     // An agent that has never asked for tasks may be there for votes alone. A soft one asks only once it is woken.
     const asked = demand.get(agent.id);
@@ -231,7 +259,7 @@ export class Workers {
     for (const id of registry.able(group.requires, group.swarm, version < versionWith.leaderAvoidsAgents ? undefined : this.#forTakers)) {
       const agent = registry.get(id);
       // `mayAssign` of version 1 counts them all.
-      if (version < versionWith.leaderAvoidsAgents || (agent !== undefined && this.#takes(agent, group))) takers.push(id);
+      if (version < versionWith.leaderAvoidsAgents || (agent !== undefined && this.takes(agent, group))) takers.push(id);
       if (takers.length > maxExcluded) break;
     }
     this.#facts.memory.lookups += before - this.#forTakers.lookups;

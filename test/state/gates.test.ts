@@ -311,12 +311,23 @@ describe('state: the gate agent', () => {
     expect([log.starts('y'), log.starts('z')]).to.deep.equal([true, true]);
   });
 
-  it('breakers are ignored while most agents have an open one', () => {
+  it('breakers are ignored while most agents that could take the task have an open one', () => {
     const log = withBroken();
 
     log.lose(['a2']);
+    log.join('stranger', { queues: ['other'] });
 
-    expect([log.starts('x'), log.starts('y')]).to.deep.equal([true, true]);
+    expect([log.gatesOf('x', a1), log.gatesOf('y', a1)]).to.deep.equal([[], []]);
+  });
+
+  it('an assignment passes a breaker that is in force only if the leader knew of it', () => {
+    const log = withBroken();
+    const assignments = [{ task: taskId('x'), agent: a1, generation: log.state.registry.get(a1)?.generation ?? 0 }];
+
+    log.must({ op: 'AssignTasks', assignments });
+    expect(log.stateOf('x')).to.equal('pending');
+    log.must({ op: 'AssignTasks', assignments, knownBreakers: [a1] });
+    expect(log.stateOf('x')).to.equal('assigned');
   });
 
   it('a breaker counts one bad task once, a lost agent once, and no failure that is not retryable', () => {

@@ -228,6 +228,21 @@ describe('state: rules', () => {
     expect(codes).to.deep.equal(['invalid_argument', 'invalid_argument', 'invalid_argument', 'version_mismatch']);
   });
 
+  it('move only the users that they must if the sum of the weights stays, as the reference advises', () => {
+    const log = logWith('old', 'new');
+    const usersOfNew = (old: number, fresh: number): number[] => {
+      const to = [
+        { queue: 'old', weight: old },
+        { queue: 'new', weight: fresh },
+      ];
+      log.must(routes({ id: 'r', when: {}, to, by: 'user' }));
+      return Array.from({ length: 200 }, (_, i) => i).filter((i) => queueOf(log, { labels: { user: `user ${i}` } }) === 'new');
+    };
+
+    expect(usersOfNew(80, 20)).to.include.members(usersOfNew(90, 10));
+    expect(usersOfNew(9, 1)).not.to.deep.equal(usersOfNew(90, 10));
+  });
+
   it('share by weight, keep a user with one queue, and pass over a paused one unless the task has a key', () => {
     const log = logWith('old', 'new');
     const to = [

@@ -72,9 +72,9 @@ function restOf({ id, rest, account }: AgentAnswer): string[] {
 function breakerOf({ breaker }: AgentAnswer): string[] {
   if (breaker === undefined) return [];
   const meanings: Readonly<Record<string, string>> = {
-    open: `it gets no task until ${breaker.trialAt}`,
+    open: `it gets no task until ${breaker.trialAt}, unless most agents that could take the task have an open one`,
     'half-open': 'it gets one task as a trial, and a success closes the breaker',
-    ignored: "most agents have an open one, so the fault is taken to be the tasks'",
+    ignored: "most agents for such tasks have an open one, so the fault is taken to be the tasks'",
   };
   const state = `its breaker is ${breaker.state}, after ${count(breaker.failures, 'failure')} in a row`;
   return [[state, meanings[breaker.state]].filter(Boolean).join(': ')];

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { queueAnswer } from '../../../src/contract/answers/queues.ts';
+import { queueAnswer, queueDeletionAnswer } from '../../../src/contract/answers/queues.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';
@@ -109,4 +109,14 @@ export function queueText(queue: Queue): string {
     ...warnings.map((warning): Fact => ['warning', warning]),
   ];
   return [...factLines(facts), ...gateLines(queue.closed)].join('\n');
+}
+
+export function deletionText(name: string, answer: unknown): string {
+  const { dead } = pickFields(queueDeletionAnswer, 'dead').parse(answer);
+  if (dead === undefined) return `queue ${name} deleted`;
+  const more = dead.count > dead.newest.length ? ` and ${dead.count - dead.newest.length} more` : '';
+  return [
+    `queue ${name} deleted; it leaves ${count(dead.count, 'dead task')}: ${dead.newest.join(', ')}${more}`,
+    `to retry dead tasks, create their queue again: quorate queue set ${name}`,
+  ].join('\n');
 }

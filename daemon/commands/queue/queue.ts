@@ -9,7 +9,7 @@ import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { changesOf, namingFlags, withSettings } from './queue-flags.ts';
 import { addQueueStats } from './queue-stats.ts';
-import { queueHead, queueRow, queueSchema, queueText } from './queue-text.ts';
+import { deletionText, queueHead, queueRow, queueSchema, queueText } from './queue-text.ts';
 
 const pathOf = (name: string): string => `/v1/queues/${encodeURIComponent(name)}`;
 
@@ -57,7 +57,8 @@ export function addQueueCommands(program: Command, context: Context): void {
     .addHelpText('after', example('quorate queue delete research'))
     .action(async (name: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
-      printer.value(await http.request('DELETE', pathOf(name)), () => `queue ${name} deleted`);
+      const answer = await http.request('DELETE', pathOf(name));
+      printer.value(answer, () => deletionText(name, answer));
     });
 }
 

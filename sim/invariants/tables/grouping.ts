@@ -1,5 +1,6 @@
 import { ClusterState } from '../../../src/state/state.ts';
 import type { Assignment } from '../../../src/tasks/choices.ts';
+import { knownBreakersOf } from '../../../src/tasks/scheduler.ts';
 import { hold } from '../../violation.ts';
 
 const name = 'grouping-keeps-choices';
@@ -25,7 +26,8 @@ export function checkGrouping(
   hold(isSame, name, () => `the choices ${textOf(chosen)} have become ${textOf(grouped)}`);
   if (textOf(chosen) === textOf(grouped)) return;
   const copy = ClusterState.restore(state.snapshot(), state.limits);
-  const command = { op: 'AssignTasks', assignments: [...inFlight, ...grouped], nodes: ['n1'] } as const;
+  const assignments = [...inFlight, ...grouped];
+  const command = { op: 'AssignTasks', assignments, nodes: ['n1'], ...knownBreakersOf(state, assignments) } as const;
   copy.apply(copy.index + 1, copy.ts, { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command }, []);
   const skipped = grouped.filter(({ task, agent }) => copy.tasks.get(task)?.agent !== agent);
   hold(skipped.length === 0, name, () => `of ${textOf(grouped)}, the state refuses ${textOf(skipped)}`);

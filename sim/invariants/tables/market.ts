@@ -1,6 +1,6 @@
 import type { AgentId } from '../../../src/core/ids.ts';
 import { type Random, sample } from '../../../src/core/random.ts';
-import type { Agent } from '../../../src/registry/agent.ts';
+import { type Agent, isBroken } from '../../../src/registry/agent.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { isAble, isAgentClosed, isBackup, isForOther } from '../../../src/tasks/gates/agent.ts';
 import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
@@ -56,7 +56,13 @@ export class Market {
     const { slots = 0, types, byType } = this.claims.get(agent.id) ?? {};
     if (slots < 1 || types?.has(task.type) === false) return false;
     if (byType !== undefined && !byType.has(task.type) && !byType.has(undefined)) return false;
-    return !isAgentClosed(this.#state, task, agent, this.#state.ts, true) && !this.#avoids(task, agent);
+    return !isAgentClosed(this.#state, task, agent, this.#state.ts, true, this.#breakerApplies(task, agent)) && !this.#avoids(task, agent);
+  }
+
+  #breakerApplies(task: StoredTask, agent: Agent): boolean {
+    if (!isBroken(agent)) return false;
+    const counted = this.#state.version < 9 ? this.agents.filter(({ state }) => state === 'up') : this.#takersFor(task);
+    return counted.filter(isBroken).length <= counted.length / 2;
   }
 
   /** True if the task would come ahead of need, and may not. */

@@ -8,7 +8,7 @@ import type { StateEvent } from '../../../src/tasks/events.ts';
 import { hasOutage } from '../../../src/tasks/gates/outage.ts';
 import type { QueueSettings } from '../../../src/tasks/queues.ts';
 import type { Assignment } from '../../../src/tasks/choices.ts';
-import { hasWork, schedule } from '../../../src/tasks/scheduler.ts';
+import { hasWork, knownBreakersOf, schedule } from '../../../src/tasks/scheduler.ts';
 import { SchedulerMemory } from '../../../src/tasks/scheduler-memory.ts';
 import type { StoredTask } from '../../../src/tasks/stored-task.ts';
 import type { Task } from '../../../src/tasks/task.ts';
@@ -21,6 +21,8 @@ import { Overtakings } from './overtakings.ts';
 export const maxJudged = 60;
 /** A score compares so many agents. */
 const maxScored = 16;
+/** The shortest time without a task after which a score lets an agent be probed. */
+const probeMs = 30_000;
 
 const [right, complete] = ['choices-are-right', 'no-pair-is-left'];
 
@@ -54,6 +56,11 @@ export class Rounds {
   readonly #levels = new Map<string, number>();
   /** The number of the last trial, by queue and type. */
   readonly #trials = new Map<string, Map<string, number>>();
+  /** The agents at which an attempt has failed. They may yield to others. */
+  readonly #failed = new Set<AgentId>();
+  /** By agent and type. Before the first start, the time of the first round stands for it. */
+  readonly #lastStartTs = new Map<string, number>();
+  #firstTs: number | undefined;
   readonly #overtakings = new Overtakings();
   #starts = 0;
 
@@ -66,10 +73,12 @@ export class Rounds {
     for (const event of events)
       if (event.kind === 'agent' && (event.state === 'down' || event.state === 'gone')) this.#given.delete(event.agent);
       else if (event.kind === 'task' && event.reason === 'budget_raised') this.#overtakings.onReturn(event.task, event.ts);
+      else if (event.kind === 'task' && event.ran?.outcome === 'failure') this.#failed.add(event.ran.agent);
   }
 
   /** Assigns all that can be assigned. `apply` must not move the state's time. */
   play(state: ClusterState, apply: (command: Command) => void): void {
+    this.#firstTs ??= state.ts;
     const claims = drawClaims(state, this.#random);
     const market = new Market(state, claims);
     for (const assignment of this.#choose(state, new Market(state, claims))) {
@@ -83,7 +92,7 @@ export class Rounds {
         state.ts,
       );
       market.give(task, agent.id);
-      apply({ op: 'AssignTasks', assignments: [assignment], nodes: ['n1'] });
+      apply({ op: 'AssignTasks', assignments: [assignment], nodes: ['n1'], ...knownBreakersOf(state, [assignment]) });
       hold(task.state === 'assigned', right, () => `the state refuses to give ${task.id} to ${agent.id}`);
     }
     for (const task of market.ready()) {
@@ -117,14 +126,15 @@ export class Rounds {
     if (earlier !== undefined) return `${earlier.id} comes first`;
     if (market.agents.length > maxScored) return undefined;
     const { settings } = state.queues.of(task);
-    const better = market.freeFor(task).find((other) => this.#figureOf(other, settings) < this.#figureOf(agent, settings) - 1e-9);
+    const isScored = settings.strategy === 'adaptive' || settings.strategy === 'load-aware';
+    if (isScored && state.ts >= (this.#lastStartTs.get(`${agent.id} ${task.type}`) ?? this.#firstTs ?? 0) + probeMs) return undefined;
+    const rivals = market.freeFor(task).filter(({ id }) => settings.strategy === 'round-robin' || !this.#failed.has(id));
+    const better = rivals.find((other) => this.#figureOf(other, settings) < this.#figureOf(agent, settings) - 1e-9);
     if (better !== undefined) return `${settings.strategy} prefers ${better.id}`;
     const turnOf = ({ id }: Agent): number => this.#given.get(id)?.turn ?? 0;
     const isTied = (other: Agent): boolean =>
       other.weight === agent.weight && this.#figureOf(other, settings) === this.#figureOf(agent, settings);
-    const idler = market
-      .freeFor(task)
-      .find((other) => settings.strategy.startsWith('least-') && isTied(other) && turnOf(other) < turnOf(agent));
+    const idler = rivals.find((other) => settings.strategy.startsWith('least-') && isTied(other) && turnOf(other) < turnOf(agent));
     return idler && `it is the turn of ${idler.id}`;
   }
 
@@ -153,7 +163,8 @@ export class Rounds {
     }[strategy];
   }
 
-  #count({ queues }: ClusterState, task: StoredTask, { id, weight }: Agent): void {
+  #count({ queues, ts }: ClusterState, task: StoredTask, { id, weight }: Agent): void {
+    this.#lastStartTs.set(`${id} ${task.type}`, ts);
     const [queue, turn, share] = [queues.of(task), ++this.#starts, this.#given.get(id)?.share ?? 0];
     const level = queue.settings.strategy === 'weighted' ? Math.max(share, this.#levels.get(task.signature) ?? 0) : undefined;
     if (level !== undefined) this.#levels.set(task.signature, level);

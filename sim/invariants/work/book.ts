@@ -132,7 +132,8 @@ export class Book {
 
   /** The time before which the agent's breaker lets nothing through; undefined if it is closed or ignored. */
   trialTsOf({ streak }: BookedAgent): number | undefined {
-    if (streak.trialTs === undefined) return undefined;
+    // From version 9 on, that depends on the types that agents ask for. The log lacks them, so `Market` checks it.
+    if (streak.trialTs === undefined || this.version >= 9) return undefined;
     const up = [...this.agents.values()].filter(({ state }) => state === 'up');
     return 2 * up.filter((agent) => agent.streak.trialTs !== undefined).length > up.length ? undefined : streak.trialTs;
   }
@@ -187,8 +188,9 @@ export class Book {
     else if (event.kind === 'seat') {
       const holder = event.holder === undefined ? undefined : this.agents.get(event.holder);
       this.seats.set(event.group, { ...event, generation: holder?.generation });
-      // A person who moves the seat to an agent vouches for it.
-      if (command.op === 'MoveSeat' && holder?.streak.trialTs !== undefined) Object.assign(holder.streak, noStreak());
+      // A person who moves the seat to an agent vouches for it. From version 9 on, so does the end of its open time.
+      const isForgiven = command.op === 'MoveSeat' || (this.version >= 9 && event.ts >= (holder?.streak.trialTs ?? Infinity));
+      if (isForgiven && holder?.streak.trialTs !== undefined) Object.assign(holder.streak, noStreak());
     } else if (event.kind === 'queue' && event.change === 'dropped') this.tasks.delete(taskId(event.task ?? ''));
   }
 
@@ -299,7 +301,9 @@ export class Book {
     task.attempt = newAttempt();
     if (settings.rate !== undefined) rate.starts.push(ts);
     if (streak.trialTs !== undefined) streak.trialTs = ts + settings.breaker.trialMs;
-    if (agent !== undefined && this.trialTsOf(agent) !== undefined) agent.streak.trialTs = ts + settings.breaker.trialMs;
+    if (agent === undefined) return;
+    const isTrial = this.version >= 9 ? ts >= (agent.streak.trialTs ?? Infinity) : this.trialTsOf(agent) !== undefined;
+    if (isTrial) agent.streak.trialTs = ts + settings.breaker.trialMs;
   }
 
   #onLeft(task: BookedTask, event: EventOf<'task'>, command: Command): void {

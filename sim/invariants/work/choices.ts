@@ -25,7 +25,7 @@ const isFree = (state: ClusterState, task: Task, agent: Agent): boolean =>
   !task.excluded.includes(agent.id) &&
   agent.load < agent.concurrency &&
   !isBackup(state, agent) &&
-  closedGates(state, task, agent, state.ts).length === 0;
+  closedGates(state, task, agent, state.ts, true).length === 0;
 
 /**
  * Within a queue, priority decides, and then the time since which a task is due (docs/guide/work.md, "Which task is

@@ -96,8 +96,8 @@ export const outagesAreWaitedOut: GateInvariant = {
 };
 
 /**
- * An agent with an open breaker gets nothing, and then one task each `trialMs`, unless more than half of the agents are
- * like it. No breaker is open without its failures.
+ * An agent with an open breaker gets nothing, and then one task each `trialMs`, unless more than half of the agents for
+ * the task are like it. No breaker is open without its failures.
  */
 export const breakersHold: WorkInvariant = {
   name: 'breakers-hold',
@@ -108,7 +108,10 @@ export const breakersHold: WorkInvariant = {
   afterCommand: (book, { registry }) =>
     firstFlaw(book.agents, ([id, { streak }]) => {
       const trialTs = registry.get(id)?.breaker?.trialTs;
-      return unless((trialTs ?? 0) <= (streak.trialTs ?? 0), () => `the breaker of ${id} is open until ${trialTs}, not ${streak.trialTs}`);
+      return unless(
+        trialTs === undefined || trialTs === streak.trialTs,
+        () => `the breaker of ${id} is open until ${trialTs}, not ${streak.trialTs}`,
+      );
     }),
 };
 

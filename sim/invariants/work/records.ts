@@ -1,7 +1,7 @@
 import type { TaskId } from '../../../src/core/ids.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
-import { isBroken } from '../../../src/tasks/seating.ts';
+import { isBroken } from '../../../src/registry/agent.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
 import { type Book, type BookedTask, isAnswer, isReadmission, submissionsIn } from './book.ts';
 import { firstFlaw, isIdleTick, unless, type WorkInvariant } from './work-invariant.ts';
@@ -62,11 +62,13 @@ export const oneHolderPerSeat: WorkInvariant = {
       event.kind === 'seat' && event.holder !== undefined && lost.has(event.holder) ? `${event.holder} is heir and lost` : undefined,
     );
   },
-  onEvent({ seats, heirs, agents }, event, { op }) {
+  onEvent({ seats, heirs, agents, version }, event, { op }) {
     if (event.kind !== 'seat') return undefined;
     const heir = heirs.get(event.group)?.find(({ agent, generation }) => {
       const known = agents.get(agent);
-      return known?.generation === generation && known.state === 'up' && known.streak.trialTs === undefined && agent !== event.former;
+      const trialTs = known?.streak.trialTs;
+      const isFit = trialTs === undefined || (version >= 9 && event.ts >= trialTs);
+      return known?.generation === generation && known.state === 'up' && isFit && agent !== event.former;
     });
     if (heir !== undefined && heir.agent !== event.holder && op !== 'MoveSeat' && op !== 'AgentsDown')
       return `the seat of ${event.group} goes to ${event.holder}, and its heir is ${heir.agent}`;

@@ -1,5 +1,4 @@
-import { indexAnswer } from '../../contract/answers/general.ts';
-import { queueAnswer, queuesAnswer } from '../../contract/answers/queues.ts';
+import { queueAnswer, queueDeletionAnswer, queuesAnswer } from '../../contract/answers/queues.ts';
 import { routesAnswer, routeTestAnswer } from '../../contract/answers/routes.ts';
 import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { queueBody, queueParams } from '../../contract/requests/queues.ts';
@@ -17,6 +16,9 @@ import { excessOf } from '../../tasks/rule.ts';
 import { budgetWarnings } from '../../tasks/usage.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf, pageByName } from '../views.ts';
+
+/** Limit of the dead tasks that the deletion of their queue names. */
+const maxNamedDead = 10;
 
 /** Queues, and the rules that choose among them. */
 export const queueRoutes = (node: NodeService): Route[] => [
@@ -70,10 +72,13 @@ export const queueRoutes = (node: NodeService): Route[] => [
     summary: 'Delete a queue that has no unfinished tasks, and that no rule or schedule names',
     params: queueParams,
     query: noQuery,
-    answers: { 200: indexAnswer },
+    answers: { 200: queueDeletionAnswer },
     handle: async ({ params: { name }, idempotencyKey, submit }) => {
       const { index } = resultOf(await submit({ op: 'DeleteQueue', queue: name }, idempotencyKey));
-      return { headers: indexHeader(index), body: { index } };
+      const { dead } = node.state().tasks.of(name);
+      const newest: string[] = [];
+      for (const { id } of dead.newestFirst()) if (newest.push(id) === maxNamedDead) break;
+      return { headers: indexHeader(index), body: { index, dead: dead.size === 0 ? undefined : { count: dead.size, newest } } };
     },
   }),
   route({

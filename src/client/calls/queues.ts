@@ -70,5 +70,5 @@ export const queueCalls = (via: Requester) => ({
     return await via.send<QueueRecord>('PUT', `/v1/queues/${inPath(name)}`, changes, options);
   },
   delete: (name: string, options: WriteOptions = {}) =>
-    via.send<{ index: number }>('DELETE', `/v1/queues/${inPath(name)}`, undefined, options),
+    via.send<{ index: number; dead?: { count: number; newest: string[] } }>('DELETE', `/v1/queues/${inPath(name)}`, undefined, options),
 });

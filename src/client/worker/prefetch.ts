@@ -1,5 +1,4 @@
 import { maxAhead } from '../../state/bounds.ts';
-import type { AgentReport } from '../types.ts';
 import { maxSlotWaitMs } from './attempt.ts';
 import type { HandlerOutcome } from './outcome.ts';
 
@@ -28,17 +27,9 @@ export interface WorkerLoad {
 export class Prefetch {
   /** Moving average of the time for which a task takes up a slot. */
   #slotMs: number | undefined;
-  /** Moving average of the handlers' successes. */
-  #successRate = 1;
   #failuresInRow = 0;
   /** Limit of the tasks ahead: the successes since the handlers last kept failing. */
   #credit = maxAhead;
-
-  /** The handlers' figures. Rounded, because a report that differs from the last one costs the cluster more. */
-  get measured(): Pick<AgentReport, 'latencyMs' | 'successRate'> {
-    if (this.#slotMs === undefined) return {};
-    return { latencyMs: Number(Math.max(1, this.#slotMs).toPrecision(2)), successRate: Math.round(100 * this.#successRate) / 100 };
-  }
 
   /** True while handlers keep failing. Those that fail at once are quick, and would spoil a thousand tasks ahead. */
   get isSuspended(): boolean {
@@ -60,7 +51,6 @@ export class Prefetch {
   }
 
   onOutcome(outcome: HandlerOutcome): void {
-    this.#successRate += (Number(outcome.is === 'result') - this.#successRate) / 16;
     if (outcome.is === 'result') {
       this.#failuresInRow = 0;
       this.#credit = Math.min(maxAhead, this.#credit + 1);

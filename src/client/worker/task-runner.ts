@@ -16,7 +16,9 @@ import {
 import { gathered } from './gathered.ts';
 import type { TaskHandler } from './handler.ts';
 import { HandlerCall, type HandlerEnd } from './handler-call.ts';
+import { HandlerFigures } from './handler-figures.ts';
 import { Leases } from './leases.ts';
+import type { HandlerOutcome } from './outcome.ts';
 import { Pacer } from './pacer.ts';
 import { Prefetch, prefetchMs } from './prefetch.ts';
 import { Reporter } from './reporter.ts';
@@ -71,6 +73,7 @@ export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   readonly #leases: Leases;
   readonly #reporter: Reporter;
+  readonly #figures = new HandlerFigures();
   readonly #prefetch = new Prefetch();
   readonly #pacer: Pacer;
   readonly #runs = new Runs();
@@ -132,7 +135,7 @@ export class TaskRunner {
   }
 
   get measured(): Pick<AgentReport, 'latencyMs' | 'successRate'> {
-    return this.#prefetch.measured;
+    return this.#figures.measured;
   }
 
   /** Number of tasks to claim. */
@@ -321,7 +324,7 @@ export class TaskRunner {
     const nowMs = this.#nowMs;
     for (const { attempt, outcome } of ends) {
       const wasSuspended = this.#prefetch.isSuspended;
-      if (attempt.phase.is === 'running') this.#prefetch.onOutcome(outcome);
+      if (attempt.phase.is === 'running') this.#onOutcome(attempt, outcome);
       this.#step(attempt, { is: 'handler-ended', outcome }, nowMs);
       if (!this.#prefetch.isSuspended) continue;
       for (const ahead of this.#line) if (ahead.phase.is === 'waiting') this.#step(ahead, release);
@@ -331,13 +334,22 @@ export class TaskRunner {
   }
 
   /** A failed step counts like a failed handler, so that no tasks are claimed ahead while steps keep failing. */
-  #countOutcome({ phase }: Attempt, event: AttemptEvent): void {
-    if (event.is === 'steps-ended' && phase.is === 'pausing' && isOutcome(phase.report)) this.#prefetch.onOutcome(phase.report);
+  #countOutcome(attempt: Attempt, event: AttemptEvent): void {
+    const { phase } = attempt;
+    if (event.is === 'steps-ended' && phase.is === 'pausing' && isOutcome(phase.report)) this.#onOutcome(attempt, phase.report);
+  }
+
+  #onOutcome(attempt: Attempt, outcome: HandlerOutcome): void {
+    this.#prefetch.onOutcome(outcome);
+    this.#figures.onOutcome(outcome.is === 'result', this.#slots.get(attempt)?.sinceMs ?? 0);
   }
 
   #vacate(attempt: Attempt, nowMs: number): void {
     const slot = this.#slots.get(attempt);
-    if (slot !== undefined) this.#prefetch.onSlotFreed(nowMs - slot.sinceMs);
+    if (slot !== undefined) {
+      this.#prefetch.onSlotFreed(nowMs - slot.sinceMs);
+      this.#figures.onSlotFreed(slot.sinceMs, nowMs);
+    }
     slot?.call.discard();
     this.#slots.delete(attempt);
     this.#line.delete(attempt);

@@ -49,7 +49,7 @@ export const agentAnswer = named(
     breaker: z
       .object({ state: z.enum(['closed', 'open', 'half-open', 'ignored']), failures: z.int(), trialAt: z.iso.datetime().optional() })
       .optional()
-      .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
+      .describe('absent unless its last attempt failed; ignored while most agents that could take that task have an open one'),
     soft: z.boolean().optional(),
     holdMs: ms.optional(),
     queues: z.array(text).optional(),

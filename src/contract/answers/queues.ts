@@ -1,11 +1,19 @@
 import * as z from 'zod';
 import { fillLevels, historyModes } from '../../tasks/queues.ts';
 import { strategyNames } from '../../tasks/strategies/all.ts';
+import { indexAnswer } from './general.ts';
 import { answerParts } from './parts.ts';
 
 const { text, int, number, date, named, pageOf } = answerParts;
 
 const rate = z.object({ count: int, perMs: int, burst: int });
+
+export const queueDeletionAnswer = indexAnswer.extend({
+  dead: z
+    .object({ count: int, newest: z.array(text).describe('the ids of up to 10 of them') })
+    .optional()
+    .describe('its dead tasks, which can be retried only once the queue exists again; absent without any'),
+});
 
 export const queueAnswer = named(
   'Queue',

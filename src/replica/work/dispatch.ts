@@ -106,7 +106,7 @@ export class Dispatch {
 
   /** Names the heirs of the seats that these commands may free. */
   preceding(commands: readonly Command[], state: ClusterState): readonly Command[] {
-    return this.#heirs.namingsBefore(commands, state);
+    return this.#heirs.namingsBefore(commands, state, this.#pipeline.now());
   }
 
   /** Follows up on commands that were just proposed, and are not applied yet. Assigns only with `propose`. */
@@ -124,8 +124,9 @@ export class Dispatch {
    */
   patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
     this.#pauses?.look(state, ts, propose);
-    if (!this.#silent.patrol(state, nowMs, propose)) return;
+    if (!this.#silent.patrol(state, ts, nowMs, propose)) return;
     this.#leases.patrol(state, ts, nowMs, propose);
+    for (const move of this.#heirs.movesDue(state, ts, this.#silent.accused)) this.#pipeline.add(move);
     const dueTs = state.nextDueTs();
     if (dueTs !== undefined && dueTs <= ts) this.#tickAt ??= propose({ op: 'Tick' });
     // Waiting raises a task's effective priority, so the scheduler has to look again even if nothing has changed.
@@ -151,6 +152,7 @@ export class Dispatch {
         this.#silent.onRegistration(event, nowMs);
       }
     }
+    this.#heirs.onEvents(events, state);
     this.#leases.onEvents(events, state, nowMs);
   }
 

@@ -5,9 +5,6 @@ import type { ClusterState } from '../../state/state.ts';
 
 type Tables = Pick<ClusterState, 'registry' | 'seats' | 'tasks'>;
 
-/** Limit of the members that are compared for a seat: each entry may free that of a group of 100,000. */
-export const maxCompared = 1024;
-
 const none: readonly never[] = [];
 
 /** The seats that the command may free, also through a holder's breaker. `AgentsDown` names its own heirs. */

@@ -11,7 +11,7 @@ import { roomIn } from '../../tasks/gates/all.ts';
 import { PendingTasks } from '../../tasks/pending-tasks.ts';
 import { areSiblings } from '../../tasks/runs.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
-import { hasWork, schedule } from '../../tasks/scheduler.ts';
+import { hasWork, knownBreakersOf, schedule } from '../../tasks/scheduler.ts';
 import { wantedOf } from '../../tasks/soft-leases.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { fenceOf, maxAssignmentsPerCommand, type Task } from '../../tasks/task.ts';
@@ -200,7 +200,12 @@ export class Matcher {
       const assignments = schedule(state, demand, ts, this.#inFlight, limit, { memory: this.#memory, pending: tasks.pending });
       if (assignments.length === 0) return 'done';
       const nodes = this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs);
-      const index = propose({ op: 'AssignTasks', assignments, ...namedNodes(nodes, state.version) });
+      const index = propose({
+        op: 'AssignTasks',
+        assignments,
+        ...namedNodes(nodes, state.version),
+        ...knownBreakersOf(state, assignments),
+      });
       if (index === undefined) return 'done';
       for (const { task, agent } of assignments) this.#inFlight.set(task, agent);
       for (const [{ agent }] of streaksOf(assignments, (a, b) => a.agent === b.agent)) {

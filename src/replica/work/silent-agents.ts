@@ -72,12 +72,12 @@ export class SilentAgents {
   }
 
   /** Proposes to mark the silent agents down. Returns false if Raft has refused a command. */
-  patrol(state: ClusterState, nowMs: number, propose: Propose): boolean {
+  patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): boolean {
     const silent = this.#findSilent(state, nowMs);
     for (let at = 0; at < silent.length; at += maxPerCommand) {
       const lost = silent.slice(at, at + maxPerCommand);
       const agents = lost.map(({ id, generation }) => ({ agent: id, generation }));
-      const heirs = this.#heirs.ofLost(lost, state, this.#accused);
+      const heirs = this.#heirs.ofLost(lost, state, ts, this.#accused);
       if (propose({ op: 'AgentsDown', agents, ...(heirs.length === 0 ? {} : { heirs }) }) === undefined) return false;
       for (const { id } of lost) this.#accused.add(id);
     }

@@ -1,5 +1,6 @@
 import { type AgentId, isName, nodeId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { isBreakerInForce } from '../../tasks/gates/agent.ts';
 import { assignableOf, mayAssign } from '../../tasks/scheduler.ts';
 import { maxNameLength } from '../bounds.ts';
 import { done } from '../machine.ts';
@@ -19,6 +20,11 @@ export const assignTasks = command({
     assignments: list(maxAssignmentsPerCommand, { task: taskName, agent: name<AgentId>(), generation: whole(0) }),
     /** The node that delivers each task. The last one may stand for the rest. */
     nodes: since(2, texts(maxAssignmentsPerCommand, 0, maxNameLength)),
+    /**
+     * The agents whose open breakers the leader has considered, because it alone knows the types that agents ask for.
+     * Any other breaker has opened since the choice, and is judged by what the log knows.
+     */
+    knownBreakers: since(9, texts(maxAssignmentsPerCommand, 1, maxNameLength)),
   },
   growth: 'little',
   subject: 'none',
@@ -27,15 +33,17 @@ export const assignTasks = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { assignments, nodes = [] }) {
+  apply(machine, { assignments, nodes = [], knownBreakers }) {
     const { tasks, registry, index } = machine;
     const rest = (machine.version >= versionWith.lastNodeDelivers ? nodes.at(-1) : undefined) ?? '';
     for (let k = 0, pair = assignments[0]; pair !== undefined; pair = assignments[++k]) {
       const task = tasks.record(pair.task);
       const agent = registry.get(pair.agent);
-      if (task === undefined || agent === undefined || !mayAssign(machine, task, agent, pair.generation)) continue;
+      if (task === undefined || agent === undefined) continue;
+      const breakerApplies = knownBreakers?.includes(agent.id) !== true && isBreakerInForce(machine, task, agent, machine.ts);
+      if (!mayAssign(machine, task, agent, pair.generation, breakerApplies)) continue;
       const node = nodes[k] ?? rest;
-      const room = assignableOf(machine, task, agent);
+      const room = assignableOf(machine, task, agent, breakerApplies);
       const run = tasks.runFrom(task, (count) => {
         const next = assignments[k + count];
         const isSameWay = next?.agent === agent.id && next.generation === agent.generation && (nodes[k + count] ?? rest) === node;

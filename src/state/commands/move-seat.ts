@@ -1,6 +1,7 @@
 import type { AgentId } from '../../core/ids.ts';
+import { isBroken } from '../../registry/agent.ts';
 import { closeBreaker } from '../../tasks/breakers.ts';
-import { giveSeat, isBroken } from '../../tasks/seating.ts';
+import { giveSeat } from '../../tasks/seating.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, text, whole } from '../field.ts';

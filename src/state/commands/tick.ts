@@ -13,6 +13,9 @@ import { command } from '../command.ts';
 import { beginRaces } from '../racing.ts';
 import { expireBatches } from '../row-rules.ts';
 
+/** Limit of the timers for whose agents the leader names heirs before a Tick. */
+const maxTimeoutsForeseen = 256;
+
 /**
  * Lets time pass: deadlines, timeouts, retries, and the removal of expired data. It makes no decision of its own. It
  * processes everything that is due at the entry's time, in the order in which it became due, up to a limit of each
@@ -29,6 +32,8 @@ export const tick = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
+  // The timeout of an attempt may open a breaker.
+  unseats: (_tick, { tasks }) => tasks.earliestTimers(maxTimeoutsForeseen).map((task) => task.agent),
   apply(machine) {
     const { tasks, sessions, idempotency, secrets, tokens, limits, ts } = machine;
     for (let moved = 0; moved < limits.maxMovesPerTick; moved++) {

@@ -2,7 +2,7 @@ import { type AgentId, agentId } from '../../core/ids.ts';
 import { isInstructionCapability, modelCapability } from '../../core/instructions.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
-import { type Agent, capacityOf } from '../../registry/agent.ts';
+import { type Agent, capacityOf, isBroken } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
 import { isUnavailable, restAt } from '../resting.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
@@ -16,21 +16,43 @@ export function isBackup({ version, registry, seats }: Omit<Tables, 'tasks'>, { 
   return version < versionWith.seats ? role === 'backup' && registry.hasPrimary(group) : seats.get(group)?.holder !== id;
 }
 
-/** When the agent's breaker lets the next task through; undefined if it keeps none from the agent. */
-export const trialTsOf = ({ registry }: Pick<Tables, 'registry'>, { breaker }: Agent): number | undefined =>
-  breaker?.trialTs === undefined || registry.areMostBroken ? undefined : breaker.trialTs;
+/**
+ * Whether open breakers keep such tasks from their agents. They don't if most agents that could take the tasks have an
+ * open one, because then the tasks are probably at fault. Only the leader knows the types that agents ask for, so it
+ * passes a narrower `takes`.
+ */
+export function breakersApply(
+  tables: GateTables,
+  task: Task,
+  ts: number,
+  takes = (agent: Agent): boolean => isAble(tables, task, agent) && !isBackup(tables, agent),
+  budget?: { lookups: number },
+): boolean {
+  const { version, registry } = tables;
+  if (version < versionWith.breakersByTask) return !registry.areMostBroken;
+  return (
+    awaitedFor(tables, task, ts) === undefined && !registry.areMostBrokenAmong(registry.able(task.requires, task.swarm, budget), takes)
+  );
+}
+
+/** Whether the agent's breaker is open, and counts for this task. */
+export const isBreakerInForce = (tables: GateTables, task: Task, agent: Agent, ts: number): boolean =>
+  isBroken(agent) && breakersApply(tables, task, ts);
+
+/** How many tasks an open breaker lets through: one as a trial, if that is due and a slot is free. */
+export const trialRoomAt = ({ breaker, concurrency, load }: Agent, ts: number): number =>
+  Math.min(Number(ts >= (breaker?.trialTs ?? 0)), concurrency - load);
 
 /** Whether the agent's tasks name so many predecessors that it gets no further ones. */
 export const holdsManyNames = ({ version, tasks }: Tables, { id }: Agent): boolean =>
   version >= versionWith.boundedPredecessors && tasks.namesAt(id) >= maxHeldNames;
 
 /** How many more tasks the agent may hold. Only plain work comes ahead of need. */
-export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolean): number {
+export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolean, breakerApplies: boolean): number {
   // Before version 3, only the leader keeps tasks from a backup.
   if (agent.state !== 'up' || (tables.version >= versionWith.seats && isBackup(tables, agent)) || holdsManyNames(tables, agent)) return 0;
   if (restAt(tables, agent, ts) !== undefined) return 0;
-  const trialTs = trialTsOf(tables, agent);
-  if (trialTs !== undefined) return Math.min(Number(ts >= trialTs), agent.concurrency - agent.load);
+  if (breakerApplies && isBroken(agent)) return trialRoomAt(agent, ts);
   return (isPlain && agent.soft !== true ? capacityOf(agent) : agent.concurrency) - agent.load;
 }
 
@@ -81,8 +103,15 @@ export const isForOther = (tables: GateTables, task: Task, { id }: Agent, ts: nu
   (awaitedFor(tables, task, ts) ?? id) !== id;
 
 /** Whether the agent can't take the task now. */
-export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
-  roomAt(tables, agent, ts, isPlain) < 1 ||
+export const isAgentClosed = (
+  tables: GateTables,
+  task: Task,
+  agent: Agent,
+  ts: number,
+  isPlain: boolean,
+  breakerApplies = isBreakerInForce(tables, task, agent, ts),
+): boolean =>
+  roomAt(tables, agent, ts, isPlain, breakerApplies) < 1 ||
   isForOther(tables, task, agent, ts) ||
   !servesQueue(agent, task.queue) ||
   !isMeantFor(tables, task.requires, agent) ||

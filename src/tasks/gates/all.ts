@@ -40,7 +40,13 @@ export type GateName = TaskGate['name'] | QueueGate['name'] | 'agent';
  * The gates that keep a waiting task from starting at `ts`, its own first. The gate `agent` is looked at if one is
  * given. `apply` skips an assignment with a closed gate, the leader proposes none, and `explain` prints them.
  */
-export function closedGates(tables: GateTables, task: Task, agent: Agent | undefined, ts: number): readonly GateName[] {
+export function closedGates(
+  tables: GateTables,
+  task: Task,
+  agent: Agent | undefined,
+  ts: number,
+  breakerApplies?: boolean,
+): readonly GateName[] {
   const closed: GateName[] = [];
   for (const gate of taskGates) if (gate.isClosed(tables, task, ts)) closed.push(gate.name);
   const [queue, { held }] = [tables.queues.of(task), tables.tasks.of(task.queue)];
@@ -50,7 +56,7 @@ export function closedGates(tables: GateTables, task: Task, agent: Agent | undef
     if (room < 1) closed.push(gate.name);
     if (room < Infinity) isPlain = false;
   }
-  if (agent !== undefined && isAgentClosed(tables, task, agent, ts, isPlain)) closed.push('agent');
+  if (agent !== undefined && isAgentClosed(tables, task, agent, ts, isPlain, breakerApplies)) closed.push('agent');
   return closed;
 }
 

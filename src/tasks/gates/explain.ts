@@ -9,15 +9,16 @@ import type { Queue } from '../queues.ts';
 import { type AgentRest, restAt } from '../resting.ts';
 import { isDisputed, isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
 import {
+  breakersApply,
   holdsManyNames,
   holdsSuspect,
   isAgentClosed,
   isBackup,
+  isBreakerInForce,
   isForOther,
   isMeantFor,
   mayWorkIn,
   servesQueue,
-  trialTsOf,
 } from './agent.ts';
 import { agreementGate } from './agreement.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
@@ -55,14 +56,15 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
   if (!isWaiting(task.state) || task.extras?.race !== undefined) return [];
   if (task.extras?.to !== undefined) return [{ gate: 'agent', ...addresseeReasonOf(tables, task, agentId(task.extras.to), ts) }];
   const counts = new Map<string, number>();
+  const breakerApplies = tables.registry.broken > 0 && breakersApply(tables, task, ts);
   let able = 0;
   for (const id of tables.registry.able(task.requires, task.swarm)) {
     const agent = tables.registry.get(id);
     if (agent === undefined || ++able > maxLooked) return [];
     // A worker asks for work ahead only while its handlers are quick, so only a free slot counts.
-    if (!isAgentClosed(tables, task, agent, ts, false) && !distrusts(task, agent))
+    if (!isAgentClosed(tables, task, agent, ts, false, breakerApplies) && !distrusts(task, agent))
       return id === namedAgentOf(task) ? [{ gate: 'agent', detail: `was passed to ${id}, and waits until it claims such a task` }] : [];
-    const why = hindranceOf(tables, task, agent, ts);
+    const why = hindranceOf(tables, task, agent, ts, breakerApplies);
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
   if (able === 0 && task.requires.includes('person'))
@@ -86,12 +88,12 @@ function addresseeReasonOf(tables: GateTables, task: Task, id: AgentId, ts: numb
   if (task.swarm !== undefined && !agent.swarms.includes(task.swarm))
     return { detail: `${start}, which is not in the swarm ${task.swarm}` };
   if (isAgentClosed(tables, task, agent, ts, false))
-    return { detail: `${start}, which is up, but ${hindranceOf(tables, task, agent, ts)}` };
+    return { detail: `${start}, which is up, but ${hindranceOf(tables, task, agent, ts, isBreakerInForce(tables, task, agent, ts))}` };
   return { detail: `${start}, and waits until that agent claims such a task` };
 }
 
-function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): string {
-  const trialTs = trialTsOf(tables, agent) ?? 0;
+function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number, breakerApplies: boolean): string {
+  const trialTs = breakerApplies ? (agent.breaker?.trialTs ?? 0) : 0;
   if (!mayWorkIn(tables, task.swarm, agent)) return 'with a token for one swarm, and the task has none';
   if (isForOther(tables, task, agent, ts)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';

@@ -1,6 +1,7 @@
 import type { Agent } from '../../registry/agent.ts';
 import type { Task } from '../task.ts';
 import type { Learning } from './learning.ts';
+import type { TrackRecord } from './track-record.ts';
 
 /** An agent's report in its last heartbeat. It is never trusted for safety. */
 export interface SelfReport {
@@ -15,6 +16,7 @@ export interface Given {
   turn: number;
   /** Tasks given / weight. */
   share: number;
+  readonly record: TrackRecord;
 }
 
 /** An agent that asks for work. */
@@ -43,11 +45,16 @@ export interface Knowledge {
 export interface Strategy {
   /** The agent's place in a pool; the lowest comes first. It must not fall when the agent gets a task. */
   order(candidate: Candidate): number;
-  /** If given, the pool's first 16 agents are compared by it; the lowest wins. */
+  /** If given, the pool's first 16 agents are compared by it; the lowest wins. Never negative. */
   score?(candidate: Candidate, task: Task, knowledge: Knowledge): number;
   /** The score learns. A guard compares it with the order alone, and turns it off if it does harm. */
   readonly learns?: true;
+  /** The order already gives each agent its turn, so an agent that fails yields to no other. */
+  readonly takesTurns?: true;
 }
+
+/** False if a further task would come ahead of need. */
+export const hasFreeSlot = ({ load, agent }: Candidate): boolean => load < agent.concurrency;
 
 /** The part of the agent's slots that are in use. */
 export const usedPart = ({ load, agent }: Candidate): number => load / agent.concurrency;

@@ -94,7 +94,7 @@ describe('work: commands', () => {
       expect(await ok('queue get slow')).to.match(/paused by kim .* ago: "provider down"\n {2}next: quorate queue resume slow/);
       expect(await ok('waiting')).to.match(/^queue slow\n {2}gate paused/m);
       expect(await ok('queue resume slow')).to.equal('queue slow is resumed\n');
-      await ok('queue delete slow');
+      expect(await ok('queue delete slow')).to.equal('queue slow deleted\n');
 
       expect(await quorate('queue pause slow')).to.include({ code: 3 });
     });
@@ -270,7 +270,9 @@ describe('work: commands', () => {
     expect(await quorate('dlq retry')).to.include({ code: 2 });
     expect(await ok('dlq retry --queue left')).to.equal('requeued 1 dead task\n');
     expect(await ok('dlq purge --queue left')).to.equal('deleted 0 dead tasks\n');
-    await ok('queue delete right');
+    expect(await ok('queue delete right')).to.equal(
+      'queue right deleted; it leaves 1 dead task: right-1\nto retry dead tasks, create their queue again: quorate queue set right\n',
+    );
     expect(await ok('dlq purge --queue right')).to.equal('deleted 1 dead task\n');
   });
 
@@ -314,15 +316,18 @@ describe('work: commands', () => {
 
   it('explains an open breaker', async () => {
     await ok('queue set touchy --breaker-failures 1 --strategy learned');
-    for (const agent of ['flaky', 'fine-1', 'fine-2']) await ok(`agent register ${agent} --capabilities ${agent}`);
-    for (const id of ['touchy-1', 'touchy-2']) await ok(`task submit t --id ${id} --queue touchy --requires flaky`);
+    for (const agent of ['flaky', 'fine']) await ok(`agent register ${agent} --capabilities touchy`);
+    for (const id of ['touchy-1', 'touchy-2', 'touchy-3']) await ok(`task submit t --id ${id} --queue touchy --requires touchy`);
+    await take('fine', 'touchy-3');
 
     await (await take('flaky', 'touchy-1'))('fail', { error: 'timeout' });
 
     expect(await ok('explain agent flaky'))
       .to.contain('its breaker is open, after 1 failure in a row')
       .and.contain('learned cost');
-    expect(await ok('explain task touchy-2')).to.contain('gate agent: 1 agent can do it: 1 with an open breaker');
+    expect(await ok('explain task touchy-2'))
+      .to.contain('gate agent: 2 agents can do it')
+      .and.contain('1 with an open breaker');
   });
 
   for (const kind of ['agent', 'swarm'])

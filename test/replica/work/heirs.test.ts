@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { agentId, type AgentId } from '../../../src/core/ids.ts';
+import { agentId, type AgentId, taskId } from '../../../src/core/ids.ts';
 import { Heirs } from '../../../src/replica/work/heirs.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
@@ -32,15 +32,20 @@ function group() {
     for (const [id, seq] of Object.entries(seqs)) node.requests.ask({ kind: 'beat', ...named(id), report: {}, seq }, 1000, () => {});
     pass(200);
   };
-  const startTask = () => {
-    send(settings('default', { breaker: { failures: 1 } }), submission({ leaseMs: 1000 }), { op: 'TakeTask', task: t1, ...named(a1) });
-    const held = { task: t1, fence: node.state.tasks.get(t1)?.fence ?? 0 };
+  const startTask = (agent: string = a1, task = t1, fields = {}) => {
+    const breaker = { failures: 1, openMs: 5000 };
+    send(settings('default', { breaker }), submission({ task, leaseMs: 1000, ...fields }), { op: 'TakeTask', task, ...named(agent) });
+    const held = { task, fence: node.state.tasks.get(task)?.fence ?? 0 };
     send({ op: 'StartTask', ...held });
     return held;
   };
   send(...[a1, 'cold', 'behind', 'warm'].map(member));
   report({ a1: 9, behind: 5, warm: 9 });
-  return { node, pass, send, report, startTask, holder: () => node.state.seats.get('g')?.holder };
+  const holder = () => node.state.seats.get('g')?.holder;
+  let failed = 0;
+  const failAtHolder = (): void =>
+    send({ op: 'FailTask', ...startTask(holder(), taskId(`f${failed++}`)), error: 'broken', retryable: true });
+  return { node, pass, send, report, startTask, holder, failAtHolder };
 }
 
 function heirsWith(seqs: ReadonlyMap<AgentId, number>): Heirs {
@@ -61,7 +66,49 @@ describe('replica: the heir of a lost holder @slow', () => {
       [agentId('behind'), 8],
     ]);
 
-    expect(heirsWith(seqs).ofLost(lost, state, new Set())).to.deep.equal([{ agent: 'behind' }]);
+    expect(heirsWith(seqs).ofLost(lost, state, state.ts, new Set())).to.deep.equal([{ agent: 'behind' }]);
+  });
+});
+
+describe('replica: a member that has lost the seat to its breaker @slow', () => {
+  const ends: Readonly<Record<string, (g: ReturnType<typeof group>) => void>> = {
+    drains: (g) => g.send(drain('warm')),
+    fails: (g) => g.failAtHolder(),
+  };
+  for (const [how, end] of Object.entries(ends))
+    it(`comes before members with an older state after its open time, if the next holder ${how}`, () => {
+      const g = group();
+      g.failAtHolder();
+      g.pass(5000);
+
+      end(g);
+
+      expect(g.holder()).to.equal(a1);
+      expect(g.node.state.registry.get(a1)?.breaker).to.equal(undefined);
+    });
+
+  it('gets the seat from a holder with an open breaker when its open time ends, also without a task', () => {
+    const g = group();
+    g.send(drain('cold'), drain('behind'));
+    g.failAtHolder();
+    g.failAtHolder();
+    expect(g.holder()).to.equal('warm');
+
+    g.pass(5000);
+
+    expect(g.holder()).to.equal(a1);
+  });
+
+  it('leaves the seat to a member with an older state once it has failed twice', () => {
+    const g = group();
+
+    const holders = Array.from({ length: 4 }, () => {
+      g.failAtHolder();
+      g.pass(5000);
+      return g.holder();
+    });
+
+    expect(holders).to.deep.equal(['warm', a1, 'warm', 'behind']);
   });
 });
 
@@ -73,6 +120,10 @@ describe('replica: the heir of a holder that is not lost', () => {
     'opens its breaker by a failure': (g) => g.send({ op: 'FailTask', ...g.startTask(), error: 'broken', retryable: true }),
     'opens its breaker by an expired lease': (g) => {
       g.startTask();
+      g.pass(3000);
+    },
+    'opens its breaker by a timeout': (g) => {
+      g.startTask(a1, t1, { leaseMs: 30_000, options: { attemptTimeoutMs: 1000 } });
       g.pass(3000);
     },
   };
@@ -131,7 +182,7 @@ describe('replica: the heir of a holder that is not lost', () => {
     const seqs = new Map([9, 1, 5, 3, 5, 0, 7, 3].map((seq, i) => [agentId(`m${i}`), seq]));
     for (const id of seqs.keys()) log.must(member(id));
 
-    for (const naming of heirsWith(seqs).namingsBefore([drain('m0')], log.state)) log.must(naming);
+    for (const naming of heirsWith(seqs).namingsBefore([drain('m0')], log.state, log.state.ts)) log.must(naming);
 
     expect(log.state.seats.get('g')?.heirs?.map(({ agent }) => agent)).to.deep.equal(['m6', 'm2', 'm4', 'm3']);
   });
@@ -144,7 +195,7 @@ describe('replica: the heir of a holder that is not lost', () => {
       const log = new WorkLog();
       log.state = new ClusterState({}, version);
       for (const id of [a1, 'cold', a2]) log.must(member(id));
-      const namings = () => heirsWith(new Map([[a2, 1]])).namingsBefore([drain(a1)], log.state);
+      const namings = () => heirsWith(new Map([[a2, 1]])).namingsBefore([drain(a1)], log.state, log.state.ts);
 
       for (const naming of namings()) log.must(naming);
       log.restore();
