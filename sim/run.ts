@@ -6,6 +6,7 @@ import { hireAdministrator, keyedIds } from './admin/administrator.ts';
 import { Cells } from './cells.ts';
 import { People } from './clients/people.ts';
 import { drill } from './drill/drill.ts';
+import { judge } from './judges/judges.ts';
 import { Court } from './guarded/court.ts';
 import { MajoritiesServe } from './invariants/refusals.ts';
 import { describeLine } from './plan/lines.ts';
@@ -170,7 +171,7 @@ export function run(given: RunOptions): RunResult {
   let meetings: readonly string[] | undefined;
   const evaluations = countEvaluations(world.observer.invariants);
   try {
-    if (plan.drillSteps !== undefined) meetings = drill(world.stream(streams.drill), plan.drillSteps, seed);
+    meetings = runWithoutCluster(world, plan, seed);
     world.start();
     world.workload.start(plan.clients);
     world.people?.start(plan);
@@ -460,4 +461,10 @@ function notWhole(world: World, core: readonly number[]): string | undefined {
   const hashes = new Set(replicas.map((replica) => replica.state.hash()));
   hold(hashes.size <= 1, 'same-log-same-state', () => `states differ at index ${appliedIndex}`);
   return world.pilot?.due(core);
+}
+
+/** Runs the plan's judges and its drill. Returns the features that have met in the drill. */
+function runWithoutCluster(world: World, { judgedWorlds, drillSteps }: Plan, seed: number): readonly string[] | undefined {
+  if (judgedWorlds !== undefined) judge(world.stream(streams.judges), judgedWorlds);
+  return drillSteps === undefined ? undefined : drill(world.stream(streams.drill), drillSteps, seed);
 }

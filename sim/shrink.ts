@@ -45,7 +45,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     if (on?.repeats === true) attempt({ ...best, steps: best.steps.with(at, { ...step, on: { ...on, repeats: false } }) });
   attempt({ ...best, network: calmNetwork });
   attempt({ ...best, disk: calmDisk });
-  for (const setting of ['drillSteps', 'work', 'limits', 'hasGates', 'calmMs', 'endsQuietly'] as const) {
+  for (const setting of ['drillSteps', 'judgedWorlds', 'work', 'limits', 'hasGates', 'calmMs', 'endsQuietly'] as const) {
     const { [setting]: dropped, ...without } = best;
     if (dropped !== undefined) attempt(without);
   }

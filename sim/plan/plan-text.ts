@@ -133,6 +133,7 @@ export function formatPlan(plan: Plan): string {
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
     ...(plan.drillSteps === undefined ? [] : [`drill ${plan.drillSteps}`]),
+    ...(plan.judgedWorlds === undefined ? [] : [`judges ${plan.judgedWorlds}`]),
     ...(plan.machines === undefined ? [] : [`machines ${plan.machines.join(' ')}`]),
     ...(plan.hasGates === true ? ['own connections'] : []),
     ...(plan.isExact === true ? ['exact faults'] : []),
@@ -296,6 +297,7 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
   }
   if (word === 'drill') return { drillSteps: r.whole(1, 10_000) };
+  if (word === 'judges') return { judgedWorlds: r.whole(1, 1000) };
   if (word === 'machines') {
     const machines = [r.word()];
     while (!r.isAtEnd) machines.push(r.word());

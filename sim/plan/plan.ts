@@ -375,6 +375,8 @@ export interface Plan {
   readonly isExact?: boolean;
   /** Steps of a drill of the state machine and the scheduler, before the world starts. */
   readonly drillSteps?: number;
+  /** Small worlds that each judge of `sim/judges` draws, before the world starts. */
+  readonly judgedWorlds?: number;
   /** After the healing the clients submit tasks again, and go on for so long once no fault has an effect. */
   readonly calmMs?: number;
   /** After the healing all clients stop, and the nodes' tables must become empty. */

@@ -119,7 +119,7 @@ function readAimed(words: string, line: string): AimedBlow {
 
 function readPlan(lines: readonly string[], nodes: number): Plan {
   const header = [`nodes ${nodes}`, `seconds ${repeatSeconds}`, `snapshot ${snapshotBytes}`, 'clients'];
-  const fixed = lines.find((line) => /^(nodes|names|clients|drill|expect)\b/.test(line));
+  const fixed = lines.find((line) => /^(nodes|names|clients|drill|judges|expect)\b/.test(line));
   if (fixed !== undefined) throw refusal(fixed, 'the option nodes makes the cluster, and only the test uses and checks it');
   try {
     const plan = parsePlan([...header, ...lines].join('\n'));

@@ -15,6 +15,7 @@ export const streams = {
   attackers: 13,
   tenants: 14,
   drill: 3129,
+  judges: 3130,
   cells: 3044,
   sessions: 3000,
   publishers: 3100,
