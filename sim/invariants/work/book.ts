@@ -34,6 +34,8 @@ export interface BookedTask {
   terms: Terms;
   readonly waitsFor: Set<TaskId>;
   isApproved: boolean;
+  /** An agent has once released it to another. */
+  wasPassed: boolean;
   /** Its newest event. */
   last: EventOf<'task'>;
   /** Since its newest assignment: what its agent has said, and the usage in millionths. */
@@ -95,6 +97,8 @@ export class Book {
   readonly #queues = new Map<string, BookedQueue>();
   readonly #scheduled = new Map<string, Submission>();
   #created = 0;
+  /** Those of the present command. */
+  #knownBreakers: readonly string[] = [];
 
   queue(name: string): BookedQueue {
     const queue = this.#queues.get(name) ?? {
@@ -130,17 +134,23 @@ export class Book {
     }));
   }
 
-  /** The time before which the agent's breaker lets nothing through; undefined if it is closed or ignored. */
-  trialTsOf({ streak }: BookedAgent): number | undefined {
-    // From version 9 on, that depends on the types that agents ask for. The log lacks them, so `Market` checks it.
-    if (streak.trialTs === undefined || this.version >= 9) return undefined;
+  /** The time before which the agent's breaker lets nothing through; undefined if it is closed or may be ignored. */
+  trialTsOf({ streak, registration }: BookedAgent, task: BookedTask): number | undefined {
+    if (streak.trialTs === undefined) return undefined;
     const up = [...this.agents.values()].filter(({ state }) => state === 'up');
-    return 2 * up.filter((agent) => agent.streak.trialTs !== undefined).length > up.length ? undefined : streak.trialTs;
+    const sound = up.filter((agent) => agent.streak.trialTs === undefined);
+    if (this.version < 9) return 2 * sound.length < up.length ? undefined : streak.trialTs;
+    // The leader's choices depend on types that the log lacks, so `Market` checks those.
+    if (this.#knownBreakers.includes(registration.agent)) return undefined;
+    const mayBeForOne = task.wasPassed || task.options.to !== undefined || task.diary.checkpoint?.stay === true;
+    const peers = mayBeForOne ? [] : sound.filter((other) => isPlainTwin(other.registration, registration));
+    return peers.length < up.length - sound.length ? undefined : streak.trialTs;
   }
 
   /** Books an accepted command, before its events. */
   onCommand(command: Command, { version, queues, tasks: kept, ts, index }: ClusterState): void {
     this.version = version;
+    this.#knownBreakers = command.op === 'AssignTasks' ? (command.knownBreakers ?? []) : [];
     if (version >= 6) this.upgradedAt = Math.min(this.upgradedAt, index);
     this.diaries.onCommand(command, { ts, version }, (task) => kept.get(task));
     if (command.op === 'PutQueue') {
@@ -231,6 +241,7 @@ export class Book {
     const task = this.tasks.get(event.task) ?? this.#add(event, command, diary);
     if (isHeld(task.last.state) && !isHeld(event.state)) this.#onLeft(task, event, command);
     if (event.state === 'assigned') this.#onAssigned(task, event);
+    if (command.op === 'ReleaseTask' && command.to !== undefined) task.wasPassed = true;
     if (event.state === 'running') task.attempt.hasBegun = true;
     task.last = event;
     this.live[isTerminal(event.state) ? 'delete' : 'add'](task);
@@ -274,6 +285,7 @@ export class Book {
       terms: termsOf({ ...submission, swarm }, this.queue(event.queue).settings, event),
       waitsFor: new Set(options.after),
       isApproved: false,
+      wasPassed: false,
       last: event,
       attempt: newAttempt(),
       returns: { unbegun: 0, begun: 0 },
@@ -302,7 +314,7 @@ export class Book {
     if (settings.rate !== undefined) rate.starts.push(ts);
     if (streak.trialTs !== undefined) streak.trialTs = ts + settings.breaker.trialMs;
     if (agent === undefined) return;
-    const isTrial = this.version >= 9 ? ts >= (agent.streak.trialTs ?? Infinity) : this.trialTsOf(agent) !== undefined;
+    const isTrial = this.version >= 9 ? ts >= (agent.streak.trialTs ?? Infinity) : this.trialTsOf(agent, task) !== undefined;
     if (isTrial) agent.streak.trialTs = ts + settings.breaker.trialMs;
   }
 
@@ -365,6 +377,12 @@ function termsOf(submission: Submission, { task, requires, swarm }: QueueSetting
     attemptTimeoutMs: submission.options?.attemptTimeoutMs ?? task.attemptTimeoutMs,
   };
 }
+
+/** True if the first agent can surely take all tasks that the second can: it has no role, and no token confines it. */
+const isPlainTwin = (twin: AgentProfile, { capabilities, swarms, queues }: AgentProfile): boolean =>
+  twin.role === undefined &&
+  twin.swarms.length + swarms.length === 0 &&
+  JSON.stringify([twin.capabilities, twin.queues]) === JSON.stringify([capabilities, queues]);
 
 /** The same task counts once in a row. */
 function extend(streak: Streak, task: TaskId, limit: number, trialTs: number): void {

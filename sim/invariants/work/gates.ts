@@ -101,8 +101,8 @@ export const outagesAreWaitedOut: GateInvariant = {
  */
 export const breakersHold: WorkInvariant = {
   name: 'breakers-hold',
-  onStart(book, { ts }, agent) {
-    const trialTs = book.trialTsOf(agent) ?? ts;
+  onStart(book, { task, ts }, agent) {
+    const trialTs = book.trialTsOf(agent, task) ?? ts;
     return unless(ts >= trialTs, () => `its breaker is open for ${trialTs - ts} ms more`);
   },
   afterCommand: (book, { registry }) =>
@@ -131,7 +131,7 @@ export const onlyPlainWorkAhead: WorkInvariant = {
   onStart(book, { task }, agent) {
     const { agent: id, concurrency, ahead = 0 } = agent.registration;
     const { settings, streak } = book.queue(task.queue);
-    const limits = [task.options.key, settings.maxRunning, settings.rate, settings.budget, streak.trialTs, book.trialTsOf(agent)];
+    const limits = [task.options.key, settings.maxRunning, settings.rate, settings.budget, streak.trialTs, book.trialTsOf(agent, task)];
     const most = limits.every((limit) => limit === undefined) ? concurrency + ahead : concurrency;
     return unless(agent.state === 'up' && book.heldBy(id) < most, () => `it is ${agent.state}, and holds ${book.heldBy(id)} of ${most}`);
   },

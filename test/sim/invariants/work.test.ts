@@ -136,6 +136,7 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   'breakers-hold': [
     (s) =>
       s
+        .do(registration({ agent: agentId('peer') }))
         .set({ breaker: { failures: 1 } })
         .run(t1)
         .fail(t1, true)
