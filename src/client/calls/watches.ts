@@ -48,7 +48,7 @@ export async function* watchKey<Found extends { readonly version: number }>(
 
 /** Yields all keys that begin with the prefix, and then each change among them. */
 export async function* watchPrefix(via: Requester, prefix: string, options: WatchOptions): AsyncGenerator<KeyUpdate> {
-  for await (const { updates } of watch(via, prefix, options, async () => markFeed(await openPrefix(via, prefix, options)))) {
+  for await (const { updates } of watchCells(via, prefix, options, markFeed)) {
     for (const update of updates) {
       if (isOver(via, options)) return;
       yield update;
@@ -57,18 +57,32 @@ export async function* watchPrefix(via: Requester, prefix: string, options: Watc
 }
 
 /** Yields all keys that begin with the prefix as one item, now and after each change. */
-export async function* watchWhole(via: Requester, prefix: string, options: WatchOptions): AsyncGenerator<WholePrefix> {
-  yield* watch(via, prefix, options, async () => wholeFeed(await openPrefix(via, prefix, options)));
-}
+export const watchWhole = (via: Requester, prefix: string, options: WatchOptions): AsyncGenerator<WholePrefix> =>
+  watchCells(via, prefix, options, wholeFeed);
 
-async function openPrefix(via: Requester, prefix: string, options: WatchOptions): Promise<WatchedPrefix> {
+async function* watchCells<Item>(
+  via: Requester,
+  prefix: string,
+  options: WatchOptions,
+  feedOf: (watched: WatchedPrefix) => Feed<Item>,
+): AsyncGenerator<Item> {
   checkKeyName(prefix);
   checkLimits({ signal: options.signal, timeoutMs: Infinity });
   const left = new AbortController();
+  const end = (): void => left.abort();
   const signal = options.signal ? anySignal(options.signal, left.signal) : left.signal;
+  try {
+    yield* watch(via, prefix, options, async () => feedOf({ prefix, readers: await readersOf(via, signal), end }));
+  } finally {
+    // Also if it fails before its first request: the caller's signal may last, and would keep the joined one.
+    end();
+  }
+}
+
+async function readersOf(via: Requester, signal: AbortSignal): Promise<CellReader[]> {
   const limits = { signal, timeoutMs: patientReadMs };
   const cells = await via.patiently(signal, () => via.cells.httpOfEach(limits));
-  const readers = cells.map((http, cell): CellReader => {
+  return cells.map((http, cell): CellReader => {
     // A load balancer may lead to a node of another cell.
     const own = cells.length > 1 ? { cell } : {};
     return {
@@ -81,7 +95,6 @@ async function openPrefix(via: Requester, prefix: string, options: WatchOptions)
       keyEvents: (from) => http.provenEvents({ kinds: 'key', from, ...own }, signal, { atFirst: Infinity }),
     };
   });
-  return { prefix, readers, end: () => left.abort() };
 }
 
 const isOver = (via: Requester, { signal }: WatchOptions): boolean => signal?.aborted === true || via.closed.aborted;
