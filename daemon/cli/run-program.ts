@@ -10,6 +10,7 @@ import { backgroundTime } from '../../src/core/system-time.ts';
 import { factsOf } from '../../src/executor/process/process-list.ts';
 import type { Context } from './context.ts';
 import { exitCodes, interrupted, usageError } from './errors.ts';
+import { limitOwnLog } from './log-limit.ts';
 import { reportFailure } from './report.ts';
 import { inSources } from './stack-traces.ts';
 import { bytesWithin } from './user-file.ts';
@@ -187,6 +188,7 @@ export async function runProgram(create: (context: Context) => Command | Promise
     if (error instanceof Error) error.stack = inSources(error.stack ?? '');
   });
   process.once('beforeExit', failUnfinished);
+  limitOwnLog();
   const program = await create(context);
   try {
     await program.parseAsync(process.argv);

@@ -36,8 +36,10 @@ export async function* tail(path: string, { lines, follow }: TailOptions, signal
     for (let at = size; !signal.aborted; ) {
       const { bytesRead } = await file.read(piece, 0, pieceBytes, at);
       at += bytesRead;
-      if (bytesRead === 0) await pause(lookMs, signal);
-      else yield decoder.decode(piece.subarray(0, bytesRead), { stream: true });
+      if (bytesRead > 0) yield decoder.decode(piece.subarray(0, bytesRead), { stream: true });
+      // A log is emptied when it reaches its limit.
+      else if ((await file.stat()).size < at) at = 0;
+      else await pause(lookMs, signal);
     }
   } finally {
     await file.close();

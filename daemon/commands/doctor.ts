@@ -9,6 +9,7 @@ import { openSession, type Session } from '../cli/session.ts';
 import { type Check, failOn } from '../doctor/cluster-checks.ts';
 import { runtimeCheck } from '../doctor/runtime-check.ts';
 import { examineCluster } from '../doctor/examination.ts';
+import { installationChecks } from '../doctor/installation-checks.ts';
 import type { Printer } from '../cli/output.ts';
 
 // Loads a whole node, which only --data-dir needs.
@@ -26,6 +27,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
       const dataDir = flags.dataDir ?? nodeOfVariable(session);
       const checks = [
         runtimeCheck(),
+        ...(await installationChecks(context)),
         ...(dataDir === undefined ? [] : await (await machine()).nodeChecks(dataDir, context.env, session)),
         ...(await examineCluster(session)),
       ];

@@ -12,10 +12,13 @@ import { ApiError, type Http, pause } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { cellHealth, statusOfCells } from '../doctor/cell-checks.ts';
-import { chaosOf, type Check, damageOf, failOn, healthChecks, namesRemark, stateDivergence } from '../doctor/cluster-checks.ts';
+import { chaosOf, type Check, damageOf, failOn, healthChecks, namesRemark, remarkOf, stateDivergence } from '../doctor/cluster-checks.ts';
+import { installationChecks } from '../doctor/installation-checks.ts';
 import { type MemberView, viewsOf } from '../doctor/member-view.ts';
 import { withoutTls } from '../doctor/security-checks.ts';
 import { awaitingThird, surveyMachines } from '../doctor/tolerance.ts';
+import { upgradeChecks } from '../doctor/upgrade-checks.ts';
+import { isOwnCluster } from '../machine/own-context.ts';
 
 const probes = ['live', 'ready'] as const;
 type Probe = (typeof probes)[number];
@@ -45,6 +48,7 @@ export function addStatusCommands(program: Command, context: Context): void {
       if (endMs !== undefined) await waitUntilHealthy(session, endMs);
       const found = await lookAt(session, endMs).catch(failSilent);
       showStatus(session, found);
+      for (const due of await dueSteps(found, session)) session.printer.note(remarkOf(due));
       if (check || wait !== undefined) failOn(await allChecks(found, session));
       return undefined;
     });
@@ -145,6 +149,12 @@ async function lookAt(session: Session, endMs: number | undefined): Promise<Foun
   const [views, cells] = await Promise.all([viewsOf(status, session), statusOfCells(http, of, limitOf(session, endMs, 2))]);
   return { answer, status, views, cells };
 }
+
+/** What is left of an upgrade: in the cluster, and on this machine if it is one of the cluster. */
+const dueSteps = async ({ status }: Found, { http, cluster, context }: Session): Promise<readonly Check[]> => [
+  ...(isOwnCluster(cluster, context.env) ? await installationChecks(context) : []),
+  ...(await upgradeChecks(status, http)),
+];
 
 const allChecks = async ({ status, views, cells }: Found, session: Session): Promise<readonly Check[]> => [
   ...healthChecks(status, views),

@@ -1,5 +1,6 @@
 import { secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { anySignal } from '../../src/core/any-signal.ts';
+import { spanText } from '../../src/tasks/gates/gate.ts';
 import type { Session } from '../cli/session.ts';
 import type { Check } from './cluster-checks.ts';
 import type { MemberView } from './member-view.ts';
@@ -24,6 +25,17 @@ export async function clockCheck(views: readonly MemberView[], session: Session)
         : wrong.map(({ name, ms }) => `${name} is ${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? 'ahead' : 'behind'}`).join(', '),
     next: "run a time service such as chrony on every machine; nodes whose clocks are an hour apart can't connect",
   };
+}
+
+/** Fails if the log's time is far behind the leader's clock, as after a sleep that was too long to be believed. */
+export function logTimeChecks(views: readonly MemberView[]): readonly Check[] {
+  return views.flatMap(({ name, status }) => {
+    const lagMs = status?.logTimeLagMs;
+    if (lagMs === undefined) return [];
+    const detail = `the log's time is ${spanText(lagMs)} behind the clock of ${name}, so schedules, delays and expiries are late`;
+    const next = `if that clock is right, restart ${name}; on a machine of \`quorate up\`, run \`quorate down\` and \`quorate up\``;
+    return [{ name: 'log time', ok: false, detail, next }];
+  });
 }
 
 /** Returns how far a node's clock is ahead of the local one, to the second; 0 if unknown. */

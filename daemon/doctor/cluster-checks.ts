@@ -252,6 +252,9 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
   ];
 }
 
+/** A check as a sentence, for commands that print no table of checks. */
+export const remarkOf = ({ detail, next }: Check): string => `Note: ${detail}${next === undefined ? '' : ` — ${next}`}.`;
+
 /** Checks for weaknesses of a cluster that works. */
 export function setupChecks(views: readonly MemberView[]): readonly Check[] {
   const damages = views.flatMap((view) => damageOf(view) ?? []);

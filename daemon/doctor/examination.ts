@@ -11,8 +11,9 @@ import { historyChecks } from './history-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { askStatus, isStarting, refusalOf, viewsOf } from './member-view.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
-import { clockCheck } from './clock-check.ts';
+import { clockCheck, logTimeChecks } from './clock-check.ts';
 import { secretChecks } from './secret-checks.ts';
+import { upgradeChecks } from './upgrade-checks.ts';
 
 /** A context outlasts the nodes that it was made with. Once they have left the cluster, its voters take their place. */
 async function endpointAnswers(session: Session): Promise<{ readonly url: string; readonly status: Status | undefined }[]> {
@@ -65,11 +66,13 @@ export async function examineCluster(session: Session): Promise<readonly Check[]
     ...chaosChecks(views),
     ...healthChecks(asked, views),
     ...setupChecks(views),
+    ...(await upgradeChecks(asked, http)),
     ...(await layoutChecks(http)),
     ...securityChecks(views, await openPorts(views, session), await isUnguarded(http)),
     ...(await ballotChecks(views, http)),
     ...(await tokenChecks(http)),
     await clockCheck(views, session),
+    ...logTimeChecks(views),
     ...(await secretChecks(http)),
     ...(await historyChecks(views, session)),
     ...(await cellChecks(asked, session)),

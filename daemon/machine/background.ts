@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { open, rename, stat } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import * as z from 'zod';
@@ -10,12 +10,11 @@ import type { Environment } from '../../src/core/environment.ts';
 import { holdsFiles, signalIfThere, startOf, stillRuns } from '../../src/executor/process/process-list.ts';
 import { interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
+import { limitLog, logVariable } from '../cli/log-limit.ts';
 import { readRecord, writeRecord } from './home.ts';
+import { installationSchema, presentInstallation } from './installation.ts';
 
-const recordSchema = z.object({ pid: z.int().positive(), start: z.string().optional() });
-
-/** A start moves a longer log to `log.1`. */
-const maxLogBytes = 16 * 2 ** 20;
+const recordSchema = z.object({ pid: z.int().positive(), start: z.string().optional(), installation: installationSchema.optional() });
 
 export const pollMs = 50;
 
@@ -33,9 +32,13 @@ export class Background {
   }
 
   /** Undefined unless it runs. */
-  async pid(): Promise<number | undefined> {
+  async running(): Promise<z.infer<typeof recordSchema> | undefined> {
     const record = await readRecord(this.#record, recordSchema);
-    return record !== undefined && stillRuns(record, this.#record) ? record.pid : undefined;
+    return record !== undefined && stillRuns(record, this.#record) ? record : undefined;
+  }
+
+  async pid(): Promise<number | undefined> {
+    return (await this.running())?.pid;
   }
 
   /** Known only if this object started the process, and it has ended. */
@@ -43,18 +46,19 @@ export class Background {
     return this.#exitCode;
   }
 
-  /** `args` begin with the executable. */
-  async start(args: readonly string[], cwd: string, env: Environment): Promise<void> {
-    if (((await stat(this.log).catch(() => undefined))?.size ?? 0) > maxLogBytes) await rename(this.log, `${this.log}.1`);
+  async start(executable: string, args: readonly string[], cwd: string, given: Environment): Promise<void> {
+    const installation = await presentInstallation(executable);
+    const env = { ...given, [logVariable]: this.log };
+    limitLog(this.log);
     const log = await open(this.log, 'a', 0o600);
     try {
       this.#logStart = (await log.stat()).size;
-      const child = spawn(process.execPath, args, { cwd, env, detached: true, stdio: ['ignore', log.fd, log.fd] });
+      const child = spawn(process.execPath, [executable, ...args], { cwd, env, detached: true, stdio: ['ignore', log.fd, log.fd] });
       child.once('exit', (code) => (this.#exitCode = code ?? undefined));
       await once(child, 'spawn');
       child.unref();
       const pid = defined(child.pid, 'a process that has started has a pid');
-      await writeRecord(this.#record, { pid, start: startOf(pid) }).catch((error: unknown) => {
+      await writeRecord(this.#record, { pid, start: startOf(pid), installation }).catch((error: unknown) => {
         // No command could find it again.
         child.kill('SIGKILL');
         throw error;

@@ -7,7 +7,7 @@ import { withFolderLock } from '../../src/executor/process/folder-lock.ts';
 import { readIfThere, syncPath, writeDurably } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
-import { makeDirectory } from '../cli/files.ts';
+import { makeDirectory, namingFullDisk } from '../cli/files.ts';
 
 // The user's data directory:
 //
@@ -60,8 +60,10 @@ export async function commitDraft(draft: ClusterFiles, membership: Membership, e
 
 /** Runs a job while no other command changes this machine's node or workers. */
 export async function inTurn<T>({ env, interrupt }: Context, job: () => Promise<T>): Promise<T> {
-  await makeDirectory(homeIn(env), 0o700);
-  return (await withFolderLock(join(homeIn(env), 'lock'), 'alone', interrupt, job)).value;
+  return await namingFullDisk(homeIn(env), async () => {
+    await makeDirectory(homeIn(env), 0o700);
+    return (await withFolderLock(join(homeIn(env), 'lock'), 'alone', interrupt, job)).value;
+  });
 }
 
 /** Reads a JSON file of the data directory. @throws CliError if it is damaged. */

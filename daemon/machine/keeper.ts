@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { retryPauseMs } from '../../src/core/backoff.ts';
 import type { Context } from '../cli/context.ts';
 import { messageOf } from '../cli/errors.ts';
@@ -7,6 +8,7 @@ import { pause } from '../cli/http.ts';
 import { withoutSettings } from '../cli/settings.ts';
 import { Background } from './background.ts';
 import { homeIn, inTurn, readMembership } from './home.ts';
+import { presentInstallation } from './installation.ts';
 import { OwnNode } from './own-node.ts';
 import { DetachedWorker } from './workers.ts';
 
@@ -38,11 +40,13 @@ export class Keeper {
     this.#process = new Background(this.#folder);
   }
 
+  /** Replaces a keeper of another installation, which would start the node and the workers from there. */
   async start(): Promise<void> {
     const { executable, env } = this.#context;
-    if ((await this.#process.pid()) !== undefined) return;
+    if (isDeepStrictEqual((await this.#process.running())?.installation, await presentInstallation(executable))) return;
+    await this.stop();
     await makeDirectory(this.#folder, 0o700);
-    await this.#process.start([executable, 'service', 'keep'], this.#folder, withoutSettings(env));
+    await this.#process.start(executable, ['service', 'keep'], this.#folder, withoutSettings(env));
   }
 
   stop(): Promise<boolean> {

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { relative } from 'node:path';
 import type { ClusterInUse } from '../../src/client/contexts/cluster-choice.ts';
 import type { KnownClusters } from '../../src/client/contexts/contexts-file.ts';
 import type { Environment } from '../../src/core/environment.ts';
@@ -8,6 +10,12 @@ import { clusterFiles } from './home.ts';
 export const ownContextName = (env: Environment, { clusters }: KnownClusters = readClusters(env)): string | undefined =>
   Object.keys(clusters).find((name) => clusters[name]?.tokenFile === clusterFiles(env).token);
 
+/** The context that this machine's cluster had before the home folder was renamed. */
+function formerContextName(env: Environment, { clusters }: KnownClusters): string | undefined {
+  const end = `/${relative(env['HOME'] || '/', clusterFiles(env).token)}`;
+  return Object.entries(clusters).find(([, { tokenFile = '' }]) => tokenFile.endsWith(end) && !existsSync(tokenFile))?.[0];
+}
+
 /** Without a directory for data, this machine is in no cluster. */
 export const isOwnCluster = ({ context }: ClusterInUse, env: Environment): boolean =>
   context !== undefined && Boolean(env['HOME'] || env['XDG_DATA_HOME']) && context === ownContextName(env);
@@ -17,8 +25,9 @@ export const isOwnCluster = ({ context }: ClusterInUse, env: Environment): boole
  */
 export async function storeOwnContext(endpoint: string, env: Environment): Promise<string> {
   const known = readClusters(env);
-  const stored = ownContextName(env, known);
-  if (stored !== undefined && known.clusters[stored]?.endpoints.includes(endpoint) === true) return stored;
+  const own = ownContextName(env, known);
+  if (own !== undefined && known.clusters[own]?.endpoints.includes(endpoint) === true) return own;
+  const stored = own ?? formerContextName(env, known);
   const name = stored ?? unusedName(known);
   const { token: tokenFile, ca, genesis } = clusterFiles(env);
   const clusters = { ...known.clusters, [name]: { endpoints: [endpoint], tokenFile, ca, genesis } };

@@ -85,7 +85,7 @@ export class OwnNode {
     if ((await this.process.pid()) !== undefined) return;
     // Any cluster of `up` may have grown. A node whose disk is full must still start.
     await writeFile(join(node, awaitMembersFile), `this machine has lost its data; ${afterDataLoss}\n`).catch(() => {});
-    await this.process.start([executable, 'start', '--data-dir', node, ...flags], node, withoutSettings(env));
+    await this.process.start(executable, ['start', '--data-dir', node, ...flags], node, withoutSettings(env));
   }
 
   stop(): Promise<boolean> {

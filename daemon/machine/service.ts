@@ -1,5 +1,8 @@
+import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Environment } from '../../src/core/environment.ts';
+import { readIfThere } from '../../src/storage/files.ts';
+import type { Context } from '../cli/context.ts';
 import { exitCodes } from '../cli/errors.ts';
 import { homeIn } from './home.ts';
 
@@ -7,6 +10,8 @@ import { homeIn } from './home.ts';
 export interface UserService {
   readonly path: string;
   readonly text: string;
+  /** The parts of the text that name the program and the home folder. */
+  readonly paths: readonly string[];
   /** Commands that put the file into effect, and that end its effect. None of them stops what is running. */
   readonly enable: readonly (readonly string[])[];
   readonly disable: readonly (readonly string[])[];
@@ -21,6 +26,16 @@ export function userServiceOf(platform: string, program: readonly string[], env:
     return value ? [[name, value]] : [];
   });
   return (platform === 'darwin' ? launchdService : systemdService)(program, variables, env);
+}
+
+/** The real path, because version managers put links into folders that end with the shell. */
+export const ownService = async ({ executable, env }: Context): Promise<UserService> =>
+  userServiceOf(process.platform, [process.execPath, await realpath(executable)], env);
+
+/** Whether the installed file starts the same program in the same home folder. Undefined if none is installed. */
+export async function serviceFits({ path, paths }: UserService): Promise<boolean | undefined> {
+  const text = await readIfThere(path);
+  return text === undefined ? undefined : paths.every((part) => text.includes(part));
 }
 
 type Variable = readonly [name: string, value: string];
@@ -58,6 +73,7 @@ WantedBy=default.target
   return {
     path: join(config || join(home, '.config'), 'systemd', 'user', 'quorate.service'),
     text,
+    paths: [`ExecStart=${command} up\n`, ...(home === '' ? [] : [`Environment=${unitWord(`HOME=${home}`)}\n`])],
     enable: [
       [...systemctl, 'daemon-reload'],
       [...systemctl, 'enable', 'quorate.service'],
@@ -84,5 +100,7 @@ function launchdService(program: readonly string[], variables: readonly Variable
 </dict>
 </plist>
 `;
-  return { path: join(env['HOME'] ?? '', 'Library', 'LaunchAgents', 'quorate.plist'), text, enable: [], disable: [] };
+  const home = env['HOME'] ?? '';
+  const paths = [program.map(plistString).join(''), plistString(home)];
+  return { path: join(home, 'Library', 'LaunchAgents', 'quorate.plist'), text, paths, enable: [], disable: [] };
 }

@@ -29,6 +29,18 @@ const ofLogin = /^(SSH_AUTH_SOCK|SSH_AGENT_PID|DBUS_SESSION_BUS_ADDRESS|XDG_RUNT
 
 const workersIn = (env: Environment): string => join(homeIn(env), 'workers');
 
+/** If the home folder has been renamed since the plan was made, gives all paths in the plan the new name. */
+function inPresentHome(plan: WorkerPlan, env: Environment): WorkerPlan {
+  const former = plan.env['HOME']?.replace(/\/+$/, '');
+  const present = env['HOME']?.replace(/\/+$/, '');
+  if (!former || !present || homeIn(plan.env) === homeIn(env)) return plan;
+  const escaped = former.replaceAll(/[^\w/]/g, (sign) => `\\${sign}`);
+  const pattern = new RegExp(`(?<![\\w./-])${escaped}(?![\\w.-])`, 'g');
+  const moved = (text: string): string => text.replaceAll(pattern, () => present);
+  const variables = Object.entries(plan.env).map(([name, value]) => [name, value && moved(value)] as const);
+  return { args: plan.args.map(moved), folder: moved(plan.folder), env: Object.fromEntries(variables) };
+}
+
 /** A worker of `agent run --detach`. While it has a plan, `up` starts it. Its log stays after that. */
 export class DetachedWorker {
   readonly id: string;
@@ -70,12 +82,13 @@ export class DetachedWorker {
   }
 
   /** Starts its process, with today's executable. @throws CliError if its folder is gone. */
-  async start({ args, folder, env: kept }: WorkerPlan, { executable, env }: Context): Promise<void> {
+  async start(plan: WorkerPlan, { executable, env }: Context): Promise<void> {
+    const { args, folder, env: kept } = inPresentHome(plan, env);
     if (!(await isThere(folder))) throw new CliError(exitCodes.error, `its folder ${folder} is gone`);
     await makeDirectory(this.#folder, 0o700);
     await rm(join(this.#folder, 'stage'), { force: true });
     const login = Object.fromEntries(Object.entries(env).filter(([name]) => ofLogin.test(name)));
-    await this.process.start([executable, ...args], folder, { ...kept, ...login, [detachedVariable]: this.id });
+    await this.process.start(executable, args, folder, { ...kept, ...login, [detachedVariable]: this.id });
   }
 
   async stage(): Promise<WorkerStage> {

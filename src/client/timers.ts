@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events';
+import { onAbort } from '../core/abort-jobs.ts';
 import type { Timers } from '../core/clock.ts';
 import { failure, type Failure, QuorateError } from '../core/errors.ts';
 
@@ -28,7 +28,7 @@ export function checkLimits({ signal, timeoutMs }: Limits, name = 'timeoutMs'): 
 export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limits, giveUp: (why: Failure) => void): () => void {
   checkLimits({ signal, timeoutMs });
   let end = (): void => {};
-  const onAbort = (): void => {
+  const onSignal = (): void => {
     end();
     giveUp(failure('aborted', 'the caller aborted the request'));
   };
@@ -37,11 +37,11 @@ export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limi
     giveUp(failure('timeout', `no answer within ${timeoutMs} ms`));
   };
   if (signal?.aborted === true) {
-    onAbort();
+    onSignal();
     return end;
   }
   const cancel = Number.isFinite(timeoutMs) ? timers.after(timeoutMs, onTime) : undefined;
-  const unlisten = signal ? listenTo(signal, onAbort) : undefined;
+  const unlisten = signal ? onAbort(signal, onSignal) : undefined;
   end = () => {
     cancel?.();
     unlisten?.();
@@ -49,32 +49,11 @@ export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limi
   return end;
 }
 
-/** Thousands of calls may share a signal. They share one listener too, because Node.js searches all to add one. */
-const abortJobs = new WeakMap<AbortSignal, Set<() => void>>();
-
-function runAbortJobs(this: AbortSignal): void {
-  for (const job of abortJobs.get(this) ?? []) job();
-}
-
-function listenTo(signal: AbortSignal, job: () => void): () => void {
-  const jobs = abortJobs.get(signal) ?? new Set();
-  if (jobs.size === 0) {
-    abortJobs.set(signal, jobs);
-    // Calls over HTTP add listeners of their own, and Node.js would warn of a leak.
-    setMaxListeners(0, signal);
-    signal.addEventListener('abort', runAbortJobs);
-  }
-  jobs.add(job);
-  return () => {
-    if (jobs.delete(job) && jobs.size === 0) signal.removeEventListener('abort', runAbortJobs);
-  };
-}
-
 /** Resolves after `ms`, or as soon as one of the signals aborts. */
 export const pause = (timers: Pick<Timers, 'after'>, ms: number, ...signals: readonly (AbortSignal | undefined)[]): Promise<void> =>
   new Promise((resolve) => {
     if (signals.some((signal) => signal?.aborted === true)) return resolve();
-    // Not `AbortSignal.any`: each call would take memory for as long as the signals live.
+    // Not `anySignal`: each call would take memory for as long as the signals live.
     const limits = [...signals.map((signal) => ({ signal, timeoutMs: Infinity })), { timeoutMs: ms }];
     const ends = limits.map((each) =>
       limit(timers, each, () => {

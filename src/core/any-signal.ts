@@ -1,11 +1,21 @@
-const sources = new WeakMap<AbortSignal, readonly AbortSignal[]>();
+import { onAbort } from './abort-jobs.ts';
 
 /**
- * Aborts when one of the signals does. `AbortSignal.any` of Node.js 20 holds its signals weakly, so a garbage
- * collection cancels one of `AbortSignal.timeout`. This keeps them for as long as the result lives.
+ * Aborts when one of the signals does. Until then, each of them keeps the result in memory. So if one signal outlives
+ * the work, abort another when the work ends.
+ *
+ * Not `AbortSignal.any`: Node.js keeps its result for as long as that has a listener, even after the abort. Node.js 20
+ * also lets a garbage collection cancel a signal of `AbortSignal.timeout` among its sources.
  */
 export function anySignal(...signals: readonly AbortSignal[]): AbortSignal {
-  const any = AbortSignal.any([...signals]);
-  sources.set(any, signals);
-  return any;
+  const aborted = signals.find((signal) => signal.aborted);
+  if (aborted !== undefined) return AbortSignal.abort(aborted.reason);
+  const any = new AbortController();
+  const cancels = signals.map((signal) =>
+    onAbort(signal, () => {
+      for (const cancel of cancels) cancel();
+      any.abort(signal.reason);
+    }),
+  );
+  return any.signal;
 }

@@ -209,6 +209,8 @@ export const versionWith = {
   tracestate: 8,
   /** A node tells the leader its own side of a healed split. An earlier release would not read that message. */
   toldSides: 9,
+  /** An agent that is down is forgotten after a time. */
+  forgottenAgents: 9,
   /** The permit to restart and the round of an upgrade are written also beyond the limits on keys. */
   permitNeedsNoRoom: 9,
   /** An administrator may break a lock. The waiters of a revoked or expired token are granted nothing. */

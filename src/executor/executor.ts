@@ -3,7 +3,7 @@ import type { TaskHandler } from '../client/index.ts';
 import { changeFiles } from '../contract/change.ts';
 import { landingType } from '../core/landing.ts';
 import { repositoryCapability } from '../core/source.ts';
-import { checkedAnswer } from './answers/checked-answer.ts';
+import { checkedAnswer, loadValidator } from './answers/checked-answer.ts';
 import { makeChange } from './change/changes.ts';
 import { changeDefaults, type ChangeOptions } from './change/options.ts';
 import { prepareChanges } from './change/preflight.ts';
@@ -16,7 +16,7 @@ import { landingCapabilitiesOf, runLandingTask } from './landing/landing-task.ts
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,
-    Partial<Pick<ExecutorHost, 'maySpawn' | 'stallMs' | 'ready' | 'stop' | 'hurry' | 'log'>> {
+    Partial<Pick<ExecutorHost, 'maySpawn' | 'stallMs' | 'prepareAccess' | 'stop' | 'hurry' | 'log'>> {
   readonly driver: Driver;
   /** The folder in which the driver works. With `worktree`, it is any folder of the user's checkout. */
   readonly folder: string;
@@ -36,6 +36,7 @@ export type Executor = TaskHandler & { readonly capabilities: readonly string[] 
 export async function createExecutor(given: ExecutorOptions): Promise<Executor> {
   const { driver, folder, worktree } = given;
   const host = hostOf(given);
+  await loadValidator();
   // Commands start at the folder's path, so it may be deleted and made again.
   if (worktree === undefined) return executorOf(host, [], (execution) => checkedAnswer(driver, execution, { folder }));
   const parts = await prepareChanges(folder, { ...changeDefaults, ...worktree }, driver, host, given.env);
@@ -51,7 +52,7 @@ function executorOf(host: ExecutorHost, capabilities: readonly string[], work: (
 
 function hostOf(options: ExecutorOptions): ExecutorHost {
   const never = new AbortController().signal;
-  const { client, env, worktree, ready, stallMs, maySpawn = false, stop = never, hurry = never, log = () => {} } = options;
+  const { client, env, worktree, prepareAccess, stallMs, maySpawn = false, stop = never, hurry = never, log = () => {} } = options;
   const { format, kind = 'all' } = options.rules ?? {};
   // The output of a change is only its summary, which is no reason to fail it.
   const rules: ResultRules = worktree === undefined ? { format, kind } : { format: format ?? 'text', kind: 'tail' };
@@ -71,7 +72,7 @@ function hostOf(options: ExecutorOptions): ExecutorHost {
     workersFiles: worktree === undefined ? [] : Object.values(changeFiles),
     maySpawn,
     stallMs,
-    ready,
+    prepareAccess,
     stop,
     hurry,
     log,

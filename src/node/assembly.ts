@@ -198,6 +198,7 @@ export class Assembly {
         linkVersion: (to) => this.#connections?.linkVersion(to),
         store: ports.watchedStore,
         history: this.history,
+        files: ports.files,
         clock,
         random: ports.randomOf('replica'),
         keys,

@@ -50,6 +50,7 @@ export function statusOf(
     removed: peers.isRemoved,
     ...(replica.requests.isDraining && { isDraining: true }),
     ...((replica.requests.isBehind || replica.isInstalling) && { isCatchingUp: true }),
+    ...(replica.requests.logTimeLagMs > 0 && { logTimeLagMs: replica.requests.logTimeLagMs }),
     partition: {
       state: partition.state,
       reachable: members.filter(({ nodeId }) => links.isReachable(nodeId, nowMs)).map((member) => member.name),

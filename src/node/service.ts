@@ -51,6 +51,8 @@ export interface NodeStatus {
   readonly isDraining?: true;
   /** Present while the node is not ready because it lacks entries. */
   readonly isCatchingUp?: true;
+  /** Set while the only voter's clock is over 31 days ahead of the log's time. */
+  readonly logTimeLagMs?: number;
   readonly version: string;
   /** The labels of this node; null without them. */
   readonly region: string | null;

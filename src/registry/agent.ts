@@ -62,6 +62,14 @@ export interface Breaker {
   readonly trialTs: number | undefined;
 }
 
+/** The times of an agent that is down. */
+export interface AgentLoss {
+  /** When it is forgotten. */
+  readonly forgetTs: number;
+  /** When it was marked down; undefined if that was before state version 9. */
+  readonly downTs: number | undefined;
+}
+
 export interface Agent extends Omit<AgentProfile, 'agent'> {
   readonly id: AgentId;
   /** The log index of the registration, so it rises with each one. Requests with an older generation are rejected. */
@@ -81,6 +89,8 @@ export interface Agent extends Omit<AgentProfile, 'agent'> {
    * draining, the time at which it went down.
    */
   readonly drainEndsTs?: number | undefined;
+  /** Set while it is down, from state version 9 on. */
+  readonly loss?: AgentLoss | undefined;
 }
 
 /**

@@ -5,7 +5,7 @@ import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
 import { byText } from '../core/text-order.ts';
-import { type Agent, type AgentState, type Breaker, type AgentProfile, isBroken, registrationLength, type Rest } from './agent.ts';
+import { type Agent, type AgentLoss, type AgentProfile, type AgentState, type Breaker, isBroken, registrationLength, type Rest } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
 import { SortedList } from './sorted-list.ts';
@@ -40,8 +40,10 @@ export class Registry {
   /** The agents that are up, with an index of their own, so that a search for a worker skips those that are down. */
   readonly #up = new SteadySet<AgentId>();
   readonly #upIndex = new CapabilityIndex();
-  /** The agents that are down, in the order of their registration. */
-  readonly #down = new SortedList<Agent>((a, b) => a.registeredIndex - b.registeredIndex || byText(a.id, b.id));
+  /** The agents that are down, in the order in which they are forgotten. */
+  readonly #down = new SortedList<Agent>(
+    (a, b) => (a.loss?.forgetTs ?? 0) - (b.loss?.forgetTs ?? 0) || a.registeredIndex - b.registeredIndex || byText(a.id, b.id),
+  );
   /** Number of primaries that are up, by group. */
   readonly #primaries = new Map<string, number>();
   /** The agents that are up, by group. */
@@ -205,7 +207,7 @@ export class Registry {
     return this.#upIndex.capabilities();
   }
 
-  /** The agent that was registered first among those that are down. It is removed first when room is needed. */
+  /** The next agent to be forgotten: when its time has come, or when room is needed. */
   oldestDown(): Agent | undefined {
     return this.#down.first();
   }
@@ -245,17 +247,19 @@ export class Registry {
       breaker,
       rest: undefined,
       drainEndsTs: undefined,
+      loss: undefined,
     };
     this.restore(agent);
     return agent;
   }
 
-  setState(id: AgentId, state: AgentState, drainEndsTs?: number): Agent {
+  setState(id: AgentId, state: AgentState, drainEndsTs?: number, loss?: AgentLoss): Agent {
     const agent = this.#record(id);
     this.#keep(agent);
     this.#unlink(agent);
     agent.state = state;
     agent.drainEndsTs = drainEndsTs;
+    agent.loss = loss;
     this.#link(agent);
     return agent;
   }

@@ -84,6 +84,12 @@ export class LogTime {
     return Math.floor(this.#ts);
   }
 
+  /** For the only voter: how far its wall clock has run ahead in a step that was too long to follow at once; else 0. */
+  get lagMs(): number {
+    const lagMs = this.#clock.unixMs() - (this.#ts ?? Infinity) - (this.#clock.monotonicMs() - this.#atMs);
+    return lagMs > maxSleepMs ? Math.round(lagMs) : 0;
+  }
+
   /** Notes the time of the newest applied entry. Called once per heartbeat interval. */
   note(stateTs: number): void {
     if (stateTs !== this.#applied.ts) this.#applied = { ts: stateTs, atMs: this.#clock.monotonicMs() };

@@ -12,6 +12,7 @@ import { Raft } from '../raft/raft.ts';
 import type { Role } from '../raft/status.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Command } from '../state/commands.ts';
+import type { SmallFiles } from '../storage/start-files.ts';
 import type { RaftStore, StoredState } from '../storage/store.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import type { MemberInfo } from '../state/members.ts';
@@ -119,6 +120,8 @@ export interface ReplicaPorts {
   linkVersion?(to: NodeId): number | undefined;
   readonly store: RaftStore;
   readonly history?: RecordKeeper;
+  /** For what a leader remembers beside the log. */
+  readonly files?: Pick<SmallFiles, 'read' | 'write'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly keys: NodeKeys;

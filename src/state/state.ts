@@ -199,6 +199,7 @@ export class ClusterState {
     const memory = earliest(
       oldestErasure && oldestErasure.ts + keepMs,
       oldest && oldest.ts + this.limits.messageMs,
+      this.registry.oldestDown()?.loss?.forgetTs,
       nextRemovalTs(this),
       batchDueTs(this),
       nextForgotten(this)?.ts,

@@ -85,6 +85,8 @@ export interface StateLimits {
   readonly maxSenderText: number;
   /** How long a message waits. Without an end, those for agents that never return would keep their room for good. */
   readonly messageMs: number;
+  /** How long an agent that is down stays in the registry. */
+  readonly downAgentMs: number;
   /** Reservations of all agents, and of one. More are rejected as `overloaded`. */
   readonly maxReservations: number;
   readonly maxOwnReservations: number;
@@ -135,6 +137,7 @@ export const defaultLimits: StateLimits = {
   maxMessageText: 2 ** 26,
   maxSenderText: 2 ** 22,
   messageMs: 7 * 86_400_000,
+  downAgentMs: 7 * 86_400_000,
   maxReservations: 10_000,
   maxOwnReservations: 500,
   maxTickets: 10_000,

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -203,5 +203,28 @@ describe('end to end: a start on a full disk', () => {
     expect(state.hardState.rejoining, 'the same store').to.equal(uncertainLoss('maybe-new', 1));
     expect(readdirSync(dataDir)).to.have.members(['lock', 'other', 'started', 'store']);
     expect(readdirSync(join(dataDir, 'store'))).not.to.include('reserve');
+  });
+});
+
+describe('end to end: `up` on a full disk', () => {
+  let home: string;
+  before(function () {
+    if (process.getuid?.() !== 0) return this.skip();
+    home = mkdtempSync(join(tmpdir(), 'quorate-home-'));
+    mount(home, 1);
+  });
+  after(() => {
+    unmountAll();
+    if (process.getuid?.() === 0) rmSync(home, { recursive: true });
+  });
+
+  it('names the folder and the next step', async () => {
+    expect(() => writeFileSync(join(home, 'other'), new Uint8Array(2 ** 21))).to.throw(/ENOSPC/);
+    const port = await freePorts(2);
+
+    const args = [executable, 'up', '--http-port', `${port}`, '--peer-port', `${port + 1}`];
+    const { stderr } = spawnSync(process.execPath, args, { env: { HOME: home }, encoding: 'utf8' });
+
+    expect(stderr).to.contain(`the disk of ${home}/.local/share/quorate`).and.contain('make room');
   });
 });

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { AgentId } from '../../src/core/ids.ts';
+import { ClusterState } from '../../src/state/state.ts';
 import { a1, Log, registration } from './support.ts';
 
 describe('state: the end of a registration', () => {
@@ -18,6 +19,47 @@ describe('state: the end of a registration', () => {
       log.must({ op, agent: a1, generation: later?.generation });
       expect(log.state.registry.get(a1)?.state).to.equal(op === 'DrainAgent' ? 'draining' : undefined);
     });
+});
+
+describe('state: an agent that is down', () => {
+  const weekMs = 7 * 86_400_000;
+
+  function withLostAgent(version?: number): Log {
+    const log = new Log({}, version);
+    log.must(registration());
+    log.must({ op: 'DeregisterAgent', agent: a1, crashed: true });
+    return log;
+  }
+
+  function isKnownAfter(log: Log, ms: number): boolean {
+    log.later(ms);
+    log.state = ClusterState.restore(log.state.snapshot());
+    if ((log.state.nextDueTs() ?? Infinity) <= log.ts) log.tick();
+    return log.state.registry.get(a1) !== undefined;
+  }
+
+  it('is forgotten after a week', () => {
+    const log = withLostAgent();
+
+    expect([isKnownAfter(log, weekMs - 1), isKnownAfter(log, 60_000)]).to.deep.equal([true, false]);
+    expect(log.events.at(-1)).to.include({ kind: 'agent', state: 'gone', reason: 'forgotten' });
+  });
+
+  it('stays if it registers again', () => {
+    const log = withLostAgent();
+    log.must(registration());
+
+    expect(isKnownAfter(log, 2 * weekMs)).to.equal(true);
+  });
+
+  it('stays under state version 8, and has a week from the end of the upgrade', () => {
+    const log = withLostAgent(8);
+    expect(isKnownAfter(log, 2 * weekMs)).to.equal(true);
+
+    log.must({ op: 'SetStateVersion', version: 9 });
+
+    expect([isKnownAfter(log, weekMs - 1), isKnownAfter(log, 60_000)]).to.deep.equal([true, false]);
+  });
 });
 
 describe('state: room for registrations', () => {

@@ -34,6 +34,7 @@ const limits: Partial<StateLimits> = {
   maxUnread: 2,
   maxSenderText: 2000,
   messageMs: 45_000,
+  downAgentMs: 30_000,
   maxMovesPerTick: 2,
 };
 

@@ -35,8 +35,10 @@ export const statusSchema = pickFields(
   'disk',
   'audit',
   'logChain',
+  'stateVersion',
+  'logTimeLagMs',
 )
-  .partial({ httpHost: true, hasGuardLapsed: true, mayVote: true })
+  .partial({ httpHost: true, hasGuardLapsed: true, mayVote: true, stateVersion: true })
   .extend({
     removed: z.boolean().default(false),
     lost: z.enum(['store', 'log']).nullable().default(null),

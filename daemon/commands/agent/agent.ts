@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { agentSchema, registeredSchema } from '../../cli/answers/agents.ts';
 import { keyword, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
@@ -182,7 +183,7 @@ function showAgents({ printer }: Session, whole: unknown, items: readonly unknow
     (item) => {
       const one = agentSchema.parse(item);
       const where = typeof one.heardBy === 'string' ? ` at ${one.heardBy}` : '';
-      const seen = typeof one.lastSeenMs === 'number' ? `${(one.lastSeenMs / 1000).toFixed(1)}s ago${where}` : '-';
+      const seen = typeof one.lastSeenMs === 'number' ? `${ageText(one.lastSeenMs)} ago${where}` : '-';
       const rest = hasRests ? [one.rest === undefined ? '-' : restText(one.rest)] : [];
       return [
         one.id,
@@ -199,3 +200,5 @@ function showAgents({ printer }: Session, whole: unknown, items: readonly unknow
     },
   );
 }
+
+const ageText = (ms: number): string => (ms < 120_000 ? `${(ms / 1000).toFixed(1)}s` : spanText(ms));

@@ -1,12 +1,12 @@
-import { randomBytes, randomUUID } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { existsSync, rmSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { contextsPath } from '../../../src/client/contexts/contexts-file.ts';
 import { voterMemoryOf } from '../../../src/client/contexts/voters-file.ts';
 import type { Environment } from '../../../src/core/environment.ts';
+import { temporaryPath } from '../../../src/executor/process/temporary-files.ts';
 import { isOperatorToken, type Scope } from '../../../src/state/tokens.ts';
 import { readIfThere, writeDurably } from '../../../src/storage/files.ts';
 import { messageOf } from '../../cli/errors.ts';
@@ -19,7 +19,7 @@ import { homeIn } from '../../machine/home.ts';
 const scopes: readonly Scope[] = ['read', 'submit', 'work', 'keys'];
 /** A token is replaced after half its life, so a command that has read it may go on for 12 hours. */
 const lifeMs = 86_400_000;
-/** Time between two looks at the clock. A single long timer would stand still while the machine sleeps. */
+/** Time between two looks at the clock while a command runs. A long timer would stand still while the machine sleeps. */
 const lookMs = 60_000;
 /** Time for the revocation at the worker's stop. A token that is left expires. */
 const closeMs = 1000;
@@ -35,13 +35,17 @@ export class CommandAccess {
   readonly env: Environment;
   readonly #session: Session;
   readonly #log: (text: string) => void;
-  readonly #folder = resolve(tmpdir(), `quorate-user-${randomUUID()}`);
+  readonly #folder = temporaryPath('user');
   /** The tokens that it has created, and that have not expired. */
   #created: readonly { readonly id: string; readonly atMs: number }[] = [];
   #timer: NodeJS.Timeout | undefined;
   #onOpen = (): void => {};
-  /** Resolves once commands can ask the cluster. */
-  readonly opened = new Promise<void>((done) => (this.#onOpen = done));
+  /** The token that commands have now. */
+  #token: string | undefined;
+  /** The files that it has written. */
+  #files: readonly string[] = [];
+  #renewal: Promise<void> | undefined;
+  readonly #opened = new Promise<void>((done) => (this.#onOpen = done));
 
   constructor(session: Session, log: (text: string) => void) {
     [this.#session, this.#log] = [session, log];
@@ -53,10 +57,25 @@ export class CommandAccess {
   /** @throws ApiError if the cluster doesn't answer. A repeat creates no second token. */
   async open(signal: AbortSignal): Promise<void> {
     if (this.#timer !== undefined) return;
-    await this.#store(await this.#firstToken(signal));
-    this.#passVoters();
-    this.#timer = setInterval(() => void this.#renew(signal), lookMs).unref();
+    this.#token = await this.#firstToken(signal);
+    await this.#store();
+    const look = (): void => {
+      this.#passVoters();
+      this.prepare(signal).catch((error: unknown) => this.#log(messageOf(error)));
+    };
+    this.#timer = setInterval(look, lookMs).unref();
     this.#onOpen();
+  }
+
+  /**
+   * Resolves once a command that starts now can ask the cluster. The machine may have slept beyond the token's life, and
+   * the system may have cleaned its temporary files.
+   *
+   * @throws Error if the token has expired, and no new one can be had.
+   */
+  async prepare(signal: AbortSignal): Promise<void> {
+    await this.#opened;
+    await (this.#renewal ??= this.#renew(signal).finally(() => (this.#renewal = undefined)));
   }
 
   async close(): Promise<void> {
@@ -100,17 +119,22 @@ export class CommandAccess {
   }
 
   async #renew(signal: AbortSignal): Promise<void> {
-    this.#passVoters();
-    if (Date.now() - (this.#created.at(-1)?.atMs ?? Infinity) < lifeMs / 2) return;
-    await this.#create(signal).then(
-      (token) => this.#store(token),
-      (error: unknown) => this.#log(`the token of the commands can't be renewed yet: ${messageOf(error)}`),
-    );
+    const ageMs = Date.now() - (this.#created.at(-1)?.atMs ?? Infinity);
+    const before = this.#token;
+    try {
+      if (ageMs >= lifeMs / 2) this.#token = await this.#create(signal);
+    } catch (error) {
+      const why = `the token of the commands can't be renewed yet: ${messageOf(error)}`;
+      if (ageMs >= lifeMs) throw new Error(why, { cause: error });
+      this.#log(why);
+    }
+    if (this.#token !== before || !this.#files.every((path) => existsSync(path))) await this.#store();
   }
 
   /** A command that doesn't ask the cluster needs no disk. */
-  #store(token: string | undefined): Promise<void> {
-    return this.#write(token).catch((error: unknown) => this.#log(`warning: commands can't find the cluster: ${messageOf(error)}`));
+  async #store(): Promise<void> {
+    await this.#write(this.#token).catch((error: unknown) => this.#log(`warning: commands can't find the cluster: ${messageOf(error)}`));
+    this.#passVoters();
   }
 
   async #write(token: string | undefined): Promise<void> {
@@ -124,6 +148,7 @@ export class CommandAccess {
     const name = cluster.context ?? 'worker';
     const own = { endpoints: settings.endpoints, cert: cluster.cert, key: cluster.key, ...files };
     await writeClusters(this.env, { current: name, clusters: { [name]: own } });
+    this.#files = [contextsPath(this.env), ...Object.values(files)].filter((path) => path !== undefined);
   }
 
   /** Writes a file, and returns its path. */

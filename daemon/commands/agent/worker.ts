@@ -26,6 +26,7 @@ import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.t
 import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
 import { RemoteAwayError } from '../../../src/executor/git/known-remote.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
+import { removeLeftovers } from '../../../src/executor/process/temporary-files.ts';
 import { watchdog } from '../../../src/executor/process/watchdog.ts';
 import { SetupError } from '../../../src/executor/setup-error.ts';
 import { maxLabelLength } from '../../../src/state/bounds.ts';
@@ -70,6 +71,8 @@ const final: ReadonlySet<string> = new Set(['invalid_argument', 'unauthorized', 
 const retryMs = 1000;
 /** Time after the grace at which it stops waiting for nodes that don't answer. */
 const leaveMs = 3_000;
+/** Time between two searches for the temporary files of killed workers. */
+const cleanEveryMs = 3_600_000;
 
 /**
  * Runs a command for each task or vote. A task's payload is on stdin; stdout becomes its result. Kills the command if
@@ -88,11 +91,13 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs: givenTimeoutMs });
   // Ends the executor's work in the background, whatever has ended the worker.
   const done = new AbortController();
+  setInterval(() => void removeLeftovers(), cleanEveryMs).unref();
   try {
+    await removeLeftovers();
     const host = { client, rules, maySpawn, stallMs: options.stallMs, env, stop: anySignal(stop, done.signal), hurry, log };
     if (driver !== undefined || judge !== undefined) await watchdog.prove();
-    const ready = options.access?.opened;
-    const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, ready }));
+    const prepareAccess = async (): Promise<void> => await options.access?.prepare(stop);
+    const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, prepareAccess }));
     const executor = create && (await onceRemoteAnswers(create, stop, options));
     if (!stop.aborted) await serve(options, executor, host);
   } catch (error) {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { realpath, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { isThere, writeDurably } from '../../../src/storage/files.ts';
@@ -11,7 +11,7 @@ import { printerOf } from '../../cli/session.ts';
 import { inTurn, readMembership } from '../../machine/home.ts';
 import { Keeper } from '../../machine/keeper.ts';
 import { OwnNode } from '../../machine/own-node.ts';
-import { type UserService, userServiceOf } from '../../machine/service.ts';
+import { ownService, type UserService } from '../../machine/service.ts';
 import { DetachedWorker } from '../../machine/workers.ts';
 
 /** `service install` and `service uninstall`. */
@@ -85,10 +85,6 @@ export async function uninstallService(context: Context): Promise<string | undef
   await rm(path);
   return path;
 }
-
-/** The real path, because version managers put links into folders that end with the shell. */
-const ownService = async ({ executable, env }: Context): Promise<UserService> =>
-  userServiceOf(process.platform, [process.execPath, await realpath(executable)], env);
 
 /** Runs commands in order. Returns the message of the first that fails. */
 async function firstFailure(commands: UserService['enable'], { env, interrupt: signal }: Context): Promise<string | undefined> {

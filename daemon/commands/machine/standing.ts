@@ -4,6 +4,8 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import { clusterInUse } from '../../cli/known-clusters.ts';
 import { openContextSession, type Session } from '../../cli/session.ts';
+import { remarkOf } from '../../doctor/cluster-checks.ts';
+import { upgradeChecks } from '../../doctor/upgrade-checks.ts';
 import { surveyWhenSettled } from '../../machine/cluster-survey.ts';
 import { type Tolerance, toleranceIn } from '../../machine/consequences.ts';
 import { vantageOf } from '../../machine/departure.ts';
@@ -43,6 +45,7 @@ export async function connectMachine(
   const remarks =
     inUse.context === stored ? [] : [`Commands here ask another cluster (${inUse.from}). For this one, add --context ${stored}.`];
   const fault = status?.leader === null ? leaderless(status) : await faultOf(name, session);
+  if (fault === undefined && status !== undefined) remarks.push(...(await upgradeChecks(status, session.http)).map(remarkOf));
   const survey =
     fault === undefined ? await surveyWhenSettled(status === undefined ? vantageOf(session) : await node.vantage()) : undefined;
   const outcome = { remarks, fault, tolerance: survey && toleranceIn(survey) };

@@ -10,6 +10,8 @@ import { pause } from '../../cli/http.ts';
 import { forgetVoters } from '../../cli/known-clusters.ts';
 import { printerOf } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
+import { remarkOf } from '../../doctor/cluster-checks.ts';
+import { installationChecks } from '../../doctor/installation-checks.ts';
 import { pollMs } from '../../machine/background.ts';
 import { surveyCluster } from '../../machine/cluster-survey.ts';
 import { after, toleranceIn } from '../../machine/consequences.ts';
@@ -70,7 +72,7 @@ async function up(flags: UpFlags, command: Command, context: Context): Promise<v
   const lines = workers.map(({ id, stage, error }) => `agent ${id} ${error === undefined ? `is ${stage}` : `has not started: ${error}`}`);
   const headline = `${membership.name} ${fault === undefined ? 'is up' : "doesn't work yet"}: ${summary}`;
   printOutcome(printer, { ...facts, workers }, [headline, ...lines].join('\n'), tolerance);
-  for (const remark of remarks) printer.note(remark);
+  for (const remark of [...remarks, ...(await installationChecks(context)).map(remarkOf)]) printer.note(remark);
   if (known === undefined && printer.format === 'table')
     printer.note(
       `Its data is in ${homeIn(context.env)}.\nNext: \`quorate agent run --detach …\` starts a worker, and \`quorate invite\` adds a machine.`,

@@ -1,17 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { realpath, rename, stat, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import * as z from 'zod';
-import type { Environment } from '../../../src/core/environment.ts';
 import { codeOf } from '../../../src/core/errors.ts';
 import { toolsNamed } from '../../../src/mcp/tools.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { makeDirectory } from '../../cli/files.ts';
 import type { Session } from '../../cli/session.ts';
 import { settingsFile, textIn } from '../../cli/user-file.ts';
+import { type Client, projectFiles, serversKey, userFile } from '../../machine/mcp-clients.ts';
 import { authorizations, bridgeVariables, type Entry, withJson, withToml } from './client-files.ts';
-
-type Client = 'claude' | 'codex' | 'cursor' | 'vscode';
 
 interface InstallFlags {
   readonly project?: boolean;
@@ -20,20 +18,6 @@ interface InstallFlags {
   readonly tools?: string;
   readonly context?: string;
   readonly ca?: string;
-}
-
-const projectFiles = { claude: '.mcp.json', codex: '.codex/config.toml', cursor: '.cursor/mcp.json', vscode: '.vscode/mcp.json' };
-
-function userFile(client: Client, env: Environment): string {
-  const home = env['HOME'] || env['USERPROFILE'] || '';
-  if (home === '') throw new CliError(exitCodes.error, 'the home directory is not known', 'set HOME, or use --project');
-  const settings = process.platform === 'darwin' ? join(home, 'Library/Application Support') : join(home, '.config');
-  return {
-    claude: join(env['CLAUDE_CONFIG_DIR'] || home, '.claude.json'),
-    codex: join(env['CODEX_HOME'] || join(home, '.codex'), 'config.toml'),
-    cursor: join(home, '.cursor/mcp.json'),
-    vscode: join(env['APPDATA'] || env['XDG_CONFIG_HOME'] || settings, 'Code/User/mcp.json'),
-  }[client];
 }
 
 /** Clients fail if their entry names an unset variable, and `dev up` makes a token that it doesn't ask for. */
@@ -80,7 +64,7 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
   const entry = entryOf(client, flags, settings, executable);
   const named = flags.project === true ? projectFiles[client] : userFile(client, context.env);
   const merged = (text: string): string =>
-    client === 'codex' ? withToml(text, entry) : withJson(text, client === 'vscode' ? 'servers' : 'mcpServers', entry);
+    client === 'codex' ? withToml(text, entry) : withJson(text, serversKey(client), entry);
   printer.value({ client, file: named, entry }, () => merged('').trimEnd());
   // A link into a repository of settings stays a link.
   const path = await realpath(named).catch(() => named);

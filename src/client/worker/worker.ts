@@ -294,5 +294,6 @@ export class Worker {
     const end = signal ? anySignal(signal, late.signal) : late.signal;
     while (!isMet() && !end.aborted && this.#state !== 'ended') await this.#changes.wait(Infinity, end);
     cancel();
+    late.abort();
   }
 }

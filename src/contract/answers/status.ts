@@ -41,6 +41,7 @@ export const statusAnswer = named(
     removed: z.boolean(),
     isDraining: z.boolean().optional().describe('present while the node sends its clients away before it stops'),
     isCatchingUp: z.boolean().optional().describe('present while the node is not ready because it lacks entries'),
+    logTimeLagMs: ms.optional().describe("present while the only voter's clock is over 31 days ahead of the log's time"),
     partition: z.object({
       state: partitionState,
       reachable: z.array(text),

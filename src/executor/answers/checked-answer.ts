@@ -33,9 +33,12 @@ export async function checkedAnswer(driver: Driver, execution: Execution, worksp
   }
 }
 
-/** Loads the validator on first use, so that other workers and commands start without it. @throws FatalTaskError */
+/** Other commands start without the validator. A worker loads it at its start, because an upgrade replaces its file. */
+export const loadValidator = (): Promise<typeof import('./schema-check.ts')> => import('./schema-check.ts');
+
+/** @throws FatalTaskError if the schema is not valid. */
 export async function loadCheck(schema: Readonly<Record<string, unknown>>): Promise<SchemaCheck> {
-  const { checkFor } = await import('./schema-check.ts');
+  const { checkFor } = await loadValidator();
   try {
     return checkFor(schema);
   } catch (error) {

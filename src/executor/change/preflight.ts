@@ -97,7 +97,7 @@ async function tryHead(parts: ChangeParts, host: ExecutorHost): Promise<void> {
   const { commit } = await parts.repository.head();
   const [commands, base] = [[setup && '--setup', check && '--check'].filter(Boolean).join(' and '), `the base ${commit.slice(0, 12)}`];
   host.log(`trying ${commands} on ${base}`);
-  await host.ready;
+  await host.prepareAccess?.();
   const outcome = await withPort((port) => tryBase(parts, { host, env: changeEnv(host.env, port), ended: host.stop }, commit, 'check'));
   if (outcome.failedAt === undefined)
     host.log(`${base} passes ${commands}${parts.caveats.length === 0 ? '' : ', but see the warnings above'}`);

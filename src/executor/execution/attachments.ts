@@ -1,7 +1,5 @@
-import { randomUUID } from 'node:crypto';
 import type { Dirent } from 'node:fs';
-import { lstat, mkdir, readdir, realpath } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { lstat, mkdir, readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type TaskContext } from '../../client/index.ts';
@@ -9,6 +7,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { fileBounds } from '../../state/bounds.ts';
 import { refusalOfFile } from '../../state/file-rules.ts';
+import { keptPath, temporaryPath } from '../process/temporary-files.ts';
 import { readUntrusted, removeFolder } from '../process/untrusted-files.ts';
 import type { ExecutorHost } from './host.ts';
 
@@ -24,14 +23,19 @@ interface Attacher {
  */
 export async function withAttachments<T>(attacher: Attacher, run: (folder: string) => Promise<T>): Promise<T> {
   const { context, note } = attacher;
-  const folder = join(tmpdir(), `quorate-files-${randomUUID()}`);
+  const folder = temporaryPath('files');
   // A command that attaches nothing needs no disk. Another one fails when it writes.
   await mkdir(folder, { mode: 0o700 }).catch(() => {});
   const [ran] = await Promise.allSettled([run(folder)]);
   const refusals = context.signal.aborted ? [] : await attachAll(folder, attacher);
   if (refusals.length === 0 || context.signal.aborted) await removeFolder(folder).catch(() => {});
   else {
-    const why = `not all files are attached, so ${folder} stays: ${messageOf(refusals[0])}`;
+    const kept = keptPath('files');
+    const place = await rename(folder, kept).then(
+      () => kept,
+      () => folder,
+    );
+    const why = `not all files are attached, so ${place} stays: ${messageOf(refusals[0])}`;
     if (ran.status === 'fulfilled') throw isTemporary(refusals[0]) ? new Error(why) : new FatalTaskError(why);
     note(why);
   }

@@ -7,7 +7,7 @@ import { ExitError } from '../process/exit-error.ts';
 import { withAttachments } from './attachments.ts';
 import { Checkpoint } from './checkpoint.ts';
 import type { ExecutorHost } from './host.ts';
-import { WorkerBrokenError } from './unavailable.ts';
+import { unavailable, WorkerBrokenError } from './unavailable.ts';
 import { type UsageMeter, usageMeterOf } from './usage-meter.ts';
 
 /** The context of one call of the worker's handler. A task has a new execution after each retry and each wait. */
@@ -76,6 +76,9 @@ async function execute(
     stepValues: new Map<string, Promise<unknown>>(),
   };
   try {
+    await host.prepareAccess?.().catch((error: unknown) => {
+      throw unavailable(task, messageOf(error));
+    });
     const value = await (host.files === 'none'
       ? work({ ...execution, filesFolder: '', env: host.env })
       : withAttachments(execution, (folder) =>

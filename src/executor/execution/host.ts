@@ -18,8 +18,8 @@ export interface ExecutorHost {
   readonly workersFiles: readonly string[];
   /** Commands may submit children. */
   readonly maySpawn: boolean;
-  /** Resolves once the variables lead commands to the cluster, which is before the first task. */
-  readonly ready?: Promise<void> | undefined;
+  /** Resolves once the variables lead a command that starts now to the cluster. Rejects if they can't. */
+  readonly prepareAccess?: (() => Promise<void>) | undefined;
   /** A command that prints nothing and changes no file for this time fails its attempt. */
   readonly stallMs?: number | undefined;
   /** Aborted once the worker is told to stop. */

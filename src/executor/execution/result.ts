@@ -1,13 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { hostname } from 'node:os';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import { parseJson } from '../../core/parse-json.ts';
 import { maxResultLength } from '../../state/bounds.ts';
 import type { Printed } from '../process/subprocess.ts';
+import { keptPath } from '../process/temporary-files.ts';
 
 export const resultKinds = ['all', 'tail'] as const;
 export const formats = ['text', 'json'] as const;
@@ -81,7 +80,7 @@ function isJson(text: string): boolean {
 
 /** Saves the output for the error to name, because it may have cost hours or money. */
 function refusal({ bytes, droppedBytes }: Printed, why: string): FatalTaskError {
-  const file = join(tmpdir(), `quorate-output-${randomUUID()}`);
+  const file = keptPath('output');
   try {
     writeFileSync(file, bytes, { flag: 'wx', mode: 0o600 });
   } catch (error) {

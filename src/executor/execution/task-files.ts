@@ -1,13 +1,13 @@
-import { randomUUID } from 'node:crypto';
 import { lstatSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { decoded, encodingOf } from '../../client/encoding.ts';
 import type { WorkerTask } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import { codeOf } from '../../core/errors.ts';
+import { temporaryPath } from '../process/temporary-files.ts';
 import { readUntrusted } from '../process/untrusted-files.ts';
 import { unavailable } from './unavailable.ts';
 
@@ -33,7 +33,7 @@ export class TaskFiles {
 
   /** @throws WorkerUnavailableError if the folder for temporary files is full or gone. */
   constructor(task: WorkerTask, folder = tmpdir(), prompt?: string) {
-    const stem = join(folder, `quorate-task-${randomUUID()}`);
+    const stem = temporaryPath('task', folder);
     this.#task = task;
     this.#usageFile = `${stem}-usage.json`;
     this.#afterFile = task.after.length === 0 ? undefined : `${stem}-after.json`;

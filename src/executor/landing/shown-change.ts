@@ -10,6 +10,7 @@ import { isSamePatch, patchOf, sizeOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
 import type { Repository } from '../git/repository.ts';
 import type { LandingLink } from './landing-link.ts';
+import { temporaryPrefix } from '../process/temporary-files.ts';
 
 // Reviewers read files that the holder of a task has attached. Here those files are compared with git.
 
@@ -66,7 +67,7 @@ export class ShownChanges {
     const { base, worktree } = shown;
     const patch = await this.#patchOf(shown);
     if (patch === undefined || (await repository.find(base, worktree)) === undefined) return undefined;
-    const folder = await mkdtemp(join(tmpdir(), 'quorate-patch-'));
+    const folder = await mkdtemp(join(tmpdir(), temporaryPrefix('patch')));
     try {
       const git = repository.exactGit.in(repository.root, { GIT_INDEX_FILE: join(folder, 'index') });
       await writeFile(join(folder, 'patch'), patch);

@@ -3,10 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { temporaryPrefix } from '../process/temporary-files.ts';
 import { StepLink } from './step-link.ts';
 
 /** The path of a socket has at most 103 bytes on macOS, and 107 on Linux. This leaves room for its last two names. */
-const maxParentBytes = 75;
+const maxParentBytes = 60;
 
 /**
  * Runs a command with a socket that only this user can open, and that ends with the command. If no socket can be made,
@@ -17,7 +18,7 @@ export async function withStepSocket<T>(
   run: (path: string | undefined) => Promise<T>,
 ): Promise<T> {
   const parent = resolve(tmpdir());
-  const folder = await mkdtemp(join(Buffer.byteLength(parent) <= maxParentBytes ? parent : '/tmp', 'quorate-step-')).catch(() => undefined);
+  const folder = await mkdtemp(join(Buffer.byteLength(parent) <= maxParentBytes ? parent : '/tmp', temporaryPrefix('step'))).catch(() => undefined);
   if (folder === undefined) return await run(undefined);
   const path = join(folder, 'socket');
   const open = new Set<Socket>();

@@ -6,20 +6,25 @@ import type { Replica } from '../../replica/replica.ts';
 import type { AgentFilter, AgentView, Page } from '../service.ts';
 
 interface Parts {
-  readonly replica: Pick<Replica, 'state' | 'liveness'>;
+  readonly replica: Pick<Replica, 'state' | 'liveness'> & { readonly requests: Pick<Replica['requests'], 'logTs'> };
   readonly peers: Pick<Peers, 'nameOf'>;
   readonly values: Pick<PublishedValues, 'of'>;
 }
 
 /** Combines an agent's registration from the log with its latest heartbeat and its values. */
-export function viewOfAgent({ replica: { liveness }, peers, values }: Parts, agent: Agent, nowMs: number): AgentView {
+export function viewOfAgent({ replica: { liveness, requests }, peers, values }: Parts, agent: Agent, nowMs: number): AgentView {
   const sign = liveness.sign(agent);
   const age = (atMs: number): number => Math.max(0, Math.round(nowMs - atMs));
   const evidence = liveness.evidence(agent, nowMs);
+  const heardMs = sign && age(sign.atMs);
+  const downTs = agent.loss?.downTs;
+  const downMs = downTs === undefined ? undefined : Math.max(0, requests.logTs - downTs);
+  // This node's own measure lacks the time in which it slept, and a restart loses it. The log knows when the agent went down.
+  const isMeasured = downMs === undefined || (sign?.by !== undefined && age(sign.atMs) >= downMs);
   return {
     agent,
     status: liveness.status(agent, nowMs),
-    lastSeenMs: sign && age(sign.atMs),
+    lastSeenMs: isMeasured ? heardMs : downMs + Math.round(evidence?.silenceMs ?? 0),
     heardBy: sign?.by && peers.nameOf(sign.by),
     values: values.of(agent),
     report: sign?.said?.report ?? {},

@@ -9,6 +9,7 @@ import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
+import { UpgradeWait } from './upgrade-wait.ts';
 
 /** A version change that is under way. */
 interface Rise {
@@ -62,8 +63,7 @@ export class Upgrade {
   readonly #steps = new Map<NodeId, readonly number[]>();
   /** When members last began a version change. */
   readonly #begun = new Map<NodeId, readonly number[]>();
-  /** Since when all members have known a newer version. */
-  #possibleMs: number | undefined;
+  readonly #wait: UpgradeWait;
   /** By the member that has asked, so that a liar can't change whom an operator leaves out. They share an audit. */
   readonly #rises = new Map<NodeId, Rise>();
   /** The newest audit for a version change. */
@@ -78,6 +78,7 @@ export class Upgrade {
     this.#context = context;
     this.#divergence = divergence;
     this.#pipeline = pipeline;
+    this.#wait = new UpgradeWait(context.files);
   }
 
   answer(question: QuestionOf<'upgrade'>, from: NodeId, nowMs: number, respond: (reply: Reply) => void): void {
@@ -86,6 +87,7 @@ export class Upgrade {
     const isStep = knows !== (this.#words.get(from)?.knows ?? this.#context.knownVersion ?? newestVersion);
     if (isStep && takeTurn(this.#steps, from, nowMs, maxHastened)) this.#divergence.audit.hasten();
     this.#words.set(from, { knows, holds, heardMs: nowMs, isOld: false });
+    if (this.#allows(question) <= this.#version) this.#wait.restart();
     if (!finish) return respond(this.#status());
     const refusal = this.#refusal(without, nowMs);
     if (refusal !== undefined) return respond({ kind: 'failure', failure: refusal });
@@ -124,13 +126,17 @@ export class Upgrade {
   /** Called once per heartbeat interval. */
   patrol(nowMs: number): void {
     const next = this.#agreed([], nowMs);
-    if (next <= this.#version || this.#divergence.refusal() !== undefined) this.#possibleMs = undefined;
-    else this.#possibleMs ??= nowMs;
-    if (this.#possibleMs !== undefined && nowMs - this.#possibleMs >= patienceMs) {
-      this.#possibleMs = nowMs;
+    if (this.#divergence.refusal() !== undefined) this.#wait.restart();
+    else if (next > this.#version && this.#waitedMs(next) >= patienceMs) {
+      this.#wait.restart();
       if (this.#rises.size === 0) this.#rises.set(this.#context.id, { without: [], sinceMs: nowMs, auditIndex: undefined });
     }
     this.#raise(nowMs);
+  }
+
+  #waitedMs(version: number): number {
+    const { time, applier, raft } = this.#context;
+    return this.#wait.elapsedMs(version, raft.term, time.estimate(applier.state.ts, raft.configuration.voters));
   }
 
   /** Raises the version once all participating nodes have been found to have equal states. */
@@ -195,7 +201,6 @@ export class Upgrade {
     this.#words.clear();
     this.#steps.clear();
     this.#begun.clear();
-    this.#possibleMs = undefined;
     this.#rises.clear();
     this.#isRaising = false;
     this.#waiting = [];

@@ -209,6 +209,12 @@ export class Requests {
     for (const { taskId, fence } of tasks) this.#queues.deliveries.release(taskId, fence, wasSent);
   }
 
+  /** See `LogTime.lagMs`. */
+  get logTimeLagMs(): number {
+    const { time, raft } = this.#context;
+    return raft.role === 'leader' && raft.configuration.voters.length === 1 ? time.lagMs : 0;
+  }
+
   /** The log's time at present, as far as this node can tell. */
   get logTs(): number {
     const { time, applier, raft } = this.#context;

@@ -4,9 +4,9 @@ import { versionWith } from '../../core/state-rules.ts';
 import { type Agent, registrationLength } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { flawOfTags } from '../input-rules.ts';
-import { accepted, emitAgent, type Machine, refused } from '../machine.ts';
+import { accepted, emitAgent, refused } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
-import { loseAgent } from '../lapses.ts';
+import { forgetAgent, loseAgent } from '../lapses.ts';
 import {
   holdMs,
   isReachableKey,
@@ -109,7 +109,7 @@ export const registerAgent = command({
       const oldest = registry.oldestDown();
       if (oldest === undefined)
         return refused('overloaded', 'there are as many agents as this cluster keeps', { maxAgents: limits.maxAgents });
-      forget(machine, oldest);
+      forgetAgent(machine, oldest);
     }
     // The entry's index serves as the generation, so it rises even if the agent had been forgotten.
     const agent = registry.register(registration, index, by);
@@ -118,16 +118,10 @@ export const registerAgent = command({
       emitAgent(machine, registry.setState(agent.id, 'draining'), 'draining', undefined);
     if (before?.rest !== undefined && before.generation === resumes) registry.setRest(agent.id, before.rest);
     for (const group of new Set([before?.group, agent.group])) fillSeat(machine, group);
-    while (registry.text.all > maxText) forget(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
+    while (registry.text.all > maxText) forgetAgent(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });
-
-function forget(machine: Machine, agent: Agent): void {
-  machine.registry.remove(agent.id);
-  machine.messages.forgetIfEmpty(agent.id);
-  emitAgent(machine, agent, 'gone', 'forgotten');
-}
 
 /** Length of the text of all agents that are not down, other than this one. */
 const textOfUp = (registry: Registry, except: Agent | undefined): number =>

@@ -6,6 +6,7 @@ import { become } from '../../tasks/transitions.ts';
 import { queueBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { type Field, Flaw, whole } from '../field.ts';
+import { beginForgettingAgents } from '../lapses.ts';
 import { newestVersion } from '../versions.ts';
 
 const any = whole(1);
@@ -50,6 +51,7 @@ export const setStateVersion = command({
     // Their prefixes are spelled otherwise from here on.
     if (reaches(versionWith.exactPathOverlap)) for (const reservation of machine.reservations.all()) machine.reservations.put(reservation);
     if (reaches(versionWith.history)) machine.history.beginAt(machine.index);
+    if (reaches(versionWith.forgottenAgents)) beginForgettingAgents(machine);
     return done;
   },
 });

@@ -8,7 +8,7 @@ import { timeoutTsOf } from '../../tasks/task.ts';
 import { become, cancel, end, purge, purgeExcess, wakeIfDue } from '../../tasks/transitions.ts';
 import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { timeOut } from '../failing.ts';
-import { expireMessages, expireReservations } from '../lapses.ts';
+import { expireAgents, expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
 import { beginRaces } from '../racing.ts';
 import { expireBatches } from '../row-rules.ts';
@@ -65,6 +65,7 @@ export const tick = command({
     tokens.expire(ts);
     expireReservations(machine);
     expireMessages(machine);
+    expireAgents(machine);
     machine.history.forgetErasures(ts - machine.history.keepMs);
     expireBatches(machine);
     sessions.expire(ts, limits.maxMovesPerTick);

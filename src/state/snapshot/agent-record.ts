@@ -28,6 +28,7 @@ export function writeAgent(agent: Agent): SnapshotRecord {
       agent.rest === undefined ? null : writeRest(agent.rest),
       agent.account ?? null,
       agent.holdMs ?? null,
+      agent.loss === undefined ? null : [agent.loss.forgetTs, agent.loss.downTs ?? null],
     ]),
   ];
 }
@@ -57,6 +58,7 @@ export function readAgent(fields: RecordFields): Agent {
     rest: fields.within(readRest),
     account: fields.maybe(asText),
     holdMs: fields.maybe(asNumber),
+    loss: fields.within((each) => ({ forgetTs: each.number(), downTs: each.maybe(asNumber) })),
     load: 0,
   };
 }

@@ -20,6 +20,7 @@ const hourMs = 3_600_000;
 class Leader {
   readonly applier = { state: new ClusterState({}, 2), index: 0 };
   index = 0;
+  nowMs = 0;
   /** Index of the newest audit for which this leader has all answers. */
   auditedTo = Infinity;
   differing: readonly (typeof n1)[] = [];
@@ -28,7 +29,8 @@ class Leader {
   readonly upgrade: Upgrade;
 
   constructor() {
-    const context = contextOf({ founding: configurationOf([n1, n2, n3], [learner]), applier: this.applier });
+    const clock = { monotonicMs: () => 0, unixMs: () => 1e12 + this.nowMs };
+    const context = contextOf({ founding: configurationOf([n1, n2, n3], [learner]), applier: this.applier, clock });
     const divergence = new Divergence(context, undefined);
     divergence.audit.result = () => ({
       index: this.auditedTo,
@@ -257,7 +259,7 @@ describe('replica: upgrades', () => {
     expect(leader.finish([n3], hourMs / 4)).to.deep.include({ version: 3 });
   });
 
-  it('goes on by itself after all have known the new version for a day', () => {
+  it('goes on by itself after all have known the new version for a day, in which its machine may sleep', () => {
     const leader = new Leader();
     leader.hear([
       [n1, 3],
@@ -266,9 +268,11 @@ describe('replica: upgrades', () => {
     ]);
 
     leader.upgrade.patrol(0);
-    leader.upgrade.patrol(24 * hourMs - 1);
+    leader.nowMs = 24 * hourMs - 1;
+    leader.upgrade.patrol(1);
     const early = [...leader.proposed];
-    leader.upgrade.patrol(24 * hourMs);
+    leader.nowMs = 24 * hourMs;
+    leader.upgrade.patrol(2);
 
     expect(early).to.deep.equal([]);
     expect(leader.proposed).to.deep.equal([{ op: 'AuditState' }, { op: 'SetStateVersion', version: 3 }]);

@@ -1,0 +1,59 @@
+"""The twin of library.ts. At SIGURG it reports like probe.ts."""
+
+import gc
+import json
+import os
+import signal
+import sys
+import threading
+import tracemalloc
+from pathlib import Path
+
+from quorate import Client, Worker
+
+client = Client()
+
+
+def measure(_signal, _frame):
+    gc.collect()
+    found = {"bytes": tracemalloc.get_traced_memory()[0], "descriptors": len(list(Path("/proc/self/fd").iterdir()))}
+    draft = Path(os.environ["PROBES"], f"{os.getpid()}.next")
+    draft.write_text(json.dumps(found))
+    draft.rename(draft.with_suffix(""))
+
+
+def worker():
+    own = Worker(name="python")
+    own.on("python")(lambda _task, _ctx: "done")
+    threading.Thread(target=own.run, daemon=True).start()
+    return lambda _round: client.wait(client.submit("python").id)
+
+
+def lock():
+    def hold(number):
+        with client.lock(f"python-{number}"):
+            pass
+
+    return hold
+
+
+def watch():
+    lasting = iter(client.watch_prefix("python/"))
+
+    def change(number):
+        client.put("python/key", number)
+        next(lasting)
+        for _ in client.watch("python/key"):
+            break
+        for _ in client.watch_prefix("python/"):
+            break
+
+    return change
+
+
+tracemalloc.start()
+signal.signal(signal.SIGURG, measure)
+work = {"worker": worker, "lock": lock, "watch": watch}[sys.argv[1]]()
+for line in sys.stdin:
+    work(line.strip())
+    print("done", flush=True)
