@@ -442,11 +442,12 @@ export class LocalService implements NodeService {
 
   async enact(
     bytes: Uint8Array,
-    what: { readonly subject: string | undefined; readonly payload: string },
+    what: Parameters<NodeService['enact']>[1],
     options: SubmitOptions = {},
   ): Promise<LogIndex> {
     const enacted = enactment(nodeHashes, bytes, what);
     await this.audit({ op: 'AskDecision', subject: enacted.action.subject }, options);
+    await what.check?.();
     const { index } = await this.#ask({ kind: 'enact', ...enacted }, options, true);
     return index;
   }

@@ -464,7 +464,12 @@ export interface NodeService {
    */
   enact(
     certificate: Uint8Array,
-    what: { readonly subject: string | undefined; readonly payload: string },
+    what: {
+      readonly subject: string | undefined;
+      readonly payload: string;
+      /** Rejects to refuse the request. It runs once the audit trail has the request, so that refused ones are there too. */
+      readonly check?: () => Promise<unknown>;
+    },
     options?: SubmitOptions,
   ): Promise<LogIndex>;
   /** The epochs that this node has verified. */

@@ -153,7 +153,7 @@ describe('deployment files', () => {
       expect(calls.map(([name]) => name)).to.have.members(['probe', 'plan', 'snapshot', 'dr', 'dr', 'agent']);
       for (const args of calls) await expectKnown(args);
       expect(others.join()).to.not.contain('"labels":{"app.kubernetes.io/name":"quorate"');
-      expect(tool('helm', ['template', chart, '--set', 'promote.pod=work-0']).all).to.contain('set replicas to 0');
+      expect(tool('helm', ['template', 'work', chart, '--set', 'promote.pod=work-0']).all).to.contain('set replicas to 0');
     });
 
     it('tells a promotion of earlier recoveries, whose fences it must not repeat', () => {

@@ -386,7 +386,7 @@ describe('end to end: clients and workers', function () {
         const { data } = reach.safeParse(await json(`${at(leader + 1)}/v1/status`));
         return data?.partition.reachable.includes(`node-${leader}`) === false || undefined;
       });
-      expect((await cli(leader + 1, 'member', 'drain')).err).to.contain('1 of 3 voters would be reachable; 2 required');
+      expect((await cli(leader + 1, 'member', 'drain')).err).to.contain('1 of 3 voters would be ready; 2 required');
     });
   });
 });

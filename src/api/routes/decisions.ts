@@ -17,8 +17,8 @@ export const decisionRoutes = (node: NodeService): Route[] => [
     body: decisionBody,
     answers: { 201: indexAnswer },
     handle: async ({ body: { certificate, subject, payload }, by, signal }) => {
-      const proof = await checkedCertificate(node, certificate, signal);
-      const index = await node.enact(Buffer.from(proof, 'base64'), { subject, payload }, { by, signal });
+      const check = (): Promise<unknown> => checkedCertificate(node, certificate, signal);
+      const index = await node.enact(Buffer.from(certificate.certificate, 'base64'), { subject, payload, check }, { by, signal });
       return { status: 201, headers: indexHeader(index), body: { index } };
     },
   }),

@@ -333,9 +333,9 @@ async function confirmToken(node: NodeService, { by, signal }: Asker, check: () 
 
 /** Asks the leader for a change. */
 async function change(node: NodeService, { by, signal, certificate }: Asker, ...changes: MemberChange[]): Promise<void> {
+  for (const each of changes) await node.audit({ op: 'AskChange', ...each }, { by, signal });
   const isNone = certificate === undefined || certificate.certificate === '';
   const context = isNone ? '' : await withNames(node, checkedCertificate(node, certificate, signal));
-  for (const each of changes) await node.audit({ op: 'AskChange', ...each }, { by, signal });
   await withNames(node, node.changeMembers({ transition: 'auto', changes, context }, { signal }));
 }
 
