@@ -285,10 +285,10 @@ describe('tidiness', () => {
     expect(found).to.deep.equal([]);
   });
 
-  it('joins abort signals only by `anySignal`, which keeps their timeouts', () => {
+  it('joins abort signals only by `anySignal`, which keeps their timeouts and leaks no listener', () => {
     const joining = files.filter((file) => /^(src|daemon|tools)\//.test(file) && textOf(file).includes('AbortSignal.any('));
 
-    expect(joining).to.deep.equal(['src/core/any-signal.ts']);
+    expect(joining).to.deep.equal([]);
   });
 
   it('names commits that exist', function () {

@@ -24,6 +24,11 @@ esbuild daemon/start-main.ts \
   --banner:js='(function(require,bundleUrl,resolveImport){' --footer:js='})' \
   --sourcemap --sources-content=false \
   --outfile=dist/bundle/daemon.js --metafile=dist/metafiles/daemon.json --log-level=warning
+# One character beyond ASCII makes V8 keep the whole script with two bytes for each. esbuild leaves those of patterns.
+if LC_ALL=C grep -n '[^[:print:][:space:][:cntrl:]]' dist/bundle/daemon.js >&2; then
+  echo 'dist/bundle/daemon.js has characters beyond ASCII in the lines above: write them as \uXXXX' >&2
+  exit 1
+fi
 # The dashboard. The names of its files have a hash of their content, so that browsers may keep them.
 rm -rf dist/ui
 esbuild ui/main.tsx ui/style.css --bundle --splitting --format=esm --target=es2023 --minify --chunk-names=chunk-[hash] \

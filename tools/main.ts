@@ -20,6 +20,7 @@ import type { FloorFlags } from './floor.ts';
 import { jobLoads } from '../daemon/bench/jobs.ts';
 import type { BacklogFlags } from './backlog.ts';
 import type { JobsFlags } from './jobs.ts';
+import type { IdleOptions } from './idle.ts';
 import type { McpBenchFlags } from './mcp.ts';
 import type { RestartBenchFlags } from './restart.ts';
 import type { TracesFlags } from './traces.ts';
@@ -97,9 +98,19 @@ function createTools(main: Context): Command {
 function addFootprintBench(bench: Command, context: Context, isJson: () => boolean): void {
   bench
     .command('footprint')
-    .description('three nodes beside three bare processes: first write, idle processor time and memory, memory after 200,000 writes')
-    .option('--rounds <n>', 'how often it is measured, for medians', wholeNumber(1, 100), 3)
-    .action(async ({ rounds }: { readonly rounds: number }) => {
+    .description('idle nodes beside a release and etcd; then starts, and memory after 200,000 writes, beside three bare processes')
+    .option('--beside <commit>', 'the commit to compare idle nodes with, or its bin/quorate.js', '3e9b502e')
+    .option('--settle-seconds <n>', 'time after their start that is not measured', wholeNumber(0, 3600), 100)
+    .option('--seconds <n>', 'how long the idle nodes are measured', wholeNumber(1, 3600), 120)
+    .option('--rounds <n>', 'how often the rest is measured, for medians', wholeNumber(0, 100), 3)
+    .action(async ({ rounds, ...flags }: IdleOptions & { readonly rounds: number }) => {
+      for (const row of await (await import('./idle.ts')).benchIdle(flags, context)) {
+        const { figure, own, other, ratio, target } = row;
+        const verdict = target === undefined ? '' : `, ${ratio <= target ? 'within' : 'MISSES'} the target of ${target}`;
+        const line = `${figure}: ${own.toFixed(2)} and ${other.toFixed(2)}; ratio ${ratio.toFixed(2)}${verdict}`;
+        context.out(`${isJson() ? JSON.stringify({ bench: 'footprint', ...row }) : line}\n`);
+      }
+      if (rounds === 0) return;
       const { benchFootprint } = await import('./footprint.ts');
       for (const [subject, figures] of Object.entries(await benchFootprint(rounds, context))) {
         const { versionMs, firstWriteMs, idlePercent, idleMegabytes, busyMegabytes } = figures;

@@ -27,7 +27,7 @@ export async function checkEtcd(env: Context['env']): Promise<void> {
 export async function withEtcd<T>(
   nodes: number,
   { env, interrupt }: Pick<Context, 'env' | 'interrupt'>,
-  measure: (target: Target) => Promise<T>,
+  measure: (target: Target, pids: readonly number[]) => Promise<T>,
 ): Promise<T> {
   const servers: ChildProcess[] = [];
   const kill = (): void => {
@@ -56,7 +56,8 @@ export async function withEtcd<T>(
       throw new CliError(exitCodes.error, `an etcd server has ended: ${lastLine}`);
     });
     const urls = members.map(({ client }) => client);
-    return await Promise.race([lost, leaderOf(urls, interrupt).then((leader) => measure(etcdTarget(leader)))]);
+    const pids = servers.flatMap(({ pid }) => pid ?? []);
+    return await Promise.race([lost, leaderOf(urls, interrupt).then((leader) => measure(etcdTarget(leader), pids))]);
   } finally {
     kill();
     await Promise.all(servers.map(exitOf));

@@ -33,7 +33,9 @@ export async function makeDirectory(path: string, mode: number): Promise<void> {
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return;
     if (error instanceof CliError) throw error;
-    throw new CliError(exitCodes.error, `${path} can't be created: ${messageOf(error)}`, 'choose a directory that this user may write', { cause: error });
+    throw new CliError(exitCodes.error, `${path} can't be created: ${messageOf(error)}`, 'choose a directory that this user may write', {
+      cause: error,
+    });
   }
 }
 

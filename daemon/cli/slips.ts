@@ -2,7 +2,7 @@
 const slips: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/^```/m, 'remove the code fence (```)'],
   [/\u00a0/, 'replace the no-break space (U+00A0) with a plain one'],
-  [/[“”]/, 'replace the curly quotes with straight ones'],
+  [/[\u201c\u201d]/, 'replace the curly quotes with straight ones'],
 ];
 
 const jsonSlips: typeof slips = [

@@ -9,7 +9,7 @@ import { openSession, type Session } from '../cli/session.ts';
 import { type Check, failOn } from '../doctor/cluster-checks.ts';
 import { runtimeCheck } from '../doctor/runtime-check.ts';
 import { examineCluster } from '../doctor/examination.ts';
-import { installationChecks } from '../doctor/installation-checks.ts';
+import { installationChecks } from '../machine/installation-checks.ts';
 import type { Printer } from '../cli/output.ts';
 
 // Loads a whole node, which only --data-dir needs.

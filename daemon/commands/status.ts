@@ -13,7 +13,7 @@ import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { cellHealth, statusOfCells } from '../doctor/cell-checks.ts';
 import { chaosOf, type Check, damageOf, failOn, healthChecks, namesRemark, remarkOf, stateDivergence } from '../doctor/cluster-checks.ts';
-import { installationChecks } from '../doctor/installation-checks.ts';
+import { installationChecks } from '../machine/installation-checks.ts';
 import { type MemberView, viewsOf } from '../doctor/member-view.ts';
 import { withoutTls } from '../doctor/security-checks.ts';
 import { awaitingThird, surveyMachines } from '../doctor/tolerance.ts';
@@ -150,7 +150,7 @@ async function lookAt(session: Session, endMs: number | undefined): Promise<Foun
   return { answer, status, views, cells };
 }
 
-/** What is left of an upgrade: in the cluster, and on this machine if it is one of the cluster. */
+/** The remaining steps of an upgrade: in the cluster, and on this machine if it is one of the cluster. */
 const dueSteps = async ({ status }: Found, { http, cluster, context }: Session): Promise<readonly Check[]> => [
   ...(isOwnCluster(cluster, context.env) ? await installationChecks(context) : []),
   ...(await upgradeChecks(status, http)),

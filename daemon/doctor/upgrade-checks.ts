@@ -1,7 +1,8 @@
+import { upgradeAnswer } from '../../src/contract/answers/upgrade.ts';
+import { lenient } from '../../src/contract/lenient.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { Status } from '../cli/answers/status.ts';
 import type { Http } from '../cli/http.ts';
-import { upgradeSchema } from '../upgrade/survey.ts';
 import type { Check } from './cluster-checks.ts';
 
 /** `status` must not wait long for a leader that has just gone. */
@@ -10,7 +11,7 @@ const timeoutMs = 2000;
 /** Says that all members have a new release, and the upgrade is unfinished. That passes: it keeps the way back open. */
 export async function upgradeChecks({ stateVersion = newestVersion, leader }: Status, http: Http): Promise<readonly Check[]> {
   if (stateVersion >= newestVersion || leader === null) return [];
-  const upgrade = upgradeSchema.safeParse(await http.request('GET', '/v1/upgrade', { timeoutMs }).catch(() => undefined)).data;
+  const upgrade = lenient(upgradeAnswer).safeParse(await http.request('GET', '/v1/upgrade', { timeoutMs }).catch(() => undefined)).data;
   if (upgrade?.members.every(({ knows, holds }) => knows > upgrade.version && !holds) !== true) return [];
   const detail = 'all members have the new release; `quorate upgrade finish` is due, which enables its features and ends the way back';
   return [{ name: 'upgrade', ok: true, detail }];

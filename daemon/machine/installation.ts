@@ -13,7 +13,15 @@ export const installationSchema = z.object({
 /** The files from which a process has started. */
 export type Installation = z.infer<typeof installationSchema>;
 
-/** What a process would run if it started now. That may be a later release than the one in this process. */
+/** A failed check of `doctor`: something runs, or would start, from other files than the installed ones. */
+export interface Difference {
+  readonly name: string;
+  readonly ok: false;
+  readonly detail: string;
+  readonly next: string;
+}
+
+/** The files that a process would run if it started now. They may be a later release than the one in this process. */
 export async function presentInstallation(executable: string): Promise<Installation> {
   return { node: process.execPath, program: await realpath(executable), version: await installedVersion().catch(() => version) };
 }

@@ -24,7 +24,8 @@ export function userFile(client: Client, env: Environment): string {
 }
 
 /** The key of the list of servers. */
-export const serversKey = (client: Client): string => ({ claude: 'mcpServers', codex: 'mcp_servers', cursor: 'mcpServers', vscode: 'servers' })[client];
+export const serversKey = (client: Client): string =>
+  ({ claude: 'mcpServers', codex: 'mcp_servers', cursor: 'mcpServers', vscode: 'servers' })[client];
 
 const serversSchema = z.object({ quorate: z.object({ command: z.string(), args: z.tuple([z.string()], z.unknown()) }) });
 

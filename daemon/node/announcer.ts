@@ -16,12 +16,14 @@ const maxOwn = 32;
 const lookEveryMs = 1000;
 /** Routes to so many members are enough to choose an address. */
 const maxRoutes = 8;
+/** A dozing node hears all members, so none of them needs a new address of it soon. */
+const calmLookEveryMs = 5000;
 
 const atOtherPorts =
   'the members know this node by other ports than its settings name; unless those are forwarded, set advertise-http and advertise-peer';
 
 export interface AnnouncerParts {
-  readonly node: Pick<Node, 'service' | 'peers'>;
+  readonly node: Pick<Node, 'service' | 'peers' | 'isDozing'>;
   readonly dataDir: string;
   readonly settings: NodeSettings;
   readonly ask: AskRoster;
@@ -45,7 +47,7 @@ export class Announcer {
   async run(signal: AbortSignal): Promise<void> {
     const text = await readIfThere(join(this.#parts.dataDir, ownFile)).catch(() => undefined);
     this.#own = text?.match(/\S+/g) ?? [];
-    for (; !signal.aborted; await pause(lookEveryMs, signal))
+    for (; !signal.aborted; await pause(this.#parts.node.isDozing ? calmLookEveryMs : lookEveryMs, signal))
       await this.#look(signal).catch((error: unknown) => {
         if (!signal.aborted) this.#warnOnce({ error: messageOf(error) }, 'cannot announce the addresses of this node yet');
       });

@@ -24,6 +24,7 @@ export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faul
     withSteps,
     withLocks,
     withWatchers,
+    withDoze,
   ]);
 
 /** Three or five, and one fewer in one plan of eight: half of the voters are no majority. */
@@ -37,6 +38,13 @@ function withTimeouts(plan: Plan, below: Below): Plan {
 
 /** The checks of how clients are treated need a calm world, and drawn faults leave none before they end. */
 const withCalm = (plan: Plan, below: Below): Plan => (isUsual(plan) && below(4) === 0 ? { ...plan, calmMs: 4000 + below(4000) } : plan);
+
+/** Nodes doze only while no client sends anything. So in one plan of three, the clients are silent for a long time. */
+function withDoze(plan: Plan, below: Below): Plan {
+  if (below(3) > 0) return plan;
+  const half = Math.ceil(plan.faultyMs / 2);
+  return { ...plan, steps: [...plan.steps, { atMs: below(half), forMs: half, action: { kind: 'silence' } }] };
+}
 
 /** A founder lies for seconds in one of three guarded clusters, and in one of eight others that keep their voters. */
 function withLiar(plan: Plan, below: Below): Plan {

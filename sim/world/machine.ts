@@ -6,7 +6,6 @@ import type { Position } from '../../src/raft/messages.ts';
 import { isCertainLoss } from '../../src/raft/rejoin-state.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { runRoutine } from '../../src/storage/routine.ts';
 import { nextBoot } from '../../src/storage/start-files.ts';
 import type { Voting } from '../../src/voting/votes.ts';
@@ -78,8 +77,8 @@ export class Machine {
   /** Exists from a start on, while the store is being opened too. */
   #processor: Processor | undefined;
   #steadySinceUs = 0;
-  /** Virtual microseconds between two ticks. */
-  #tickUs = 0;
+  /** Virtual microseconds in a millisecond of its timer of ticks. */
+  #usPerMs = 1000;
   /** Minimum duration of a write. */
   #slowUs = 0;
   /** True while the disk fails at every start. */
@@ -229,6 +228,16 @@ export class Machine {
         earlier: this.#parts.earlier,
         spend: (us) => processor.spend(us),
         after: (job, ms) => processor.after(Math.max(1, Math.round(ms * 1000)), job),
+        everyTick: (ms, job) => {
+          const periodUs = (): number => Math.round(ms * this.#usPerMs);
+          // The nodes begin at different moments of a tick.
+          const firstUs = this.#process === undefined ? random.below(Math.round(ms * 1000)) : periodUs();
+          return processor.every(firstUs, periodUs, (lateUs) => job(lateUs / 1000));
+        },
+        onTick: () => {
+          if (process.node.foundingObjection !== undefined) this.#askForMembers(process);
+          if (process.connections.openCount < machines.length - 1) for (const peer of machines) this.#connect(peer);
+        },
         send: (to, frame) => this.#send(to, frame),
         quietMs: (peer) => (this.#clock.nowUs - (this.#reachedUs.get(peer) ?? 0)) / 1000,
         approvalOf: (action, mayAsk) => this.#world.approvalOf(id, action, mayAsk),
@@ -239,15 +248,6 @@ export class Machine {
       opened,
     );
     this.#process = process;
-    processor.every(
-      random.below((this.#parts.settings.heartbeatMs * 1000) / ticksPerHeartbeat),
-      () => this.#tickUs,
-      (lateUs) => {
-        process.node.tick(lateUs / 1000);
-        if (process.node.foundingObjection !== undefined) this.#askForMembers(process);
-        if (process.connections.openCount < machines.length - 1) for (const peer of machines) this.#connect(peer);
-      },
-    );
   }
 
   /** Like an empty founder of the chart, which asks the Service for the members. That leads to any ready node. */
@@ -413,7 +413,7 @@ export class Machine {
 
   #setRate(percent: number): void {
     this.#clock.drift(percent);
-    this.#tickUs = Math.round((this.#parts.settings.heartbeatMs * 1000) / ticksPerHeartbeat / (1 + percent / 100));
+    this.#usPerMs = 1000 / (1 + percent / 100);
   }
 
   // Faults of the disk.

@@ -11,7 +11,7 @@ import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
-import type { ReplicaOptions } from '../../src/replica/replica-options.ts';
+import { type ReplicaOptions, ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpDoor } from '../clients/http-door.ts';
@@ -95,7 +95,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, ha
 
 export interface ProcessParts
   extends Start,
-    Pick<AssemblyPorts, 'randomOf' | 'onRoster' | 'onFatal' | 'historyEngine'>,
+    Pick<AssemblyPorts, 'randomOf' | 'onRoster' | 'onFatal' | 'historyEngine' | 'everyTick' | 'onTick'>,
     Pick<AssemblyOptions, 'roster'> {
   readonly index: number;
   readonly id: NodeId;
@@ -192,6 +192,16 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
  * The production `Assembly` on a simulated machine, from one start of its process to its end. It only supplies the
  * ports, and tells the observer what happens.
  */
+/** Up to release 1.3.0, the assembly has no timer, and its owner calls `tick`. */
+const hasOwnTimer = (node: object): boolean => 'ticker' in node;
+
+function tickEarlierBuild(node: object, { settings, everyTick, onTick }: ProcessParts): void {
+  everyTick(settings.heartbeatMs / ticksPerHeartbeat, (lateMs) => {
+    Object(node).tick(lateMs);
+    onTick(lateMs);
+  });
+}
+
 export class NodeProcess {
   readonly node: Assembly;
   readonly connections: VirtualConnections;
@@ -234,6 +244,8 @@ export class NodeProcess {
       {
         clock,
         timers,
+        everyTick: parts.everyTick,
+        onTick: parts.onTick,
         randomOf: (part) => parts.randomOf(part),
         logger: this.#logger,
         store,
@@ -272,6 +284,7 @@ export class NodeProcess {
     });
     node.connect(this.connections);
     node.start();
+    if (!hasOwnTimer(node)) tickEarlierBuild(node, parts);
   }
 
   /** Called when a peer is within reach. Returns true once the node has counted this start, and so may connect. */

@@ -60,22 +60,28 @@ export class Processor {
 
   /**
    * Like `everyTick`: a timer that is late runs its job once, after all that has arrived meanwhile. The job is told how
-   * late it was.
+   * late it was. The returned function ends it.
    */
-  every(firstUs: number, periodUs: () => number, job: (lateUs: number) => void): void {
-    const dueUs = this.#queue.nowUs + firstUs;
-    const fire = (): void => {
-      const lateUs = this.#queue.nowUs - dueUs;
-      this.every(periodUs(), periodUs, job);
-      if (this.#waiting.length === 0) return job(lateUs);
-      this.#unnoticed ??= [];
-      return void this.#waiting.push(() => {
-        job(lateUs);
-        for (const note of this.#unnoticed ?? []) note();
-        this.#unnoticed = undefined;
-      });
+  every(firstUs: number, periodUs: () => number, job: (lateUs: number) => void): () => void {
+    let isOver = false;
+    const arm = (delayUs: number): void => {
+      const dueUs = this.#queue.nowUs + delayUs;
+      const fire = (): void => {
+        if (isOver) return;
+        const lateUs = this.#queue.nowUs - dueUs;
+        arm(periodUs());
+        if (this.#waiting.length === 0) return job(lateUs);
+        this.#unnoticed ??= [];
+        return void this.#waiting.push(() => {
+          if (!isOver) job(lateUs);
+          for (const note of this.#unnoticed ?? []) note();
+          this.#unnoticed = undefined;
+        });
+      };
+      this.#queue.after(delayUs, () => isOver || this.run(fire));
     };
-    this.#queue.after(firstUs, () => this.run(fire));
+    arm(firstUs);
+    return () => void (isOver = true);
   }
 
   /** Keeps the process busy for this much longer. */

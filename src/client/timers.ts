@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { onAbort } from '../core/abort-jobs.ts';
 import type { Timers } from '../core/clock.ts';
 import { failure, type Failure, QuorateError } from '../core/errors.ts';
@@ -41,12 +42,21 @@ export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limi
     return end;
   }
   const cancel = Number.isFinite(timeoutMs) ? timers.after(timeoutMs, onTime) : undefined;
-  const unlisten = signal ? onAbort(signal, onSignal) : undefined;
+  const unlisten = signal ? onAbort(withoutListenerLimit(signal), onSignal) : undefined;
   end = () => {
     cancel?.();
     unlisten?.();
   };
   return end;
+}
+
+const unlimited = new WeakSet<AbortSignal>();
+
+/** Calls over HTTP add listeners of their own to a shared signal, and Node.js would warn of a leak. */
+function withoutListenerLimit(signal: AbortSignal): AbortSignal {
+  if (!unlimited.has(signal)) setMaxListeners(0, signal);
+  unlimited.add(signal);
+  return signal;
 }
 
 /** Resolves after `ms`, or as soon as one of the signals aborts. */

@@ -1,5 +1,3 @@
-import { setMaxListeners } from 'node:events';
-
 /** Thousands of calls may share a signal. They share one listener too, because Node.js searches all to add one. */
 const abortJobs = new WeakMap<AbortSignal, Set<() => void>>();
 
@@ -12,8 +10,6 @@ export function onAbort(signal: AbortSignal, job: () => void): () => void {
   const jobs = abortJobs.get(signal) ?? new Set();
   if (jobs.size === 0) {
     abortJobs.set(signal, jobs);
-    // Calls over HTTP add listeners of their own, and Node.js would warn of a leak.
-    setMaxListeners(0, signal);
     signal.addEventListener('abort', runAbortJobs);
   }
   jobs.add(job);

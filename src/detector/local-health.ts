@@ -17,6 +17,8 @@ export class LocalHealth {
   readonly #maxTickMs: number;
   readonly #heartbeatMs: number;
   readonly #calmEachMs: number;
+  /** How much later than usual the next tick may come. */
+  #dozeMs = 0;
   #score = 0;
   #calmMs = 0;
   #tickedMs: number;
@@ -63,7 +65,7 @@ export class LocalHealth {
    * that counts as listened.
    */
   listenedMs(atMs: number): number {
-    if (atMs >= this.#tickedMs) return this.#listenedMs + Math.min(atMs - this.#tickedMs, this.#maxTickMs);
+    if (atMs >= this.#tickedMs) return this.#listenedMs + Math.min(atMs - this.#tickedMs, this.#maxTickMs + this.#dozeMs);
     const sinceMs = this.#tickedMs - Math.max(atMs, this.#resumedMs);
     return this.#listenedMs - sinceMs - Math.max(0, this.#stoppedMs - atMs);
   }
@@ -71,7 +73,8 @@ export class LocalHealth {
   /** False if the timer was late by more than half a heartbeat: then no peer is judged in this round. */
   tick(nowMs: number): boolean {
     const passedMs = Math.max(0, nowMs - this.#tickedMs);
-    const onTime = passedMs <= this.#maxTickMs;
+    const onTime = passedMs <= this.#maxTickMs + this.#dozeMs;
+    this.#dozeMs = 0;
     if (!onTime) {
       this.#stoppedMs = this.#tickedMs + this.#tickMs;
       this.#resumedMs = nowMs;
@@ -81,6 +84,11 @@ export class LocalHealth {
     if (!onTime) this.#worse();
     else this.#calm(passedMs);
     return onTime;
+  }
+
+  /** The node dozes: its next tick may come this much later, and it still listens meanwhile. */
+  onDoze(ms: number): void {
+    this.#dozeMs = ms;
   }
 
   /** Reports the longest delay of the event loop since the last call. */

@@ -57,6 +57,13 @@ export type Connections = Pick<PeerTransport, 'send' | 'flush' | 'linkVersion' |
 export interface AssemblyPorts {
   readonly clock: Clock;
   readonly timers: Timers;
+  /**
+   * Runs the job each time `ms` have passed, until the returned function is called. A late timer runs it once, after
+   * the frames that have arrived, and tells it the delay.
+   */
+  everyTick(ms: number, job: (lateMs: number) => void): () => void;
+  /** Called after each tick of the assembly, for the parts outside it. */
+  onTick(lateMs: number): void;
   /** A simulation gives each part its own numbers, so that a change of one leaves the others alone. */
   randomOf(part: 'replica' | 'partition' | 'gossip' | 'store'): Random;
   readonly logger: Logger;

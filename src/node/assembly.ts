@@ -1,3 +1,4 @@
+import { equalBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import { TaskHistory } from '../history/history.ts';
 import { Budgets } from '../intake/budgets.ts';
@@ -11,6 +12,7 @@ import { isVoteFrame } from '../voting/vote-links.ts';
 import type { Voting } from '../voting/votes.ts';
 import { isBroadcastFrame } from '../wire/broadcast.ts';
 import { priceOfUrgent } from '../wire/frame-price.ts';
+import { encodeFrame } from '../wire/frames.ts';
 import { isGossipFrame } from '../wire/gossip.ts';
 import { isHistoryFrame } from '../wire/history.ts';
 import { isOutputFrame } from '../wire/output.ts';
@@ -29,6 +31,7 @@ import { Peers } from './members/peers.ts';
 import { needsPeople, votesBeside } from './votes/replica-votes.ts';
 import { StartCount } from './disk/start-count.ts';
 import { StoreCheck } from './disk/store-check.ts';
+import { Ticker } from './ticker.ts';
 
 /**
  * A node without its sockets, files and clocks: a `Replica`, and beside it the parts that use the same links, such as
@@ -46,6 +49,7 @@ export class Assembly {
   readonly gossip: NodeGossip;
   readonly storeCheck: StoreCheck;
   readonly startCount: StartCount;
+  readonly ticker: Ticker;
   readonly #options: AssemblyOptions;
   readonly #ports: AssemblyPorts;
   /** For all frames but those of the replica, which has its own: votes and gossip can't hold up heartbeats. */
@@ -54,6 +58,7 @@ export class Assembly {
   readonly #epochs: VoteEpochs | undefined;
   readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
+  readonly #ping: Uint8Array;
   #connections: Connections | undefined;
 
   constructor(options: AssemblyOptions, ports: AssemblyPorts, contents: StoreContents) {
@@ -64,6 +69,8 @@ export class Assembly {
     this.startCount = new StartCount({ files, boot: options.boot, logger, onFatal: (error) => ports.onFatal(error) });
     this.#foundingGate = new FoundingGate(options.foundingTerms ?? firstStart, rejoinStateOf(contents.stored.hardState.rejoining), clock);
     if (options.roster !== undefined) this.#foundingGate.onRoster(options.roster);
+    this.#ping = encodeFrame(options.replica.clusterTag, { kind: 'ping' });
+    this.ticker = this.#makeTicker();
     this.history = this.#makeHistory();
     this.replica = this.#makeReplica(contents);
     this.storeCheck = this.#makeStoreCheck();
@@ -87,32 +94,34 @@ export class Assembly {
     this.peers.connect(connections);
   }
 
-  /** From now on, call `tick` `ticksPerHeartbeat` times in a heartbeat. */
   start(): void {
     this.#foundingGate.start();
     this.storeCheck.start();
     this.gossip.start();
     this.partition.start();
+    this.ticker.start();
   }
 
   /**
-   * Call it once each time the timer fires, however late: a paused process must not conclude that all others were
+   * Runs once each time the timer fires, however late: a paused process must not conclude that all others were
    * silent (Lifeguard).
    */
-  tick(lateMs: number): void {
-    if (this.#options.isUnwatched !== true) this.partition.tick(lateMs);
+  #tick(lateMs: number, isBeat: boolean): void {
+    if (this.#options.isUnwatched !== true) this.partition.tick(lateMs, isBeat);
     this.peers.tick();
-    this.#placement.tick();
+    this.#placement.tick(isBeat);
     this.#epochs?.follow();
     this.votes?.tick();
     this.service.tick();
     this.history.tick();
     // Last, so that the frames of the other parts leave in one write with its heartbeats.
-    this.replica.tick();
+    this.replica.tick(isBeat);
+    this.#ports.onTick(lateMs);
   }
 
   /** Resolves when nothing is sent any more. */
   stop(): Promise<void> {
+    this.ticker.stop();
     this.storeCheck.stop();
     this.partition.stop();
     this.peers.stop();
@@ -123,8 +132,8 @@ export class Assembly {
   }
 
   onFrame(from: NodeId, frame: Uint8Array): void {
-    if (isPartitionFrame(frame)) return this.#serve(from, frame, this.partition.protocol);
-    if (isGossipFrame(frame)) this.gossip.onFrame(from, frame);
+    if (isPartitionFrame(frame)) this.#onPartitionFrame(from, frame);
+    else if (isGossipFrame(frame)) this.gossip.onFrame(from, frame);
     else if (isBroadcastFrame(frame)) this.#serve(from, frame, this.#broadcasts);
     else if (isOutputFrame(frame)) this.#serve(from, frame, this.service.outputs);
     else if (isHistoryFrame(frame)) this.#serve(from, frame, this.history);
@@ -155,6 +164,11 @@ export class Assembly {
     return mayBeNew(rejoining) && lastIndex === 0 && leader === undefined ? verdict.objection : undefined;
   }
 
+  #onPartitionFrame(from: NodeId, frame: Uint8Array): void {
+    this.#serve(from, frame, this.partition.protocol);
+    if (this.ticker.isDozing && !this.partition.protocol.isSettled) this.ticker.stir();
+  }
+
   /** Passes on a frame that doesn't wait for a turn, unless its sender has spent its budget. */
   #serve(from: NodeId, frame: Uint8Array, part: { onFrame(from: NodeId, frame: Uint8Array): void }): void {
     const isServed = this.#budgets.serve(from, priceOfUrgent(frame), () => part.onFrame(from, frame));
@@ -163,8 +177,16 @@ export class Assembly {
 
   /** Handles a frame that may also have been relayed by a third node. */
   #deliver(from: NodeId, frame: Uint8Array): void {
-    if (isVoteFrame(frame)) this.votes?.onFrame(from, frame);
-    else this.replica.onFrame(from, frame);
+    if (isVoteFrame(frame)) {
+      this.ticker.stir();
+      this.votes?.onFrame(from, frame);
+    } else if (from === this.replica.raft.leader) {
+      this.ticker.onLeaderFrame();
+      this.replica.onFrame(from, frame);
+    } else if (!this.ticker.isDozing || !equalBytes(frame, this.#ping)) {
+      // `onHeard` has counted a ping, so a dozing node spares the turn.
+      this.replica.onFrame(from, frame);
+    }
   }
 
   #send(to: NodeId, frame: Uint8Array): void {
@@ -184,6 +206,27 @@ export class Assembly {
     if (ms < 1) timers.defer(job);
     else timers.after(ms, job);
   };
+
+  #makeTicker(): Ticker {
+    const { clock, timers } = this.#ports;
+    return new Ticker(this.#options.replica.heartbeatMs, {
+      clock,
+      everyTick: (ms, job) => this.#ports.everyTick(ms, job),
+      defer: (job) => timers.defer(job),
+      tick: (lateMs, isBeat) => this.#tick(lateMs, isBeat),
+      role: () => {
+        const { raft, isServing } = this.replica;
+        if (isServing) return membersOf(raft.configuration).length === 1 ? 'alone' : 'leader';
+        return raft.role === 'follower' && raft.leader !== undefined ? 'follower' : undefined;
+      },
+      restMs: () => {
+        const isCalm = this.#options.isUnwatched === true || this.partition.protocol.isCalm;
+        return isCalm && this.votes?.hasOpen !== true && !this.service.needsTicks ? this.replica.restMs : 0;
+      },
+      patrolRestMs: () => this.replica.leadership.restMs(clock.monotonicMs()),
+      onDoze: (ms) => this.partition.protocol.detector.health.onDoze(ms),
+    });
+  }
 
   #makeReplica({ stored, state }: StoreContents): Replica {
     const ports = this.#ports;
@@ -211,6 +254,7 @@ export class Assembly {
         logger,
         defer: (job) => timers.defer(job),
         after: (ms, job) => timers.after(ms, job),
+        ticker: this.ticker,
         onFatal: (error) => ports.onFatal(error),
         onDamage: (error) => this.storeCheck.onDamage(error),
         diskShortage: () => disk.shortage,

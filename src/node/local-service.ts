@@ -94,7 +94,7 @@ const flushMs = { longest: 2000, pause: 20 };
 
 interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
-  readonly peers: Pick<Peers, 'infoOf' | 'nameOf' | 'members' | 'answer' | 'isRemoved' | 'onRemoved'>;
+  readonly peers: Pick<Peers, 'infoOf' | 'nameOf' | 'members' | 'answer' | 'isRemoved' | 'onRemoved' | 'onMembers'>;
   readonly partition: Pick<NodePartition, 'state' | 'status' | 'history'>;
   readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
   readonly traced: NodeService['traced'];
@@ -234,6 +234,10 @@ export class LocalService implements NodeService {
     this.#parts.peers.onRemoved(listener);
   }
 
+  onMembers(listener: () => void): void {
+    this.#parts.peers.onMembers(listener);
+  }
+
   state(): ClusterState {
     return this.#replica.state;
   }
@@ -284,6 +288,11 @@ export class LocalService implements NodeService {
 
   subscribe(listener: (events: readonly ToldEvent[]) => void): () => void {
     return this.#waits.subscribe(listener);
+  }
+
+  /** True while output waits for its way into the log. */
+  get needsTicks(): boolean {
+    return !this.#outputKeeper.isIdle;
   }
 
   tick(): void {
@@ -440,11 +449,7 @@ export class LocalService implements NodeService {
     return configuration;
   }
 
-  async enact(
-    bytes: Uint8Array,
-    what: Parameters<NodeService['enact']>[1],
-    options: SubmitOptions = {},
-  ): Promise<LogIndex> {
+  async enact(bytes: Uint8Array, what: Parameters<NodeService['enact']>[1], options: SubmitOptions = {}): Promise<LogIndex> {
     const enacted = enactment(nodeHashes, bytes, what);
     await this.audit({ op: 'AskDecision', subject: enacted.action.subject }, options);
     await what.check?.();

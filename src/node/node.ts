@@ -35,7 +35,6 @@ import { salvageInto } from './disk/history-salvage.ts';
 import { ReachedFile } from './members/reached-file.ts';
 import type { NodeId } from '../core/ids.ts';
 import { regionOf } from '../placement/layout.ts';
-import { ticksPerHeartbeat } from '../replica/replica-options.ts';
 import { openSealKey, ShareHolder } from './votes/share-holder.ts';
 import { loadState } from './disk/snapshot-reading.ts';
 import { Telemetry } from './telemetry/telemetry.ts';
@@ -141,7 +140,6 @@ export class Node {
   readonly #telemetry: Telemetry;
   readonly #notifier: Notifier;
   #transport: PeerTransport | undefined;
-  #endTicks = (): void => {};
 
   private constructor(origin: NodeOrigin, metrics: Metrics) {
     const { config, opened, identity } = origin;
@@ -168,6 +166,12 @@ export class Node {
       {
         clock: systemClock,
         timers: systemTimers,
+        everyTick,
+        onTick: (lateMs) => {
+          metrics.onPause(lateMs);
+          this.#telemetry.tick();
+          this.#notifier.tick();
+        },
         randomOf: () => random,
         logger,
         store,
@@ -250,17 +254,11 @@ export class Node {
     await this.#disk.start();
     assembly.start();
     this.#shares.start();
-    this.#endTicks = everyTick(config.heartbeatMs / ticksPerHeartbeat, (lateMs) => {
-      metrics.onPause(lateMs);
-      assembly.tick(lateMs);
-      this.#telemetry.tick();
-      this.#notifier.tick();
-    });
   }
 
   async stop(): Promise<void> {
     await this.#assembly.service.flushOutput();
-    this.#endTicks();
+    this.#assembly.ticker.stop();
     this.#disk.stop();
     this.#shares.stop();
     const farewell = this.#telemetry.stop();
@@ -271,6 +269,11 @@ export class Node {
     await this.#history.close();
     await this.#store.close();
     await farewell;
+  }
+
+  /** True while the node is idle, and wakes less often. */
+  get isDozing(): boolean {
+    return this.#assembly.ticker.isDozing;
   }
 
   /** Why this node has no log and founds no cluster, if that is so. */

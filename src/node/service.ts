@@ -467,7 +467,7 @@ export interface NodeService {
     what: {
       readonly subject: string | undefined;
       readonly payload: string;
-      /** Rejects to refuse the request. It runs once the audit trail has the request, so that refused ones are there too. */
+      /** Rejects to refuse the request. It runs after the request has entered the audit trail. */
       readonly check?: () => Promise<unknown>;
     },
     options?: SubmitOptions,
@@ -539,6 +539,8 @@ export interface NodeService {
   readonly isRemoved: boolean;
   /** Calls `listener` when this node learns of its removal, before waiting requests fail. */
   onRemoved(listener: () => void): void;
+  /** Calls `listener` after each change of the members, their roles or their addresses. */
+  onMembers(listener: () => void): void;
   /** Calls `listener` with each batch of new events, in order, until the returned function is called. */
   subscribe(listener: (events: readonly ToldEvent[]) => void): () => void;
 }

@@ -5,7 +5,16 @@ import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
 import { byText } from '../core/text-order.ts';
-import { type Agent, type AgentLoss, type AgentProfile, type AgentState, type Breaker, isBroken, registrationLength, type Rest } from './agent.ts';
+import {
+  type Agent,
+  type AgentLoss,
+  type AgentProfile,
+  type AgentState,
+  type Breaker,
+  isBroken,
+  registrationLength,
+  type Rest,
+} from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
 import { SortedList } from './sorted-list.ts';
@@ -205,6 +214,11 @@ export class Registry {
   /** The capabilities of the agents that are up, in any order. */
   upCapabilities(): Iterable<string> {
     return this.#upIndex.capabilities();
+  }
+
+  /** True if an agent that is up has a group. */
+  get hasGroups(): boolean {
+    return this.#groups.size > 0;
   }
 
   /** The next agent to be forgotten: when its time has come, or when room is needed. */

@@ -108,6 +108,16 @@ interface RecordKeeper {
   onWrongState(): void;
 }
 
+/** The timer that calls `Replica.tick`. It lets a calm node doze, and so needs to know what happens. */
+export interface TickTimer {
+  /** Something other than a heartbeat has happened, so ticks must come at their full rate. */
+  stir(): void;
+  /** The whole ticks of a doze that have passed since the last call. */
+  takeOwedTicks(): number;
+  /** The turn of a tick is over. */
+  onTicked(hasSentHeartbeat: boolean): void;
+}
+
 /**
  * The environment of a replica. The daemon provides libp2p, LevelDB and the machine's clocks; the
  * simulator provides its own.
@@ -130,6 +140,7 @@ export interface ReplicaPorts {
   defer(job: () => void): void;
   /** Runs the job in `ms` milliseconds, if a tick would be too late. The returned function cancels it. */
   after(ms: number, job: () => void): () => void;
+  readonly ticker?: TickTimer;
   /** Stops the node: the disk failed or an invariant broke. */
   onFatal(error: Error): void;
   /** The disk has lost a part of the log. The replica goes on with what it has in memory. */

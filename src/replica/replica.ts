@@ -4,10 +4,11 @@ import { versionWith } from '../core/state-rules.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { Inbox } from '../intake/inbox.ts';
 import { members } from '../raft/configuration.ts';
-import type { SnapshotMeta } from '../raft/messages.ts';
+import type { Outgoing, RaftMessage, SnapshotMeta } from '../raft/messages.ts';
 import { isLastChunk, type Ready } from '../raft/ready.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { StoredState } from '../storage/store.ts';
+import type { Frame } from '../wire/frames.ts';
 import { Applier, type ApplierListener } from './applier.ts';
 import { Divergence } from './audit/divergence.ts';
 import { type BadGuard, Door } from './liars/door.ts';
@@ -82,8 +83,10 @@ export class Replica {
   readonly #claims: Claims;
   readonly #pulse: Pulse;
   #lostLinks: NodeId[] = [];
-  #tickPending = false;
-  #ticks = 0;
+  /** The tick that the next turn handles. */
+  #pending: 'tick' | 'beat' | undefined;
+  #ticksSincePatrol = 0;
+  #hasSentHeartbeat = false;
 
   constructor(options: ReplicaOptions, given: ReplicaPorts, stored: StoredState, state: ClusterState) {
     const [{ id, guard, electionTimeoutMs }, { clock, logger, random }] = [options, given];
@@ -158,8 +161,9 @@ export class Replica {
 
   // Inputs.
 
-  tick(): void {
-    this.#tickPending = true;
+  /** In a *beat*, Raft gets the ticks of a doze in place of one, and all that is done once in a heartbeat is due. */
+  tick(isBeat = false): void {
+    this.#pending = isBeat ? 'beat' : 'tick';
     this.#context.turns.run(() => this.requests.patrolDuringWrite());
     this.#context.turns.take();
   }
@@ -167,7 +171,7 @@ export class Replica {
   /** Handles a frame of a member. The caller may reuse the bytes afterwards. */
   onFrame(from: NodeId, frame: Uint8Array): void {
     this.#inbox.put(from, frame);
-    this.#context.turns.ask();
+    this.#context.turns.askForFrames();
   }
 
   /** Something of the peer arrived: it is alive. `isRest`: it continues a frame that began before. */
@@ -248,6 +252,13 @@ export class Replica {
     return this.snapshots.isInstalling;
   }
 
+  /** The time until a part needs a tick, apart from the patrols. */
+  get restMs(): number {
+    const { turns, clock } = this.#context;
+    const isBusy = turns.isSaving || !this.#applier.isUpToDate || this.isInstalling || this.#pipeline.size > 0;
+    return isBusy || this.#questions.hasOpen || this.#reads.hasOpen ? 0 : this.#claims.restMs(clock.monotonicMs());
+  }
+
   /** Entries without a valid certificate that leaders tried to have acknowledged here, oldest first. */
   get badGuards(): readonly BadGuard[] {
     return this.#door.badGuards;
@@ -256,24 +267,40 @@ export class Replica {
   // Turns.
 
   #turn(): void {
-    const { clock, raft, turns, outbox } = this.#context;
+    const { clock, raft, turns, outbox, ticker } = this.#context;
     assert(!turns.isSaving, 'turns do not overlap');
     this.counters.turns++;
     const nowMs = clock.monotonicMs();
     this.liveness.listen(nowMs);
+    // Before the frames: a tick from before a heartbeat must not count against the promise for that heartbeat.
+    this.#countOwedTicks();
     if (!this.#inbox.isEmpty) this.#inbox.read(clock, (from, frame) => this.#take(from, frame, nowMs));
     if (this.#lostLinks.length > 0) for (const peer of this.#lostLinks.splice(0)) raft.reportUnreachable(peer);
-    const isTick = this.#tickPending;
-    if (isTick) {
-      this.#tickPending = false;
-      raft.tick();
-      this.#onTick(nowMs);
-    }
+    const pending = this.#pending;
+    this.#pending = undefined;
+    this.#hasSentHeartbeat = false;
+    const isPatrol = pending === 'beat' || (pending === 'tick' && ++this.#ticksSincePatrol >= ticksPerHeartbeat);
+    if (pending === 'tick') raft.tick();
+    if (pending !== undefined) this.#onTick(nowMs);
+    if (isPatrol) this.#patrol(nowMs);
     this.#work(nowMs);
-    if (this.snapshots.hasNews || (isTick && this.#ticks % ticksPerHeartbeat === 0)) this.snapshots.maybeTake();
-    if (isTick) outbox.ping(pinged(this.id, members(raft.configuration), raft.configuration.voters), ticksPerHeartbeat);
+    if (this.snapshots.hasNews || isPatrol) this.snapshots.maybeTake();
+    if (pending !== undefined) {
+      // The next beat is a heartbeat away, so in a beat each peer gets a frame.
+      outbox.ping(pinged(this.id, members(raft.configuration), raft.configuration.voters), pending === 'beat' ? 1 : ticksPerHeartbeat);
+      ticker?.onTicked(this.#hasSentHeartbeat);
+    }
     this.counters.turnMs += clock.monotonicMs() - nowMs;
     if (!this.#inbox.isEmpty) turns.ask();
+  }
+
+  #countOwedTicks(): void {
+    const { raft, outbox, ticker } = this.#context;
+    for (let owed = ticker?.takeOwedTicks() ?? 0; owed > 0; owed--) {
+      raft.tick();
+      outbox.tick();
+      this.#ticksSincePatrol++;
+    }
   }
 
   #work(nowMs: number): void {
@@ -297,9 +324,13 @@ export class Replica {
 
   /** Does everything in a Ready that doesn't wait for the disk, and starts the write. */
   #begin(ready: Ready): void {
-    const { turns, outbox, store } = this.#context;
+    const { turns, outbox, store, ticker } = this.#context;
     const { hardState, entries, snapshotChunk } = ready;
-    for (const { to, message } of ready.messages) outbox.raft(to, message);
+    if (hardState !== undefined || entries.length + ready.committedEntries.length > 0 || !ready.messages.every(isSentBeat)) ticker?.stir();
+    for (const { to, message } of ready.messages) {
+      outbox.raft(to, message);
+      this.#hasSentHeartbeat ||= message.type === 'Heartbeat';
+    }
     for (const send of ready.snapshotSends) this.snapshots.send(send);
     for (const read of ready.entryReads) this.snapshots.readEntries(read);
     for (const { context, index } of ready.readStates) this.#reads.onReadState(context, index);
@@ -347,6 +378,7 @@ export class Replica {
     if (frame === undefined) return;
     this.links.heard(from, nowMs);
     if (from === this.#leader.id) this.#leader.heardMs = nowMs;
+    if (!isRoutine(frame)) this.#context.ticker?.stir();
     switch (frame.kind) {
       case 'raft':
         this.#context.time.hear(from, frame.unixMs, nowMs);
@@ -385,8 +417,7 @@ export class Replica {
   // Time.
 
   #onTick(nowMs: number): void {
-    const { raft, time, outbox, elections, electionTimeoutMs } = this.#context;
-    this.#ticks++;
+    const { raft, outbox, electionTimeoutMs } = this.#context;
     outbox.tick();
     this.#pipeline.onTick();
     this.links.onTick(nowMs);
@@ -395,7 +426,12 @@ export class Replica {
     this.progress.flush();
     this.#pulse.flush();
     for (const context of this.#reads.onTick(nowMs, electionTimeoutMs / 2)) raft.readIndex(context);
-    if (this.#ticks % ticksPerHeartbeat !== 0) return;
+  }
+
+  /** The work of once in a heartbeat. */
+  #patrol(nowMs: number): void {
+    const { raft, time, elections } = this.#context;
+    this.#ticksSincePatrol = 0;
     this.requests.patrol(nowMs);
     this.leadership.patrol(nowMs);
     this.repair.patrol();
@@ -508,3 +544,10 @@ export class Replica {
     this.#reads.onApplied(this.appliedIndex);
   }
 }
+
+const isBeatMessage = ({ type }: RaftMessage): boolean => type === 'Heartbeat' || type === 'HeartbeatResponse';
+const isSentBeat = ({ message }: Outgoing): boolean => isBeatMessage(message);
+
+/** True for the frames that an idle cluster exchanges. */
+const isRoutine = (frame: Frame): boolean =>
+  frame.kind === 'raft' ? frame.messages.every(isBeatMessage) : frame.kind === 'ping' || frame.kind === 'heads';

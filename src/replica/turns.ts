@@ -5,7 +5,7 @@ import type { ReplicaPorts } from './replica-options.ts';
  * during a write. If a job throws, it is the last one: a node must not continue with inconsistent memory.
  */
 export class Turns {
-  readonly #ports: Pick<ReplicaPorts, 'clock' | 'defer' | 'onFatal'>;
+  readonly #ports: Pick<ReplicaPorts, 'clock' | 'defer' | 'onFatal' | 'ticker'>;
   readonly #turn: () => void;
   #isDue = false;
   #isSaving = false;
@@ -13,7 +13,7 @@ export class Turns {
   #isStopped = false;
 
   /** @param turn runs one turn. */
-  constructor(ports: Pick<ReplicaPorts, 'clock' | 'defer' | 'onFatal'>, turn: () => void) {
+  constructor(ports: Pick<ReplicaPorts, 'clock' | 'defer' | 'onFatal' | 'ticker'>, turn: () => void) {
     this.#ports = ports;
     this.#turn = turn;
   }
@@ -31,8 +31,14 @@ export class Turns {
     return this.#isSaving ? this.#ports.clock.monotonicMs() - this.#savingSinceMs : 0;
   }
 
-  /** Requests a turn. One follows each write anyway. */
+  /** Requests a turn, and ends a doze. One follows each write anyway. */
   ask(): void {
+    this.#ports.ticker?.stir();
+    this.askForFrames();
+  }
+
+  /** Requests a turn for frames. If they are only heartbeats, a doze goes on. */
+  askForFrames(): void {
     if (this.#isDue || this.#isSaving || this.#isStopped) return;
     this.#isDue = true;
     this.defer(() => {

@@ -40,7 +40,8 @@ export function markDown(
   heirs: readonly { readonly agent: AgentId }[] = [],
 ): void {
   const { registry } = machine;
-  const loss = machine.version >= versionWith.forgottenAgents ? { forgetTs: machine.ts + machine.limits.downAgentMs, downTs: machine.ts } : undefined;
+  const loss =
+    machine.version >= versionWith.forgottenAgents ? { forgetTs: machine.ts + machine.limits.downAgentMs, downTs: machine.ts } : undefined;
   // All are marked first. Otherwise the heir of a seat could be the next one to go.
   const lost = agents.flatMap(({ agent: id, generation }) => {
     const agent = registry.get(id);
@@ -75,7 +76,7 @@ export function expireAgents(machine: Machine): void {
 /** Agents that were down before state version 9 get their time from now on. */
 export function beginForgettingAgents({ registry, limits, ts }: Machine): void {
   const loss = { forgetTs: ts + limits.downAgentMs, downTs: undefined };
-  for (const { id, state, drainEndsTs } of [...registry.all()]) if (state === 'down') registry.setState(id, state, drainEndsTs, loss);
+  for (const { id, state, drainEndsTs } of registry.all()) if (state === 'down') registry.setState(id, state, drainEndsTs, loss);
 }
 
 /** Drops messages that have waited for too long, about as many copies as a Tick may move. */

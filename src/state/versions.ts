@@ -16,7 +16,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 6 | 1.1.0 | rests of agents, timeouts of attempts, ended tasks by queue, and the history |
  * | 7 | 1.2.0 | retries of steps, and clean-up tasks |
  * | 8 | 1.3.0 | locks, and the rights of landings and of revoked machines |
- * | 9 | 1.4.0 | locks are broken and kept; breakers by task; seats after a breaker; agents that are down are forgotten |
+ * | 9 | 1.4.0 | locks are broken and kept; breakers by task; seats after a breaker; lost agents are forgotten |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *

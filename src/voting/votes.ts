@@ -179,8 +179,12 @@ export class Voting {
     this.#deferTurn();
   }
 
+  get hasOpen(): boolean {
+    return this.#open.size > 0;
+  }
+
   tick(): void {
-    if (this.#open.size === 0 && this.#nowMs - this.#tickedMs < calmTickMs) return;
+    if (!this.hasOpen && this.#nowMs - this.#tickedMs < calmTickMs) return;
     this.#tickPending = true;
     this.#deferTurn();
   }

@@ -1,4 +1,15 @@
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -90,7 +101,9 @@ describe('end to end: a machine that is in use for months', function () {
     sleep(40 * dayMs);
 
     expect((await machine.run('quorate doctor')).text).to.match(/^no +log time .* 40 days behind .*`quorate down` and `quorate up`/m);
-    expect((await machine.run('quorate down; quorate up; quorate doctor')).text).to.contain('clocks').and.not.contain('log time');
+    expect((await machine.run('quorate down; quorate up; quorate doctor')).text)
+      .to.contain('clocks')
+      .and.not.contain('log time');
   });
 
   it('loses no task to an upgrade under a worker, and says that a restart is due', async () => {
@@ -130,7 +143,9 @@ describe('end to end: a machine that is in use for months', function () {
 
     expect(await machine.must('quorate up')).to.contain('run `quorate service install`');
 
-    expect(await machine.must('quorate context list')).to.contain('home').and.not.contain('home-2');
+    expect(await machine.must('quorate context list'))
+      .to.contain('home')
+      .and.not.contain('home-2');
     expect(await machine.must('quorate task submit plain --max-attempts 1 --wait')).to.contain(renamed);
     await machine.must('cd shop; quorate task submit change --max-attempts 1 --wait');
   });

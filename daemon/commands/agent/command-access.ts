@@ -19,7 +19,7 @@ import { homeIn } from '../../machine/home.ts';
 const scopes: readonly Scope[] = ['read', 'submit', 'work', 'keys'];
 /** A token is replaced after half its life, so a command that has read it may go on for 12 hours. */
 const lifeMs = 86_400_000;
-/** Time between two looks at the clock while a command runs. A long timer would stand still while the machine sleeps. */
+/** Time between two looks at the clock while a command runs. A long timer would stand still in a sleep. */
 const lookMs = 60_000;
 /** Time for the revocation at the worker's stop. A token that is left expires. */
 const closeMs = 1000;
@@ -68,8 +68,8 @@ export class CommandAccess {
   }
 
   /**
-   * Resolves once a command that starts now can ask the cluster. The machine may have slept beyond the token's life, and
-   * the system may have cleaned its temporary files.
+   * Resolves once a command that starts now can ask the cluster. The machine may have slept beyond the token's life,
+   * and the system may have cleaned its temporary files.
    *
    * @throws Error if the token has expired, and no new one can be had.
    */

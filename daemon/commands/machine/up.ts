@@ -11,7 +11,7 @@ import { forgetVoters } from '../../cli/known-clusters.ts';
 import { printerOf } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { remarkOf } from '../../doctor/cluster-checks.ts';
-import { installationChecks } from '../../doctor/installation-checks.ts';
+import { installationChecks } from '../../machine/installation-checks.ts';
 import { pollMs } from '../../machine/background.ts';
 import { surveyCluster } from '../../machine/cluster-survey.ts';
 import { after, toleranceIn } from '../../machine/consequences.ts';

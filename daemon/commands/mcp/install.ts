@@ -63,8 +63,7 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
   const executable = await realpath(context.executable).catch(() => resolve(context.executable));
   const entry = entryOf(client, flags, settings, executable);
   const named = flags.project === true ? projectFiles[client] : userFile(client, context.env);
-  const merged = (text: string): string =>
-    client === 'codex' ? withToml(text, entry) : withJson(text, serversKey(client), entry);
+  const merged = (text: string): string => (client === 'codex' ? withToml(text, entry) : withJson(text, serversKey(client), entry));
   printer.value({ client, file: named, entry }, () => merged('').trimEnd());
   // A link into a repository of settings stays a link.
   const path = await realpath(named).catch(() => named);

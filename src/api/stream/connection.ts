@@ -202,6 +202,12 @@ export class ClientConnection {
     this.#endPings = this.#timers.after(pingMs, () => this.#ping());
   }
 
+  /** Greets the client again, which then asks for the voters. */
+  onMembers(): void {
+    this.#stateVersion = undefined;
+    this.#sayHello();
+  }
+
   /** Tells the client who leads, and the state version: in the first message, and after every change. */
   #sayHello(): void {
     const stateVersion = this.#node.state().version;
@@ -217,7 +223,13 @@ export class ClientConnection {
     this.#replies.send([
       0,
       'hello',
-      { ...greetingOf(status), ...(crowded && { crowded }), stateVersion, ...(this.#node.cells && { cells: this.#node.cells.map() }) },
+      {
+        ...greetingOf(status),
+        ...(crowded && { crowded }),
+        stateVersion,
+        tellsMembers: true,
+        ...(this.#node.cells && { cells: this.#node.cells.map() }),
+      },
     ]);
   }
 

@@ -81,6 +81,9 @@ export function attachStream(
     for (const client of sockets.clients) client.close(1001, why);
     for (const client of sockets.clients) client.terminate();
   };
+  node.onMembers(() => {
+    for (const stream of room.streams) if (stream instanceof ClientConnection) stream.onMembers();
+  });
   // The clients move to another node with all pending requests.
   node.onRemoved(() => letGo('the node was removed from the cluster'));
   return () => {

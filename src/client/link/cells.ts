@@ -66,6 +66,7 @@ export class ClientCells {
     this.#first = new ClientStream(nodes, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
     this.onCall = this.#first.onCall;
     if (parts.voters !== undefined) parts.voters.isInHerd = () => this.#first.isInHerd;
+    if (parts.voters !== undefined) parts.voters.hearsOfMembers = () => this.#layout.is === 'one cell' && this.#first.hearsOfMembers;
     if (parts.voters !== undefined)
       parts.voters.onSwitch = () => {
         if (this.#first.isCutOff) this.#first.reconnect();

@@ -82,6 +82,8 @@ export class ClientStream {
   #path: 'untried' | 'blocked' | 'proven' = 'untried';
   /** As the node's greeting has it. Releases up to 1.0.0 tell none. */
   #stateVersion: number | undefined;
+  /** As the node's greeting has it. */
+  #tellsMembers = false;
 
   constructor(nodes: Nodes, surroundings: Surroundings, token?: string, hooks: CellHooks = {}) {
     this.#hooks = hooks;
@@ -138,6 +140,11 @@ export class ClientStream {
   /** True if many other clients share its node. */
   get isInHerd(): boolean {
     return this.#dialer.herd.isMember;
+  }
+
+  /** True while its node greets it again after each change of the members. Releases up to 1.3.0 don't. */
+  get hearsOfMembers(): boolean {
+    return this.#tellsMembers && this.#dialer.isOpen;
   }
 
   /** True from the loss of a node until one answers again. */
@@ -350,6 +357,7 @@ export class ClientStream {
     if (name === 'beat') for (const listener of this.onCall) listener(value, more);
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
     this.#stateVersion = 'stateVersion' in value ? Number(value.stateVersion) : undefined;
+    this.#tellsMembers = 'tellsMembers' in value;
     this.#dialer.herd.onGreeting('crowded' in value && value.crowded === true);
     this.#hooks.onHello?.(value);
     this.#dialer.follow(value.leader);

@@ -13,6 +13,8 @@ import { afterList, hasLeft, type LearnedVoters, type SignedVoters, type VoterMe
 
 /** The pause between two looks at the list. A cluster that is growing may lose its first machine right afterwards. */
 const [usualPauseMs, growingPauseMs] = [3000, 1000];
+/** The same for a client whose stream tells it of each change. Its looks are only a reserve. */
+const reservePauseMs = 60_000;
 /** The least pause of a client that looks seldom, and up to twice as much. Each look costs the node a signature. */
 const seldomPauseMs = 180_000;
 /** Every so many looks, a client also asks a voter that it doesn't use. Its own node may not know of its removal. */
@@ -56,12 +58,16 @@ export class VoterDirectory {
   onDrop = (): void => {};
   /** Whether many other clients share this client's node. */
   isInHerd = (): boolean => false;
+  /** Whether a stream will call `onConnected` when the members change. */
+  hearsOfMembers = (): boolean => false;
   readonly #options: DirectoryOptions;
   readonly #exchange: HttpExchange;
   #isStopped = false;
   #learned: LearnedVoters | undefined;
   #pauseMs = growingPauseMs;
   #seldomLookMs = 0;
+  /** When the latest look got its answer; long ago if it got none. */
+  #answeredMs = -Infinity;
   #firstLook: Promise<void> | undefined;
   #search: Promise<string | undefined> | undefined;
 
@@ -106,7 +112,7 @@ export class VoterDirectory {
     return this.#firstLook;
   }
 
-  /** A connection has opened. If it ends an outage, the voters may have changed meanwhile. */
+  /** A node has greeted the client: on a new connection, as after an outage, or because the members have changed. */
   onConnected(): void {
     if (!this.#isOver) void (this.#firstLook === undefined ? this.start() : this.#lookAgain());
   }
@@ -164,9 +170,10 @@ export class VoterDirectory {
   async #keepLooking(): Promise<void> {
     await this.#firstLook;
     for (let looks = 1; ; looks++) {
-      await pause(backgroundTimers, this.#looksSeldom ? 10 * this.#pauseMs : this.#pauseMs);
+      const pauseMs = this.hearsOfMembers() ? usualPauseMs : this.#pauseMs;
+      await pause(backgroundTimers, this.#looksSeldom ? 10 * pauseMs : pauseMs);
       if (this.#isOver) return;
-      await this.#lookAgain();
+      if (!this.hearsOfMembers() || backgroundTime.now() - this.#answeredMs >= reservePauseMs) await this.#lookAgain();
       if (looks % looksPerCrossCheck === 0 && !this.#looksSeldom) void this.#crossCheck(looks / looksPerCrossCheck);
     }
   }
@@ -185,6 +192,7 @@ export class VoterDirectory {
 
   /** Returns the first endpoint that answers, and learns its list. A voter from the reserve becomes the stand-in. */
   async #look(order: readonly string[], headStartMs: (endpoint: string) => number): Promise<string | undefined> {
+    this.#answeredMs = -Infinity;
     this.#seldomLookMs = backgroundTime.now() + seldomPauseMs * (1 + Math.random());
     const askInTurn = (endpoints: readonly string[]) =>
       firstAnswer(endpoints, (endpoint, signal) => this.#ask(endpoint, signal), headStartMs, backgroundTimers);
@@ -193,6 +201,7 @@ export class VoterDirectory {
     const found = (await askInTurn(order)) ?? (await askInTurn(this.#reserve.filter((url) => !known.includes(url))));
     if (found === undefined || this.#isOver) return undefined;
     const { endpoint, list } = found;
+    this.#answeredMs = backgroundTime.now();
     this.#pauseMs = list?.isGrowing === true ? growingPauseMs : usualPauseMs;
     if (list !== undefined) this.#learn(list, { provenAt: endpoint, answered: endpoint });
     if (hasLeft(endpoint, this.#learned)) return undefined;

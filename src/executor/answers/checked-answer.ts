@@ -5,7 +5,7 @@ import { plainTextOf } from '../../contract/prompt.ts';
 import { parseJson } from '../../core/parse-json.ts';
 import type { Driver, Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
-import type { SchemaCheck } from './schema-check.ts';
+import type * as Validator from './schema-check.ts';
 
 const maxCorrections = 2;
 
@@ -34,10 +34,10 @@ export async function checkedAnswer(driver: Driver, execution: Execution, worksp
 }
 
 /** Other commands start without the validator. A worker loads it at its start, because an upgrade replaces its file. */
-export const loadValidator = (): Promise<typeof import('./schema-check.ts')> => import('./schema-check.ts');
+export const loadValidator = (): Promise<typeof Validator> => import('./schema-check.ts');
 
 /** @throws FatalTaskError if the schema is not valid. */
-export async function loadCheck(schema: Readonly<Record<string, unknown>>): Promise<SchemaCheck> {
+export async function loadCheck(schema: Readonly<Record<string, unknown>>): Promise<Validator.SchemaCheck> {
   const { checkFor } = await loadValidator();
   try {
     return checkFor(schema);
@@ -47,7 +47,7 @@ export async function loadCheck(schema: Readonly<Record<string, unknown>>): Prom
 }
 
 /** A command's output arrives parsed if it is JSON, and a model's answer always as text. */
-function readAnswer(answer: unknown, check: SchemaCheck): { readonly value?: unknown; readonly flaw: string | undefined } {
+function readAnswer(answer: unknown, check: Validator.SchemaCheck): { readonly value?: unknown; readonly flaw: string | undefined } {
   if (typeof answer !== 'string') return { value: answer, flaw: check(answer) };
   let value: unknown;
   try {

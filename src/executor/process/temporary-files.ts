@@ -18,7 +18,10 @@ let ownSpace: string | undefined;
 /** Names the processes whose pids this one sees. Containers and machines may share the folder, but not their pids. */
 function pidSpace(): string {
   try {
-    ownSpace ??= createHash('sha256').update(`${hostname()} ${readlinkSync('/proc/self/ns/pid')}`).digest('hex').slice(0, 6);
+    ownSpace ??= createHash('sha256')
+      .update(`${hostname()} ${readlinkSync('/proc/self/ns/pid')}`)
+      .digest('hex')
+      .slice(0, 6);
   } catch {
     // A Mac has one space of pids, and changes its name with the network.
     ownSpace = '000000';

@@ -18,7 +18,9 @@ export async function withStepSocket<T>(
   run: (path: string | undefined) => Promise<T>,
 ): Promise<T> {
   const parent = resolve(tmpdir());
-  const folder = await mkdtemp(join(Buffer.byteLength(parent) <= maxParentBytes ? parent : '/tmp', temporaryPrefix('step'))).catch(() => undefined);
+  const folder = await mkdtemp(join(Buffer.byteLength(parent) <= maxParentBytes ? parent : '/tmp', temporaryPrefix('step'))).catch(
+    () => undefined,
+  );
   if (folder === undefined) return await run(undefined);
   const path = join(folder, 'socket');
   const open = new Set<Socket>();

@@ -44,6 +44,7 @@ export class Peers {
   #isStarting: boolean;
   #isRemoved = false;
   readonly #removalListeners: (() => void)[] = [];
+  readonly #changeListeners: (() => void)[] = [];
   #cancelReview = (): void => {};
   /** Cancels the timer of each removed member that still has its link. */
   readonly #farewells = new Map<NodeId, () => void>();
@@ -64,6 +65,11 @@ export class Peers {
   /** Calls `listener` when this node learns of its removal, before waiting requests fail. */
   onRemoved(listener: () => void): void {
     this.#removalListeners.push(listener);
+  }
+
+  /** Calls `listener` after each change of the members, their roles or their addresses. */
+  onMembers(listener: () => void): void {
+    this.#changeListeners.push(listener);
   }
 
   /** Number of questions for the members that this process has answered. */
@@ -168,6 +174,7 @@ export class Peers {
     if (text !== this.#kept) {
       this.#kept = text;
       this.#ports.onRoster(roster);
+      for (const listener of this.#changeListeners) listener();
     }
     this.#followLinks();
   }

@@ -111,11 +111,11 @@ export class NodePartition {
   }
 
   /** @param lateMs delay of the timer. A node with a long delay may itself be the reason why it doesn't hear others. */
-  tick(lateMs: number): void {
+  tick(lateMs: number, isBeat: boolean): void {
     this.protocol.tick();
     this.#lateMs = Math.max(this.#lateMs, lateMs);
     // At the rate at which calm is counted, so that a node that is slow in every other heartbeat keeps its score.
-    if (++this.#ticks % ticksPerHeartbeat !== 0) return;
+    if (++this.#ticks % ticksPerHeartbeat !== 0 && !isBeat) return;
     this.protocol.onLoopDelay(this.#lateMs);
     this.#ports.replica.liveness.onLoopDelay(this.#lateMs);
     this.#lateMs = 0;

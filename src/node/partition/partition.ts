@@ -55,6 +55,8 @@ export class Partition {
   #turningUntilMs = -Infinity;
   #unsettledMs = -Infinity;
   #healthyMs = -Infinity;
+  /** When a frame last said something that the frames of a whole cluster don't. */
+  #stirredMs = -Infinity;
   #view: View | undefined;
   /** When each peer was last heard directly, or its first row came. Before that, silence is no loss. */
   readonly #met = new Map<NodeId, number>();
@@ -114,6 +116,7 @@ export class Partition {
       this.framesRefused++;
       return;
     }
+    if (frame.kind !== 'rows') this.#stirredMs = nowMs;
     if (frame.kind === 'relay') this.#onRelay(from, frame.relayed, nowMs);
     else if (frame.kind === 'rows') for (const row of frame.rows) this.#onRow(row, from, nowMs);
     else if (frame.kind === 'own') {
@@ -204,6 +207,19 @@ export class Partition {
     return this.#isIntroduced ? this.#watch.standing : { state: 'suspect', class: this.#view?.class ?? 'none', degraded: false };
   }
 
+  /** True if all members have heard each other for a while. */
+  get isSettled(): boolean {
+    const isWhole = this.#isIntroduced && !this.#isLarge && this.#heal.isIdle && this.#watch.standing.state === 'healthy';
+    return isWhole && this.#ports.clock.monotonicMs() - Math.max(this.#unsettledMs, this.#stirredMs) >= hastyForMs;
+  }
+
+  /** True if no link can count as lost within the next heartbeat, so that the node may doze for that long. */
+  get isCalm(): boolean {
+    const { self, heartbeatMs } = this.#options;
+    const sinceMs = this.#ports.clock.monotonicMs() - 1.5 * heartbeatMs;
+    return this.isSettled && this.#rows.places.members.every((node) => node === self || (this.#met.get(node) ?? -Infinity) >= sinceMs);
+  }
+
   /** The view when the last row was sent. */
   get view(): View | undefined {
     return this.#view;
@@ -279,6 +295,7 @@ export class Partition {
     if (taken === 'forged') this.framesRefused++;
     if (taken === 'forgotten') this.#ports.onOlderCopy?.(row.boot, this.#rows.places.members.length);
     if (taken !== 'news') return;
+    if (row.heard.length < this.#rows.places.members.length) this.#stirredMs = nowMs;
     this.history.noteEdges(row, before?.heard ?? row.heard, this.#ports.clock.unixMs());
     if (isRestart) this.#detector.onRestart(row.node, nowMs);
     // In a large cluster, a node may take longer to notice a loss than its row takes to become stale.

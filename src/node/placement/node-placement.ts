@@ -64,8 +64,8 @@ export class NodePlacement {
     return rankOf(this.#layout, this.#ports.peers.infoOf(node) ?? {});
   }
 
-  tick(): void {
-    if (++this.#ticks % ticksPerHeartbeat !== 0) return;
+  tick(isBeat = false): void {
+    if (++this.#ticks % ticksPerHeartbeat !== 0 && !isBeat) return;
     const { replica, peers, clock, logger, electionTimeoutMs, onMove } = this.#ports;
     const nowMs = clock.monotonicMs();
     this.#label(nowMs);

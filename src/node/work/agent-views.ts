@@ -19,7 +19,7 @@ export function viewOfAgent({ replica: { liveness, requests }, peers, values }: 
   const heardMs = sign && age(sign.atMs);
   const downTs = agent.loss?.downTs;
   const downMs = downTs === undefined ? undefined : Math.max(0, requests.logTs - downTs);
-  // This node's own measure lacks the time in which it slept, and a restart loses it. The log knows when the agent went down.
+  // This node's own measure lacks the time of a sleep, and a restart loses it. The log knows when the agent went down.
   const isMeasured = downMs === undefined || (sign?.by !== undefined && age(sign.atMs) >= downMs);
   return {
     agent,

@@ -343,6 +343,15 @@ export class Leader {
     if (divergence.audit.takeDue(ts)) this.audit();
   }
 
+  /** The time until `patrol` has something to do that must not be late, in a cluster of one member. */
+  restMs(nowMs: number): number {
+    const { state } = this.#context.applier;
+    const ts = this.#parts.pipeline.now();
+    let restMs = Math.min(this.#dispatch.restMs(state, ts, nowMs), this.#keyTimers.restMs(nowMs), this.#ticketTimers.restMs(nowMs));
+    for (const { nextTs = Infinity } of state.schedules.values()) restMs = Math.min(restMs, nextTs - ts);
+    return restMs;
+  }
+
   /** Proposes the key once in a term, if the cluster has none. A daemon's random source is that of the system. */
   #makeHandleKey(): void {
     const { applier, random } = this.#context;

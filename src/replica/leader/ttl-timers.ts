@@ -139,6 +139,12 @@ export class TtlTimers<Name extends string | number, Renewal> {
     }
   }
 
+  /** The time until `patrol` has something to do. */
+  restMs(nowMs: number): number {
+    if (this.#unseen !== undefined) return 0;
+    return (this.#byEnd.first()?.endMs ?? Infinity) - this.#context.liveness.listenedMs(nowMs);
+  }
+
   get #state(): ClusterState {
     return this.#context.applier.state;
   }

@@ -26,7 +26,7 @@ export class UpgradeWait {
   readonly #files: Pick<SmallFiles, 'read' | 'write'> | undefined;
   #file: 'unread' | 'reading' | 'idle' | 'writing';
   #wait: Wait | undefined;
-  /** What this process has last written. */
+  /** The text that this process has last written. */
   #written = '';
 
   constructor(files: Pick<SmallFiles, 'read' | 'write'> | undefined) {
@@ -45,7 +45,7 @@ export class UpgradeWait {
     return nowTs - sinceTs;
   }
 
-  /** Begins the count anew. A file that is unread needs no change, because it is of an earlier term. */
+  /** Begins the count again. A file that is unread needs no change, because it is of an earlier term. */
   restart(): void {
     if (this.#file !== 'writing') this.#file = 'idle';
     this.#wait = undefined;

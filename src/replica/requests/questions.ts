@@ -82,6 +82,10 @@ export class Questions implements LeaderLine {
     return { questions: this.#open.size, questionRoom: this.#tokens.items, askers: this.#senders.size };
   }
 
+  get hasOpen(): boolean {
+    return this.#open.size > 0;
+  }
+
   ask(question: Question, done: (reply: Reply) => void, timeoutMs = this.#context.requestTimeoutMs, by = ''): void {
     const { applier, clock, electionTimeoutMs, turns } = this.#context;
     // This node reports open claims again by itself, for example to a new leader.

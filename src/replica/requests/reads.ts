@@ -75,6 +75,10 @@ export class Reads {
     return { reads: this.#size, readRounds: this.#rounds.size + this.#waiting.length };
   }
 
+  get hasOpen(): boolean {
+    return this.#queued.length + this.#rounds.size + this.#waiting.length > 0;
+  }
+
   add(deadlineMs: number, done: Read['done']): void {
     if (this.#size >= maxReads) {
       done({ ok: false, failure: failure('overloaded', 'too many reads are waiting at this node; try again later') });
@@ -139,7 +143,7 @@ export class Reads {
    * slow leader would confirm no read at all.
    */
   onTick(nowMs: number, lostAfterMs: number): readonly number[] {
-    if (this.#queued.length + this.#rounds.size + this.#waiting.length === 0) return [];
+    if (!this.hasOpen) return [];
     this.expire(nowMs, lostAfterMs);
     const again: number[] = [];
     for (const [context, { reads, began, askedMs }] of this.#rounds) {

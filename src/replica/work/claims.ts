@@ -132,6 +132,12 @@ export class Claims {
     return this.#byDeadline.size;
   }
 
+  /** The time until `onTick` has something to do. */
+  restMs(nowMs: number): number {
+    if (this.isBehind || this.#untold.size > 0 || this.#deliveries.hasReturns) return 0;
+    return (this.#byDeadline.first()?.waitUntilMs ?? Infinity) - nowMs;
+  }
+
   /** Opens a claim. Returns a function that withdraws it. */
   open(request: ClaimRequest, done: Claim['done']): () => void {
     const { maxClaims = defaultClaims } = this.#context;

@@ -65,6 +65,11 @@ export class Deliveries {
     return { delivered: this.#delivered.size, strays: this.#strays.size, unsent: this.#unsent.size };
   }
 
+  /** True while tasks have to be returned. */
+  get hasReturns(): boolean {
+    return this.#strays.size + this.#unsent.size > 0;
+  }
+
   get standing(): Standing {
     return this.#standing;
   }

@@ -48,6 +48,8 @@ export class Pulse {
     liveness.listen(atMs);
     liveness.beat(id, generation, heartbeatSign(self, atMs, report));
     this.#note(self, id, generation);
+    // The next tick reports it, unless there is no other member.
+    if (members(this.#context.raft.configuration).length > 1) this.#context.ticker?.stir();
     return beatReply(applier.state, id);
   }
 

@@ -84,6 +84,11 @@ export class SilentAgents {
     return true;
   }
 
+  /** The time until `patrol` has something to do. */
+  restMs(nowMs: number): number {
+    return this.#unseen.length > 0 ? 0 : (this.#looks.first?.atMs ?? Infinity) - nowMs;
+  }
+
   #restartTimeouts({ registry }: ClusterState, nowMs: number): void {
     for (const { id, generation, ttlMs } of this.#unseen.splice(-maxLooks)) {
       const agent = registry.get(id);

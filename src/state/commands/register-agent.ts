@@ -118,7 +118,8 @@ export const registerAgent = command({
       emitAgent(machine, registry.setState(agent.id, 'draining'), 'draining', undefined);
     if (before?.rest !== undefined && before.generation === resumes) registry.setRest(agent.id, before.rest);
     for (const group of new Set([before?.group, agent.group])) fillSeat(machine, group);
-    while (registry.text.all > maxText) forgetAgent(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
+    while (registry.text.all > maxText)
+      forgetAgent(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });

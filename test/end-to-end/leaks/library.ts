@@ -30,5 +30,5 @@ const works: Readonly<Record<string, () => Promise<(round: number) => Promise<un
 const work = await works[process.argv[2] ?? '']?.();
 for await (const line of createInterface({ input: process.stdin })) {
   await work?.(Number(line));
-  console.log('done');
+  process.stdout.write('done\n');
 }

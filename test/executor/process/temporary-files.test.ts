@@ -20,7 +20,11 @@ describe("a worker's temporary files", () => {
   it('go once their process has ended, unless it is of another machine or container', async () => {
     const ended = temporaryPrefix('user').replace(`.${process.pid}-`, `.${spawnSync('true').pid}-`);
     make(`${ended}a`);
-    const staying = [make(`${temporaryPrefix('user')}a`, 30), make(`${ended.replace(/\w{6}\./, 'abcdef.')}a`), make('quorate-user-of-1.3.0', 30)];
+    const staying = [
+      make(`${temporaryPrefix('user')}a`, 30),
+      make(`${ended.replace(/\w{6}\./, 'abcdef.')}a`),
+      make('quorate-user-of-1.3.0', 30),
+    ];
 
     await removeLeftovers(folder);
 

@@ -13,7 +13,11 @@ function clusterOf(agents: number) {
     const command = { op: 'RegisterAgent', agent: agentId(`agent-${String(i).padStart(5, '0')}`), ...profile, node: self } as const;
     state.apply(i, 1, { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command }, []);
   }
-  return { replica: { state, liveness: new Liveness(self, 0), requests: { logTs: 1 } }, peers: { nameOf: String }, values: { of: () => undefined } };
+  return {
+    replica: { state, liveness: new Liveness(self, 0), requests: { logTs: 1 } },
+    peers: { nameOf: String },
+    values: { of: () => undefined },
+  };
 }
 
 describe('node: pages of agents', () => {
