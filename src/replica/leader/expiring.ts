@@ -32,11 +32,11 @@ export const expiringKeys: Expiring<string, QuestionOf<'ttl'>> = {
 export const expiringTickets: Expiring<LogIndex, QuestionOf<'ticket'>> = {
   noun: 'ticket',
   namesIn: ({ locks }) => locks.tickets,
-  lifeOf(number, { locks, ts }) {
+  lifeOf(number, { locks }, nowTs) {
     const ticket = locks.tickets.get(number);
     if (ticket?.ended === 'broken') return { version: number, ttlMs: lockBounds.graceMs };
-    // `apply` keeps the slot again if the log's time is behind. The least time spaces those attempts.
-    if (ticket?.ended === 'kept') return { version: number, ttlMs: Math.max(keptUntilTs(ticket) - ts, lockBounds.minTtlMs) };
+    // Not by the state's time, which is old in an idle cluster. If the expiry comes too soon, `apply` keeps the slot.
+    if (ticket?.ended === 'kept') return { version: number, ttlMs: Math.max(keptUntilTs(ticket) - nowTs(), lockBounds.minTtlMs) };
     return ticket && { version: number, ttlMs: ticket.ttlMs };
   },
   // A grant is no sign of life, and the ticket's expiry may be in the log already.

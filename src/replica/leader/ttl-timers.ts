@@ -19,8 +19,8 @@ export interface Expiring<Name, Renewal> {
   readonly noun: string;
   /** All that have a time to live. */
   namesIn(state: ClusterState): { readonly size: number; keys(): Iterator<Name, unknown> };
-  /** Undefined if the item doesn't exist, or has no time to live. */
-  lifeOf(name: Name, state: ClusterState): { readonly version: LogIndex; readonly ttlMs: number } | undefined;
+  /** Undefined if the item doesn't exist, or has no time to live. `nowTs` gives the log's present time. */
+  lifeOf(name: Name, state: ClusterState, nowTs: () => number): { readonly version: LogIndex; readonly ttlMs: number } | undefined;
   /** The item that an event has made, written or ended. */
   changedBy(event: StateEvent): Name | undefined;
   expiryOf(due: readonly { readonly name: Name; readonly version: LogIndex }[]): Command;
@@ -149,6 +149,8 @@ export class TtlTimers<Name extends string | number, Renewal> {
     return this.#context.applier.state;
   }
 
+  readonly #nowTs = (): number => this.#context.time.estimate(this.#state.ts, this.#context.raft.configuration.voters);
+
   #startUnseen(nowMs: number): void {
     for (let seen = 0; seen < maxPerPatrol && this.#unseen !== undefined; seen++) {
       const next = this.#unseen.next();
@@ -173,7 +175,7 @@ export class TtlTimers<Name extends string | number, Renewal> {
   #start(name: Name, nowMs: number): void {
     const { liveness, heartbeatMs } = this.#context;
     this.#stop(name);
-    const life = this.#items.lifeOf(name, this.#state);
+    const life = this.#items.lifeOf(name, this.#state, this.#nowTs);
     if (life === undefined) return;
     // A heartbeat interval more, in which the answer reaches the client.
     const timer = { name, version: life.version, endMs: liveness.listenedMs(nowMs) + (life.ttlMs * clockMargin + heartbeatMs) };
