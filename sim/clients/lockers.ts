@@ -15,8 +15,10 @@ export interface LockerPorts extends Pick<CustomerPorts, 'pause' | 'fail'> {
   readonly below: (bound: number) => number;
   /** True in a world without faults. Then the lockers have none of their own, and must never lose a lock. */
   readonly isCalm: boolean;
+  /** The highest at any node that is up. */
+  readonly stateVersion: () => number;
   /** A node at random; undefined if that one is down. */
-  readonly anyNode: () => Pick<NodeService, 'state' | 'submit'> | undefined;
+  readonly anyNode: () => Pick<NodeService, 'submit'> | undefined;
 }
 
 /** The machine of one program that takes locks. */
@@ -80,6 +82,7 @@ export class Lockers {
     const { clientOf, pause, below } = this.#ports;
     const client = clientOf({});
     for (await pause(below(2000)); !this.#stop.signal.aborted; await pause(below(3000))) {
+      if (!this.#isUpgraded) continue;
       const lock = below(2) === 0 ? 'mutex' : 'pool';
       if (below(2) === 0) void client.locks.break(lock).catch(refusalOf);
       else void this.#revokeTicket(lock).catch(refusalOf);
@@ -90,7 +93,7 @@ export class Lockers {
   async #revokeTicket(lock: string): Promise<void> {
     const { anyNode, pause, below } = this.#ports;
     const node = anyNode();
-    if (node === undefined || node.state().version < versionWith.brokenLocks) return;
+    if (node === undefined) return;
     const token = `locker-token-${this.#made++}`;
     const ticket = { lock, ticket: token, slots: slotsOf[lock] ?? 1, ttlMs: 1000, queues: true, owner: token, value: undefined };
     await node.submit({ op: 'CreateToken', token, hash: 'a'.repeat(64), scopes: ['work'], ...unnarrowed });
@@ -116,7 +119,7 @@ export class Lockers {
       this.#calls.add(call);
       if (!isCalm && below(4) === 0) void pause(below(1000)).then(() => this.#disturb(locker, lock));
       const options = { slots: slotsOf[lock], ttlMs: locker.ttlMs, waitMs, owner: locker.name, signal };
-      const holdMs = !isCalm && below(8) === 0 ? 1 + below(1500) : undefined;
+      const holdMs = !isCalm && this.#isUpgraded && below(8) === 0 ? 1 + below(1500) : undefined;
       const why = await locker.client.tickets
         .hold(lock, options, (held) => this.#work(call, held), { ...noWatchdog, holdMs })
         .catch(refusalOf);
@@ -163,6 +166,11 @@ export class Lockers {
   #check(holds: boolean, invariant: string, otherwise: string): void {
     evaluated(invariant);
     if (!holds) this.#ports.fail(new Violation(invariant, otherwise));
+  }
+
+  /** Before that, a node may be of an earlier build, to which this build's routes would hand what it can't encode. */
+  get #isUpgraded(): boolean {
+    return this.#ports.stateVersion() >= versionWith.brokenLocks;
   }
 
   get #nowMs(): number {

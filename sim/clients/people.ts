@@ -191,6 +191,7 @@ export class People {
       fail: (violation: Violation) => this.#fail(violation),
       below: (bound: number) => this.#below(bound),
       isCalm: this.#parts.isCalm,
+      stateVersion: () => Math.max(...this.#allNodes().map((node) => this.#parts.doorOf(node)?.service.state().version ?? 0)),
       anyNode: () => this.#parts.doorOf(this.#below(this.#parts.nodes))?.service,
     };
     return new Lockers(ports, plan);
