@@ -1,4 +1,6 @@
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import { Assembly } from '../../src/node/assembly.ts';
+import type { LockService } from '../../src/node/service.ts';
 import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
@@ -9,6 +11,12 @@ import type { Plan } from '../plan/plan.ts';
 export const ownBuild = { Assembly, ClusterState, restoreState, newestVersion };
 
 export type Build = typeof ownBuild;
+
+/** This build's stream asks a service for the end of a ticket. A node of release 1.3.0 refuses that request. */
+export function refuseLaterCalls({ locks }: { readonly locks?: Partial<LockService> }): void {
+  if (locks === undefined) return;
+  locks.waitForEnd ??= () => Promise.reject(new QuorateError(failure('invalid_argument', 'unknown kind of request "loss"')));
+}
 
 /** Every second node runs the earlier build, until it gets a release that is newer. */
 export const buildOf = (index: number, release: number, earlier: Build | undefined): Build =>

@@ -25,7 +25,7 @@ import { placeOf } from '../plan/regions.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { bugIn } from '../violation.ts';
-import { type Build, buildOf, ownBuild } from './build.ts';
+import { type Build, buildOf, ownBuild, refuseLaterCalls } from './build.ts';
 import { historyLimitsOf } from './history-limits.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
@@ -268,6 +268,7 @@ export class NodeProcess {
       { stored, votes, state },
     );
     this.node = node;
+    refuseLaterCalls(node.service);
     checked?.watch(node.replica);
     this.door = { service: node.service, timers, http: new HttpDoor(node.service) };
     inspector?.assembled(node.replica, clock);
