@@ -1,14 +1,17 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { everyTick } from '../../src/core/system-time.ts';
 
 describe('node: ticks', () => {
   it('come after the frames that arrived while the process was busy, and say how late they are', async () => {
-    const server = createServer().listen(0, '127.0.0.1');
+    // Not TCP, whose packets a busy kernel may deliver after the write has returned.
+    const path = join(tmpdir(), `quorate-ticks-${process.pid}`);
+    const server = createServer().listen(path);
     await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
-    const [[near], far] = await Promise.all([once(server, 'connection'), connected(port)]);
+    const [[near], far] = await Promise.all([once(server, 'connection'), connected(path)]);
     const order: string[] = [];
     let lateMs = 0;
     near.on('data', () => order.push('frame'));
@@ -34,8 +37,8 @@ describe('node: ticks', () => {
   });
 });
 
-async function connected(port: number) {
-  const socket = connect(port, '127.0.0.1');
+async function connected(path: string) {
+  const socket = connect(path);
   await once(socket, 'connect');
   return socket;
 }
