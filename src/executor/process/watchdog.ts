@@ -30,7 +30,7 @@ exec 3>/dev/null
  * The variables that its programs need to start, and to reach the cluster. Others are meant for the user's programs,
  * and can stop these: `NODE_OPTIONS` may load a package of the project, and `TMOUT` ends a shell's `read`.
  */
-const needed = /^(?:PATH|HOME|(?:DY)?LD_LIBRARY_PATH|NODE_EXTRA_CA_CERTS|(?:QUORATE|XDG|SSL_CERT|NODE_TLS|NODE_USE)_.*)$/;
+const needed = /^(?:PATH|HOME|(?:DY)?LD_(?:LIBRARY|ORIGIN)_PATH|NODE_EXTRA_CA_CERTS|(?:QUORATE|XDG|SSL_CERT|NODE_TLS|NODE_USE)_.*)$/;
 const trustOptions = /--use-(?:openssl|system)-ca\b/g;
 
 function ownEnvironment(): NodeJS.ProcessEnv {
