@@ -10,6 +10,8 @@ export interface FailoverBench extends Pick<ClusterBench, 'executable' | 'interr
   readonly trials: number;
 }
 
+/** The interval of heartbeats of the agents that are lost. */
+const heartbeatMs = 500;
 /** Tasks that each lost agent holds. */
 const held = 8;
 /** Time between the beginnings of two losses, so that they hardly meet. */
@@ -39,15 +41,19 @@ export async function benchFailover({ executable, nodes, trials, interrupt }: Fa
       await elections(turns, 'first', interrupt);
       print('a group election', await elections(turns, 'elected', interrupt));
       const [requeue, seat] = [new Latencies(), new Latencies()];
+      const silence = new Latencies();
       await Promise.all(
         turns.map(async (client, i) => {
           await pause(i * gapMs, interrupt);
           announce(`lost agent ${i + 1} of ${trials}`);
-          const { requeuedMs, seatedMs } = await loss(client, `lost-${i}`, interrupt);
+          const { silentMs, requeuedMs, seatedMs } = await loss(client, `lost-${i}`, interrupt);
+          silence.record(silentMs);
           requeue.record(requeuedMs);
           seat.record(seatedMs);
         }),
       );
+      const heartbeats = Math.round((100 * silence.figures.p50Ms) / heartbeatMs) / 100;
+      report({ what: 'a silent agent is marked down, median', value: heartbeats, unit: 'heartbeats', target: '2' });
       print(`requeue of ${held} tasks after a lost agent was detected`, requeue);
       print('its seat refilled', seat);
     } catch (error) {
@@ -72,12 +78,14 @@ async function elections(turns: readonly QuorateClient[], name: string, interrup
   return latencies;
 }
 
-/** A primary takes tasks and falls silent. Returns the times since the leader's decision that it is lost. */
-async function loss(client: QuorateClient, group: string, interrupt: AbortSignal): Promise<{ requeuedMs: number; seatedMs: number }> {
+/** A primary takes tasks and falls silent. Returns the times before and after the leader's decision that it is lost. */
+async function loss(client: QuorateClient, group: string, interrupt: AbortSignal): Promise<Record<'silentMs' | 'requeuedMs' | 'seatedMs', number>> {
   const agent = { capabilities: [], group, concurrency: held };
   await client.tasks.submitAll(Array.from({ length: held }, () => ({ type: group, payload: null })));
-  const { generation } = await client.agents.register({ ...agent, id: group, role: 'primary', ttlMs: 1000 });
+  const { generation } = await client.agents.register({ ...agent, id: group, role: 'primary', ttlMs: 2 * heartbeatMs });
   await client.agents.claim(group, generation, { max: held, waitMs: 500, types: [group] });
+  await client.agents.heartbeat(group, generation);
+  const heardMs = unixMs();
   const backup = createWorker({ client, agent: { ...agent, id: `${group}-backup`, role: 'backup' } });
   const seatedAt = seated(backup);
   await backup.onTask(group, () => Promise.resolve()).start(interrupt);
@@ -85,7 +93,7 @@ async function loss(client: QuorateClient, group: string, interrupt: AbortSignal
   let requeued = 0;
   for await (const event of client.events({ from: generation, kinds: ['task'], signal })) {
     if (event.kind !== 'task' || event.type !== group || event.reason !== 'agent_down' || ++requeued < held) continue;
-    const times = { requeuedMs: unixMs() - event.ts, seatedMs: (await seatedAt) - event.ts };
+    const times = { silentMs: event.ts - heardMs, requeuedMs: unixMs() - event.ts, seatedMs: (await seatedAt) - event.ts };
     // A success keeps the losses from adding up to an outage of the queue.
     await client.tasks.result(event.task, { signal });
     await backup.drain();

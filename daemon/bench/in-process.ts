@@ -55,6 +55,13 @@ async function routes(interrupt: AbortSignal, report: ReportFigure): Promise<voi
     const what = `a decision by 256 rules, ${isCached ? 'cached' : 'not cached'}`;
     report({ what, value: rounded(await microsOf(routeDecisions(isCached), interrupt)), unit: 'µs', target: isCached ? '10' : '200' });
   }
+  const decide = routeDecisions(false);
+  const tookMs = Float64Array.from({ length: 10_000 }, () => {
+    const beganMs = performance.now();
+    decide();
+    return performance.now() - beganMs;
+  });
+  report({ what: 'a decision that is not cached, p99', value: rounded(tookMs.toSorted()[9900] ?? 0), unit: 'ms', target: '50' });
 }
 
 async function learned(interrupt: AbortSignal, report: ReportFigure): Promise<void> {

@@ -12,6 +12,7 @@ import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';
 import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
+import { logVariable } from '../cli/log-limit.ts';
 import { withoutSettings } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
@@ -334,7 +335,7 @@ export class DevCluster {
       // stdin pipe closes when this process ends, even if it is killed.
       const child = spawn(process.execPath, args, {
         detached: true,
-        env: withoutSettings(process.env),
+        env: { ...withoutSettings(process.env), [logVariable]: this.#logPath(name) },
         stdio: [this.#isDetached ? 'ignore' : 'pipe', log.fd, log.fd],
       });
       await new Promise<void>((onSpawn, onError) => {

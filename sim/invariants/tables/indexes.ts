@@ -30,7 +30,10 @@ function checkRegistry(registry: Registry, agents: readonly Agent[]): void {
   const [up, down] = [byAge.filter(({ state }) => state === 'up'), byAge.filter(({ state }) => state === 'down')];
   same('agents', [namesOf(agents), registry.size], [distinct(namesOf(agents)), agents.length]);
   same('text', registry.text, { all: textOf(agents), down: textOf(down) });
-  same('oldestDown', registry.oldestDown()?.id, down[0]?.id);
+  // Agents that went down before state version 9 have no time of that, and go first.
+  const [first] = down.toSorted((a, b) => (a.loss?.downTs ?? 0) - (b.loss?.downTs ?? 0));
+  same('oldestDown', registry.oldestDown()?.loss?.forgetTs, first?.loss?.forgetTs);
+  if (first?.loss === undefined) same('oldestDown', registry.oldestDown()?.id, first?.id);
   same('areMostBroken', registry.areMostBroken, up.filter(isBroken).length > up.length / 2);
   same('upCapabilities', [...registry.upCapabilities()].toSorted(), distinct(up.flatMap(({ capabilities }) => capabilities)));
   same('groups', [...registry.groups()].toSorted(), distinct(up.flatMap(({ group }) => group ?? [])));
