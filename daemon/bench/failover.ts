@@ -79,7 +79,11 @@ async function elections(turns: readonly QuorateClient[], name: string, interrup
 }
 
 /** A primary takes tasks and falls silent. Returns the times before and after the leader's decision that it is lost. */
-async function loss(client: QuorateClient, group: string, interrupt: AbortSignal): Promise<Record<'silentMs' | 'requeuedMs' | 'seatedMs', number>> {
+async function loss(
+  client: QuorateClient,
+  group: string,
+  interrupt: AbortSignal,
+): Promise<Record<'silentMs' | 'requeuedMs' | 'seatedMs', number>> {
   const agent = { capabilities: [], group, concurrency: held };
   await client.tasks.submitAll(Array.from({ length: held }, () => ({ type: group, payload: null })));
   const { generation } = await client.agents.register({ ...agent, id: group, role: 'primary', ttlMs: 2 * heartbeatMs });

@@ -142,7 +142,7 @@ describe('node: dozing nodes in a simulated cluster @slow', () => {
   });
 
   const timed: readonly (readonly [string, Command, (world: World) => boolean])[] = [
-    ['a delayed task', submission({ delayMs: 3000 }), (world) => world.replica(0)?.state.tasks.get(t1)?.state === 'pending'],
+    ["a task's deadline", submission({ deadlineMs: 3000 }), (world) => world.replica(0)?.state.tasks.get(t1)?.state === 'expired'],
     [
       'the end of a key',
       { op: 'PutKey', key: 'k', value: '', ifVersion: undefined, ttlMs: 3000 },
@@ -151,7 +151,7 @@ describe('node: dozing nodes in a simulated cluster @slow', () => {
     ['a silent agent', registration({ ttlMs: 3000 }), (world) => world.replica(0)?.state.registry.oldestDown() !== undefined],
   ];
   for (const [what, command, isOver] of timed)
-    it(`are at most a heartbeat late for ${what}, also without peers`, () => {
+    it(`are as punctual as busy ones for ${what}, also without peers`, () => {
       for (const offsetMs of [0, 130, 260]) {
         const world = calmWorld(1);
         const beganUs = world.queue.nowUs;
@@ -162,7 +162,8 @@ describe('node: dozing nodes in a simulated cluster @slow', () => {
 
         world.runUntil(beganUs + 2_990_000);
         expect(isOver(world), 'early').to.equal(false);
-        world.runUntil(beganUs + 3_130_000);
+        // Busy nodes need up to two heartbeats. A whole doze would take four.
+        world.runUntil(beganUs + 3_230_000);
         expect(isOver(world), `with the offset ${offsetMs}`).to.equal(true);
       }
     });

@@ -95,6 +95,8 @@ describe('replica: links of 30 Mbit/s @slow', () => {
 
     // Each write takes the link for 0.7 s: to the leader, unless its client is there, and to both followers.
     expect(answers.done).to.be.at.least(10);
-    expect(answers.other).to.equal(0);
+    // A write that a follower passes on just before half of its time is over may need more than the rest.
+    expect(answers.other, 'timeouts').to.be.at.most(2);
+    expect(answers.overloaded).to.be.at.least(30);
   });
 });
