@@ -7,14 +7,17 @@ import signal
 import sys
 import threading
 import tracemalloc
+from collections.abc import Callable
 from pathlib import Path
 
 from quorate import Client, Worker
 
+Work = Callable[[str], object]
+
 client = Client()
 
 
-def measure(_signal, _frame):
+def measure(_signal: int, _frame: object) -> None:
     gc.collect()
     found = {"bytes": tracemalloc.get_traced_memory()[0], "descriptors": len(list(Path("/proc/self/fd").iterdir()))}
     draft = Path(os.environ["PROBES"], f"{os.getpid()}.next")
@@ -22,25 +25,25 @@ def measure(_signal, _frame):
     draft.rename(draft.with_suffix(""))
 
 
-def worker():
+def worker() -> Work:
     own = Worker(name="python")
     own.on("python")(lambda _task, _ctx: "done")
     threading.Thread(target=own.run, daemon=True).start()
     return lambda _round: client.wait(client.submit("python").id)
 
 
-def lock():
-    def hold(number):
+def lock() -> Work:
+    def hold(number: str) -> None:
         with client.lock(f"python-{number}"):
             pass
 
     return hold
 
 
-def watch():
+def watch() -> Work:
     lasting = iter(client.watch_prefix("python/"))
 
-    def change(number):
+    def change(number: str) -> None:
         client.put("python/key", number)
         next(lasting)
         for _ in client.watch("python/key"):
