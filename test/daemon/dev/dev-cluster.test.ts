@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { logVariable } from '../../../daemon/cli/log-limit.ts';
 import { DevCluster } from '../../../daemon/dev/dev-cluster.ts';
 import { run } from '../run.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
@@ -20,7 +21,7 @@ describe('daemon: dev cluster @slow', () => {
 
   it('keeps settings of the environment from its nodes, which all would share', async () => {
     const daemon = join(folder, 'daemon.mjs');
-    writeFileSync(daemon, "console.log('settings:', Object.keys(process.env).filter((name) => name.startsWith('QUORATE_')).length);");
+    writeFileSync(daemon, "console.log('settings:', Object.keys(process.env).filter((name) => name.startsWith('QUORATE_')).join());");
     process.env['QUORATE_HTTP_PORT'] = '8800';
     const cluster = new DevCluster(join(folder, 'dev'), daemon, new AbortController().signal);
     const ports = { httpPort: await freeRange(1), peerPort: await freeRange(1) };
@@ -29,7 +30,7 @@ describe('daemon: dev cluster @slow', () => {
       .up({ nodes: 1, ...ports, guardMembership: undefined, startFlags: [], detach: true })
       .catch((why) => why);
 
-    expect(error).to.have.property('message', 'node-1 ended: settings: 0');
+    expect(error).to.have.property('message', `node-1 ended: settings: ${logVariable}`);
   });
 
   it('starts an existing cluster with its own number of nodes', async () => {
