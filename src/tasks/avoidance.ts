@@ -12,8 +12,6 @@ type Takers = () => Iterable<AgentId>;
 
 /** An agent claims again within this time after an attempt, or has stopped asking. */
 const nextClaimMs = 5000;
-/** After so long, a task with attempts to spare may be the trial of an agent that failed it. No other may come. */
-const maxDistrustMs = 60_000;
 
 /** A task that was passed to an agent can go to no other. */
 const hasLeft = (task: Task, { id }: Agent): boolean => task.excluded.includes(id) && namedAgentOf(task) !== id;
@@ -26,17 +24,15 @@ export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers:
 }
 
 /** Whether the agent has had no success since, and either its breaker is open or the task has one attempt left. */
-export const distrusts = (task: StoredTask, agent: Agent, ts: number): boolean =>
-  agent.breaker !== undefined &&
-  hasLeft(task, agent) &&
-  ((isBroken(agent) && ts < task.exclusionEndsTs + maxDistrustMs) || task.attempt + 1 >= lastAttemptOf(task));
+export const distrusts = (task: Task, agent: Agent): boolean =>
+  agent.breaker !== undefined && hasLeft(task, agent) && (isBroken(agent) || task.attempt + 1 >= lastAttemptOf(task));
 
 /**
  * True if the task distrusts this agent, for as long as a better one is at work and so will come to it. Among those
  * that it has left, that is one with fewer failures in a row.
  */
 export function waitsForOther(facts: RoundFacts, task: StoredTask, agent: Agent, takers: Takers): boolean {
-  if (!distrusts(task, agent, facts.ts)) return false;
+  if (!distrusts(task, agent)) return false;
   for (const id of takers()) {
     const other = facts.work.registry.get(id);
     // An agent is no better because the task was passed to it: others are asked only while it can't work.

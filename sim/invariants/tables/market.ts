@@ -76,10 +76,7 @@ export class Market {
   /** The same, and the scheduler has no leeway: only it knows whether another agent is between two tasks. */
   isOwed(task: StoredTask, agent: Agent): boolean {
     if (this.#mayBeSpared(task, agent) || this.#mayWaitForBudget(task)) return false;
-    return (
-      this.suits(task, agent) &&
-      !(isDistrusted(task, agent, this.#state.ts) && this.#takersFor(task).some((other) => isBetter(task, other, agent)))
-    );
+    return this.suits(task, agent) && !(isDistrusted(task, agent) && this.#takersFor(task).some((other) => isBetter(task, other, agent)));
   }
 
   /** The agents beside which the task must not wait. */
@@ -121,7 +118,7 @@ export class Market {
     const others = task.excluded.includes(agent.id) ? this.#takersFor(task).filter(({ id }) => !task.excluded.includes(id)) : [];
     const isAtWork = (other: Agent): boolean =>
       other.load > 0 || restAt(this.#state, other, ts) !== undefined || (this.claims.get(other.id)?.slots ?? 0) > 0;
-    return others.length > 0 && (ts < task.exclusionEndsTs || (isDistrusted(task, agent, ts) && others.every(isAtWork)));
+    return others.length > 0 && (ts < task.exclusionEndsTs || (isDistrusted(task, agent) && others.every(isAtWork)));
   }
 
   /** The agents that could take the task. */
@@ -138,14 +135,10 @@ export class Market {
   }
 }
 
-const isDistrusted = (
-  { excluded, attempt, maxAttempts, exclusionEndsTs, extras }: StoredTask,
-  { id, breaker }: Agent,
-  ts: number,
-): boolean =>
+const isDistrusted = ({ excluded, attempt, maxAttempts, extras }: Task, { id, breaker }: Agent): boolean =>
   excluded.includes(id) &&
   breaker !== undefined &&
-  ((breaker.trialTs !== undefined && ts < exclusionEndsTs + 60_000) || attempt - (extras?.attemptsBefore ?? 0) === maxAttempts - 1);
+  (breaker.trialTs !== undefined || attempt - (extras?.attemptsBefore ?? 0) === maxAttempts - 1);
 
 const isBetter = ({ excluded }: Task, other: Agent, agent: Agent): boolean =>
   !excluded.includes(other.id) || (other.breaker?.failures ?? 0) < (agent.breaker?.failures ?? 0);

@@ -62,7 +62,7 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
     const agent = tables.registry.get(id);
     if (agent === undefined || ++able > maxLooked) return [];
     // A worker asks for work ahead only while its handlers are quick, so only a free slot counts.
-    if (!isAgentClosed(tables, task, agent, ts, false, breakerApplies) && !isDistrusted(tables, task, agent, ts))
+    if (!isAgentClosed(tables, task, agent, ts, false, breakerApplies) && !distrusts(task, agent))
       return id === namedAgentOf(task) ? [{ gate: 'agent', detail: `was passed to ${id}, and waits until it claims such a task` }] : [];
     const why = hindranceOf(tables, task, agent, ts, breakerApplies);
     counts.set(why, (counts.get(why) ?? 0) + 1);
@@ -72,11 +72,6 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
   if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run --help' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
-}
-
-function isDistrusted({ tasks }: GateTables, { id }: Task, agent: Agent, ts: number): boolean {
-  const task = tasks.record(id);
-  return task !== undefined && distrusts(task, agent, ts);
 }
 
 /** Why the one agent that may run the task has not taken it. */
@@ -107,7 +102,7 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number, b
   const rest = restAt(tables, agent, ts);
   if (rest !== undefined) return `resting ${restText(rest, ts)}`;
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
-  if (isDistrusted(tables, task, agent, ts)) return 'at which it has failed, and which it avoids while another is at work';
+  if (distrusts(task, agent)) return 'at which it has failed, and which it avoids while another is at work';
   if (holdsManyNames(tables, agent)) return `with tasks that name ${maxHeldNames} predecessors or more`;
   return isSuspect(task) && holdsSuspect(tables, agent) ? 'with another task that was lost twice' : 'full';
 }
