@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { version } from '../../src/core/version.ts';
 import { until, untilSlowly } from './dev-cluster.ts';
+import { isAlive } from './is-alive.ts';
 import { OwnMachine } from './own-machine.ts';
 
 const checkout = fileURLToPath(new URL('../../..', import.meta.url));
@@ -72,9 +73,12 @@ describe('end to end: a machine that is in use for months', function () {
     await machine.must('quorate agent run --detach --id brief --types none --exec true');
     expect(temporary()).to.deep.equal([left]);
 
-    for (const id of ['changes', 'brief']) process.kill(pidOf(`workers/${id}`), 'SIGKILL');
-    await machine.must('quorate agent stop brief');
-    await untilSlowly('its end', async () => (await machine.must('quorate up')) && (temporary().includes(left) ? undefined : true));
+    const pids = ['changes', 'brief'].map((id) => pidOf(`workers/${id}`));
+    for (const pid of pids) process.kill(pid, 'SIGKILL');
+    // A killed process keeps its pid until the system has reaped it, and its folder until the cleaning after that.
+    await until('their end', () => !pids.some(isAlive) || undefined);
+    await machine.must('quorate agent stop brief; quorate up');
+    await until('the new folder alone', () => (temporary().length > 0 && !temporary().includes(left)) || undefined);
 
     expect(temporary()).to.have.length(1);
   });

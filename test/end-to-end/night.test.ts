@@ -8,6 +8,7 @@ import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient, type TaskRecord } from '../../src/client/index.ts';
 import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
 import { DevCluster, executable, inProcess, steady, until } from './dev-cluster.ts';
+import { isAlive } from './is-alive.ts';
 
 const [minuteMs, hourMs] = [60_000, 3_600_000];
 
@@ -184,11 +185,3 @@ describe('end to end: a night', function () {
     expect(await say('task', 'get', 'call')).to.match(/night\.test[^]*Caused by: Error: connect ECONNREFUSED/);
   });
 });
-
-function isAlive(pid: number) {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-}
