@@ -35,6 +35,7 @@ interface Reading {
 export const sampledRows = 200;
 /** A refusal suggests one of so many rows as the header. */
 const suggestedRows = 20;
+const usualDelimiters = [',', ';', '\t', '|'];
 const sepLine = /^"?sep=(.)"?[,;\t]*$/i;
 
 /** A quote within a cell, as in `5" disk`, is text. */
@@ -59,17 +60,34 @@ function readingBy(file: ListFile, delimiter: string, to = sampledRows): Reading
 
 /** The readings that split the first row, or half of all. The most even comes first. */
 export const csvReadingsOf = (file: ListFile): readonly Reading[] =>
-  [',', ';', '\t', '|']
+  usualDelimiters
     .map((delimiter) => readingBy(file, delimiter))
     .filter(({ rows, evenRows }) => (rows[0]?.cells.length ?? 0) > 1 || (evenRows > 1 && 2 * evenRows >= rows.length))
     .toSorted((a, b) => b.evenRows - a.evenRows);
 
-function delimiterOf(file: ListFile): string {
-  const readings = csvReadingsOf(file);
-  const [best, second] = readings;
+const isSplit = (row: LineCells | undefined): boolean => row !== undefined && row.cells.length > 1;
+
+/** Whether the first row may be the header of rows that omit their last cells. */
+const fitsFirstRow = ({ rows }: Reading): boolean =>
+  2 * rows.filter(isSplit).length > rows.length + 1 && rows.every(({ cells }) => cells.length <= (rows[0]?.cells.length ?? 0));
+
+/** A delimiter for a file whose header, by the user's word, is one name. The others are text within its cells. */
+function delimiterOfOneColumn(file: ListFile, headerLine: number): string | undefined {
+  const readings = usualDelimiters.map((delimiter) => readingBy(file, delimiter, headerLine + sampledRows));
+  if (readings.some(({ rows }) => isSplit(rows.find(({ line }) => line === headerLine)))) return undefined;
+  return readings.findLast(({ rows }) => !rows.some((row) => row.line > headerLine && isSplit(row)))?.delimiter;
+}
+
+function delimiterOf(file: ListFile, headerLine: number | undefined): string {
   if (/\.(tsv|tab)$/i.test(file.name) && file.head.includes('\t')) return '\t';
+  // The default of R's `write.table`.
+  if (/^"[^"\r\n]*"(( "[^"\r\n]*")+[\r\n]|\r?\n"\d+" )/.test(file.head)) return ' ';
+  const ofOneColumn = headerLine === undefined ? undefined : delimiterOfOneColumn(file, headerLine);
+  if (ofOneColumn !== undefined) return ofOneColumn;
+  const [best, ...others] = csvReadingsOf(file);
   if (best === undefined) return /\.(tsv|tab)$/i.test(file.name) ? '\t' : ',';
-  if (best.evenRows !== second?.evenRows) return best.delimiter;
+  const second = others.find((other) => other.evenRows === best.evenRows || (!isSplit(best.rows[0]) && fitsFirstRow(other)));
+  if (second === undefined) return best.delimiter;
   throw new ListError(
     `${file.name} is ambiguous: its delimiter may be ${JSON.stringify(best.delimiter)} or ${JSON.stringify(second.delimiter)}`,
     'name it with --delimiter',
@@ -104,6 +122,18 @@ function isTitle(above: readonly LineCells[], wide: LineCells): boolean {
   return above.every((row) => areApart(row, wide))
     ? above.every(isLone) || looksLikeNames(wide)
     : above.every(isLone) && looksLikeNames(wide);
+}
+
+const isCapitalized = (cell = ''): boolean => /^\p{Lu}/u.test(cell);
+
+/** Whether the rows of a text may be one column, whose cells have lists such as `red;green`. */
+function mayBeOneColumn(rows: readonly LineCells[], at: number): boolean {
+  const [first, wide] = [rows[0], rows[at]];
+  const below = rows.slice(at + 1);
+  if (first === undefined || wide === undefined || wide.line !== first.line + at || rows.slice(0, at).some(isSplit)) return false;
+  const words = /^\p{L}[^:]*$/u.exec(first.cells.join(''))?.[0].trim().split(' ').length ?? Infinity;
+  const hasLowerCaseNames = !wide.cells.some(isCapitalized) && below.length > 0 && below.every(({ cells }) => cells.some(isCapitalized));
+  return wordsAboveFigures(wide, below) === 0 && (words === 1 || (words <= 3 && !hasLowerCaseNames));
 }
 
 /** Whether a row that is as wide as the table may still be its title. */
@@ -163,6 +193,7 @@ function headerAmong(rows: readonly LineCells[], origin: Origin): Header | undef
     if (narrow !== undefined && lacksLastNames(narrow, wide, rows.slice(at + 1), origin)) return { ...narrow, firstLine: narrow.line };
     throw ambiguous(rows.slice(0, at).findLast((row) => !isLone(row)) ?? first, wide);
   }
+  if (at > 0 && origin.kind === 'text' && mayBeOneColumn(rows, at)) throw ambiguous(first, wide);
   if (next !== undefined && mayBeTitle(wide, next)) throw ambiguous(wide, next);
   const value = wide.cells.find(looksLikeData);
   if (value === undefined) return header;
@@ -221,10 +252,20 @@ export function layoutAmong(rows: readonly LineCells[], origin: Origin, headerLi
   return layout;
 }
 
+/** R's `write.table` begins each row with its quoted number, and gives that column no cell in the header. */
+function withIndexCell(file: ListFile, rows: readonly LineCells[]): readonly LineCells[] {
+  const [header, ...data] = rows;
+  if (header === undefined || !/^"[^\r\n]*\r?\n"\d+"/.test(file.head)) return rows;
+  // A cell may have a delimiter after an escaped quote. That is refused later, with its cause.
+  const numbered = data.filter(({ cells }) => /^\d+$/.test(cells[0] ?? '') && cells.length === header.cells.length + 1);
+  const hasIndex = 2 * numbered.length > data.length && numbered.some(({ cells }) => isFilled(cells.at(-1) ?? ''));
+  return hasIndex ? [{ ...header, cells: ['', ...header.cells] }, ...data] : rows;
+}
+
 export function csvLayoutOf(
   file: ListFile,
-  { delimiter = namedDelimiter(file) ?? delimiterOf(file), headerLine }: LayoutFlags,
+  { headerLine, delimiter = namedDelimiter(file) ?? delimiterOf(file, headerLine) }: LayoutFlags,
 ): TableLayout & { readonly delimiter: string } {
   const { rows } = readingBy(file, delimiter, (headerLine ?? 0) + sampledRows);
-  return { delimiter, ...layoutAmong(rows, { name: file.name, kind: 'text' }, headerLine) };
+  return { delimiter, ...layoutAmong(withIndexCell(file, rows), { name: file.name, kind: 'text' }, headerLine) };
 }

@@ -7,6 +7,7 @@ import { headLength } from './text-file.ts';
 import type { WorkbookPart } from './workbook/archive.ts';
 import { exactCellsOf } from './workbook/exact-cells.ts';
 import { WorkbookFlaw } from './workbook/flaws.ts';
+import { hiddenColumnsOf } from './workbook/hidden-columns.ts';
 import { type MergedCells, mergedCellsOf, withMergedCells } from './workbook/merged-cells.ts';
 import { SheetSurvey } from './workbook/sheet-survey.ts';
 import { type ShownRow, shownRows } from './workbook/shown-rows.ts';
@@ -59,6 +60,7 @@ async function rowsOfSheet(
     }
   }
   const table = tableRows({ name }, layout, below, note, {
+    isHidden: await hiddenColumnsOf(part),
     formats(columns) {
       const formats = columns.map(({ at }) => survey.formatOf(at));
       return formats.some((format) => format !== '') ? formats : undefined;

@@ -43,6 +43,17 @@ describe('the rows of a workbook', () => {
       expect((await tableIn(await workbookWith(`<row>${cell}</row>`, strings))).rows).to.deep.equal([{ a: text }]);
     });
 
+  it('include hidden columns, with a remark that names each', async () => {
+    const columns = '<col min="1" max="1" width="9"/><col min="2" max="3" hidden="true"/><col min="5" max="16384" width="0"/>';
+
+    const { rows, notes } = await tableIn(await sheetOf('Name,Salary,Bonus,City,Age\nJo,1,2,Rome,3', '', columns));
+
+    expect(rows[0]).to.include({ Salary: '1' });
+    expect(notes).to.deep.equal([
+      'f.xlsx: hidden columns are read like the others, so agents and models can get them: "Salary", "Bonus", "Age"',
+    ]);
+  });
+
   it('include hidden rows and error values, with a remark', async () => {
     const { rows, notes } = await tableIn(await workbookWith('<row hidden="1"><c t="e"><f>1/0</f><v>#DIV/0!</v></c></row>'));
 

@@ -43,7 +43,7 @@ export const workbookWith = (rows: string, strings = '', level = 0): Promise<Buf
 const formats = ['General', '0.00', '0%', 'yyyy-mm-dd', 'dddd'];
 
 /** A workbook with these comma-separated cells. `0.5@2` has the style 2, and `'7` is text. */
-export function sheetOf(text: string, merges = ''): Promise<Buffer> {
+export function sheetOf(text: string, merges = '', columns = ''): Promise<Buffer> {
   const cellOf = (cell: string): string => {
     const [, number, style = 0] = /^(-?[\d.]+)(?:@(\d))?$/.exec(cell) ?? [];
     if (number !== undefined) return `<c s="${style}"><v>${number}</v></c>`;
@@ -58,6 +58,6 @@ export function sheetOf(text: string, merges = ''): Promise<Buffer> {
     'xl/_rels/workbook.xml.rels':
       '<Relationships><Relationship Id="1" Type="/worksheet" Target="s.xml"/><Relationship Id="2" Type="/styles" Target="f.xml"/></Relationships>',
     'xl/f.xml': `<styleSheet><numFmts>${patterns.join('')}</numFmts><cellXfs>${styles.join('')}</cellXfs></styleSheet>`,
-    'xl/s.xml': `<worksheet><sheetData>${rows.join('')}</sheetData><mergeCells>${merged.join('')}</mergeCells></worksheet>`,
+    'xl/s.xml': `<worksheet><cols>${columns}</cols><sheetData>${rows.join('')}</sheetData><mergeCells>${merged.join('')}</mergeCells></worksheet>`,
   });
 }

@@ -31,6 +31,10 @@ export function columnOfCell(address: string): number {
 
 export const cellAddress = (column: number, line: number): string => `${lettersOf(column)}${line}`;
 
+/** Whether a row or a column is hidden, or has no height or width. */
+export const isHiddenBy = (attributes: XmlAttributes, size: 'ht' | 'width'): boolean =>
+  isXmlTrue(attributes['hidden']) || Number.parseFloat(attributes[size] ?? '') === 0;
+
 /** The rows of a sheet that have a value or a formula. */
 export async function* storedRows(sheet: WorkbookPart): AsyncGenerator<StoredRow> {
   const collector = new RowCollector();
@@ -58,7 +62,7 @@ class RowCollector implements XmlVisitor {
       if (!Number.isInteger(line) || line <= this.#row.line)
         throw new WorkbookFlaw('damaged', `the rows after row ${this.#row.line} are out of order`);
       limitCount(line, workbookBounds.rows, 'rows');
-      this.#row = { line, isHidden: isXmlTrue(attributes['hidden']), cells: [] };
+      this.#row = { line, isHidden: isHiddenBy(attributes, 'ht'), cells: [] };
       this.#column = -1;
       this.#length = 0;
     }

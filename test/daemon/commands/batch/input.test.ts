@@ -4,9 +4,9 @@ import { messageOf } from '../../../../daemon/cli/errors.ts';
 import { withListFile } from '../../../../daemon/commands/batch/input/list-file.ts';
 import { type InputFlags, payloadsIn } from '../../../../daemon/commands/batch/input/payloads.ts';
 
-function read(content: string | Buffer, name = 'list.csv', flags: InputFlags = {}) {
+function read(content: string | Buffer, name = 'list.csv', flags: InputFlags = {}, notes: string[] = []) {
   return withListFile('-', bareContext({ out: () => {}, err: () => {}, readStdin: async () => content }), async (file) => {
-    const list = await payloadsIn({ ...file, name }, flags, () => {});
+    const list = await payloadsIn({ ...file, name }, flags, (text) => notes.push(text));
     const rows: unknown[] = [];
     for await (const payload of list.payloads) rows.push(payload);
     return { columns: list.columns, rows };
@@ -60,11 +60,41 @@ describe('the payloads of a file', () => {
       ],
     ],
     ['"","a","b"\n"Fiat",1,2\n', 'list.csv', [{ '': 'Fiat', a: '1', b: '2' }]],
+    ['"a" "b"\n"1" "x y" 2\n', 'list.csv', [{ '': '1', a: 'x y', b: '2' }]],
+    ['Our customers\nname,city\nAcme,Boston', 'list.csv', [{ name: 'Acme', city: 'Boston' }]],
+    ['Customers\nname,age\nJo,7', 'list.csv', [{ name: 'Jo', age: '7' }]],
     ['[1]\n[2]\n', 'list.jsonl', [[1], [2]]],
   ] as const)
     it(`of ${JSON.stringify(content)} in ${name} stay as they are`, async () => {
       expect((await read(content, name)).rows).to.deep.equal(expected);
     });
+
+  it('have empty cells where a row omits its last ones, with a note', async () => {
+    for (const name of ['list.csv', 'stdin']) {
+      const notes: string[] = [];
+
+      const found = await read('name,city,note\nAcme,Boston,late\nGlobex,Austin\nSource: a survey', name, {}, notes);
+
+      expect(found.rows.slice(1)).to.deep.equal([
+        { name: 'Globex', city: 'Austin', note: '' },
+        { name: 'Source: a survey', city: '', note: '' },
+      ]);
+      expect(notes.join()).to.contain('line 3 has 2 cells, and the header has 3 columns; the missing cells are read as empty, also in 1');
+      expect(notes.join()).to.contain('line 4 looks like a footnote');
+    }
+  });
+
+  it('have French typography in Windows-1252', async () => {
+    const found = await read(Buffer.from('avis\n«\u00A0bien situé\u0085\u00A0»\n', 'latin1'));
+
+    expect(found.rows).to.deep.equal([{ avis: '«\u00A0bien situé…\u00A0»' }]);
+  });
+
+  it('are one column if the user names a header of one cell', async () => {
+    const found = await read('Keywords\nred;green\nblue;black', 'list.csv', { headerLine: 1 });
+
+    expect(found.rows).to.deep.equal([{ Keywords: 'red;green' }, { Keywords: 'blue;black' }]);
+  });
 
   it('keep names that objects treat apart', async () => {
     const found = await read('__proto__,2027,1\na,b,c');
@@ -96,7 +126,11 @@ describe('the payloads of a file', () => {
     ['Smith, John\nDoe, Jane', 'a table or lines of text', 'stdin'],
     ['00037,Zoë\n00074,Jo', 'no header'],
     ['a,b\r\n"1\r\n",2\r\n3,4,5', 'line 4 has 3 cells'],
-    ['a,b\n1,2\n3', 'line 3 has 1 cell'],
+    ['Fix it,please\nand this\nand that', 'a table or lines of text', 'stdin'],
+    ['Keywords\nred;green\nblue;black', 'header may be line 1 or line 2'],
+    ['Search terms\nred|green\nblue|black\nwhite', 'header may be line 1 or line 2'],
+    ['name,tags,note\nA,x;y\nB,x;y,z\nC,x;y', 'delimiter may be ";" or ","'],
+    ['"a","b"\n"say \\"hi\\", Jo",2\n"c",3', 'line 2 has a quote after a backslash'],
     ['a,b\n1,2\na,b', 'line 3 repeats the header'],
     ['a,b\n1,2\n3,"x\n4,y', 'not closed, from about line 3'],
     ['a,b\n1,"x\n2,"y"\n', 'not closed, from about line 2'],
