@@ -1,4 +1,5 @@
 import { RE2JS } from 're2js';
+import { unicodePattern } from './unicode-pattern.ts';
 
 export interface Pattern {
   test(text: string): boolean;
@@ -15,8 +16,8 @@ const anyButLineEnd = String.raw`[^\n\r\x{2028}\x{2029}]`;
 
 const escapes = /\\u\{([\dA-Fa-f]+)\}|\\u([\dA-Fa-f]{4})|\\./gsu;
 const classesEscapesAndDots = /\[(?:\\.|[^\]\\])*\]|\\u\{[\dA-Fa-f]+\}|\\u[\dA-Fa-f]{4}|\\.|\./gsu;
-/** RE2 would accept these with another meaning: back references, empty classes, surrogates and inline flags. */
-const untranslatable = /\\[1-9k]|\[\^?\]|\\u[dD][89a-fA-F]|\(\?[ims-]/;
+/** RE2 reads these differently: back references, empty and POSIX classes, surrogates and inline flags. */
+const untranslatable = /\\[1-9k]|\[\^?\]|\[:\^?\w+:\]|\\u[dD][89a-fA-F]|\(\?[ims-]/;
 
 function translated(token: string): string {
   if (token === '.') return anyButLineEnd;
@@ -32,8 +33,9 @@ function translated(token: string): string {
  *
  * @throws SyntaxError if the pattern is not valid.
  */
-export function linearPattern(source: string): Pattern {
-  const native = new RegExp(source, 'u');
+export function linearPattern(given: string): Pattern {
+  const native = unicodePattern(given);
+  const { source } = native;
   if (untranslatable.test(source)) return native;
   try {
     const linear = RE2JS.compile(source.replaceAll(classesEscapesAndDots, translated));

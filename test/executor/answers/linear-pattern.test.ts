@@ -15,6 +15,20 @@ describe('answers: a pattern in linear time', () => {
       expect(texts.filter((text) => linear.test(text))).to.deep.equal(texts.filter((text) => native.test(text)));
     });
 
+  for (const source of String.raw`^\d{4}\-\d{2}$ [\w-.] ^[.-\d]$ ^[\d-a-z]$ ^[^\s-_]$ \:|\_ ^]a|a{ ^[\--\:]$`.split(' '))
+    it(`matches as JavaScript does without the flag u for ${source}`, () => {
+      const linear = linearPattern(source);
+      const plain = [...texts, '2027-03', 'b', 'a{'].filter((text) => !text.includes('😀'));
+
+      expect(linear).to.not.be.instanceOf(RegExp);
+      expect(plain.filter((text) => linear.test(text))).to.deep.equal(plain.filter((text) => new RegExp(source).test(text)));
+    });
+
+  it('refuses the escapes and classes of other engines, which JavaScript would take for letters', () => {
+    expect(() => linearPattern('[[:alpha:]]')).to.throw(SyntaxError);
+    expect(() => linearPattern(String.raw`\A\d\-\d\Z`)).to.throw(String.raw`\A\d\-\d\Z`);
+  });
+
   it('leaves to JavaScript what RE2 lacks or reads otherwise', () => {
     for (const source of String.raw`(?!a). (.)\1 [^]a \uD83D\uDE00`.split(' ')) expect(linearPattern(source)).to.be.instanceOf(RegExp);
   });
