@@ -31,6 +31,8 @@ export interface ChatReply {
   readonly status?: number | undefined;
   /** The server blames the length of the prompt. */
   readonly isTooLong?: boolean | undefined;
+  /** The limit may as well be an account without credit (`QuotaRefusals`). */
+  readonly mayLackCredit?: boolean | undefined;
   /** The model that has answered, if the server names it. */
   readonly model?: string | undefined;
 }
@@ -130,10 +132,12 @@ function failureIn({ url, status, headers, body }: ChatExchange, json: unknown):
   const lead = meant === 404 ? 'check --base-url and --model: ' : isTooLong ? 'the prompt is too long: ' : '';
   const what = meant < 300 ? 'with no chat completion' : meant;
   const is = code === 'json_validate_failed' || body.includes('"failed_generation"') ? 'wrong' : faultOf(meant, said, retryAfterMs);
-  return { is, text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs, status: meant, isTooLong };
+  const mayLackCredit = is === 'limit' && retryAfterMs === undefined && quotaCode.test(said);
+  return { is, text: `${lead}${url} answers ${what}: ${said}`, retryAfterMs, status: meant, isTooLong, mayLackCredit };
 }
 
 const tooLong = /(request|prompt|input) (is )?too (large|long)|context.(window|length|size)/i;
+const quotaCode = /insufficient.quota/i;
 const aboutFormat = /response.format|json.(object|mode)|schema|grammar|structured output|system (role|message)|roles must alternate/i;
 const aboutSetup =
   /(invalid|unknown) model|not a valid model|model.not.(found|exist)|(invalid|incorrect).api.key|(unsupported|unknown|unrecognized) (parameter|value|request argument)/i;
@@ -143,6 +147,7 @@ function faultOf(status: number, said: string, retryAfterMs: number | undefined)
   const { fault } = troubleOf(said, status);
   if (status === 413 || tooLong.test(said)) return 'task';
   if ([402, 403, 429].includes(status) && retryAfterMs !== undefined) return 'limit';
+  if (status === 429 && quotaCode.test(said)) return 'limit';
   if ([400, 422, 500, 501].includes(status) && aboutFormat.test(said)) return 'format';
   if ([502, 503, 529].includes(status)) return 'outage';
   if (fault === 'setup' || [405, 407, 501].includes(status) || aboutSetup.test(said)) return 'setup';

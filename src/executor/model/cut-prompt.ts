@@ -8,6 +8,11 @@ const minContext = 500;
 const slack = 4;
 /** Words, numbers and runs of symbols. Tokenizers split a text at least so finely. */
 const pieces = /[\p{L}\p{M}]{1,10}|\p{N}{1,3}|[^\s\p{L}\p{M}\p{N}]{1,16}/gu;
+/** The same, with the usual tokens of scripts that write no spaces or many syllables. A tokenizer may need fewer. */
+const usualPieces = new RegExp(
+  String.raw`\p{sc=Han}{1,2}|[\p{scx=Hiragana}\p{scx=Katakana}\p{sc=Hangul}]{1,3}|[\p{sc=Thai}\p{sc=Lao}\p{sc=Khmer}\p{sc=Myanmar}\p{sc=Tibetan}]{1,4}|${pieces.source}`,
+  'gu',
+);
 
 /**
  * Judges by two signs: the count is too low for the text, and it is a usual length of a context. One sign alone may be
@@ -15,9 +20,11 @@ const pieces = /[\p{L}\p{M}]{1,10}|\p{N}{1,3}|[^\s\p{L}\p{M}\p{N}]{1,16}/gu;
  */
 export function signsOfCut({ messages }: ChatRequest, counted: number): 'none' | 'one' | 'both' {
   if (counted < minContext) return 'none';
-  const isLow = counted < messages.reduce((sum, { content }) => sum + (content.match(pieces)?.length ?? 0), 0);
+  const isBelow = (pattern: RegExp): boolean =>
+    counted < messages.reduce((sum, { content }) => sum + (content.match(pattern)?.length ?? 0), 0);
   const isRound = Math.abs(counted - 2 ** Math.round(Math.log2(counted))) <= slack;
-  return isLow && isRound ? 'both' : isLow || isRound ? 'one' : 'none';
+  if (isRound) return isBelow(pieces) ? 'both' : 'one';
+  return isBelow(usualPieces) ? 'one' : 'none';
 }
 
 const padding = ' 1'.repeat(8 * slack);

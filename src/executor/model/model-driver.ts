@@ -15,6 +15,7 @@ import { promptBytesOf, type ChatMessage, type ChatRequest, chatRequestOf, type 
 import { ChatServer, type ChatServerOptions } from './chat-server.ts';
 import { cutText, isSameCount, padded, signsOfCut } from './cut-prompt.ts';
 import { minimalRequest } from './minimal-request.ts';
+import { QuotaRefusals } from './quota-refusals.ts';
 
 export interface ModelOptions extends ChatServerOptions {
   readonly model: string;
@@ -65,6 +66,7 @@ export class ModelDriver implements Driver {
   readonly #conversations = new WeakMap<Execution, readonly ChatMessage[]>();
   /** The mode that has worked for each schema. */
   readonly #modes = new BoundedMap<string, JsonMode>(64);
+  readonly #quotaRefusals = new QuotaRefusals();
   /** The length of the longest request that the server has answered. */
   #answeredBytes = 0;
   /** The newest rate limit. */
@@ -169,9 +171,10 @@ export class ModelDriver implements Driver {
     const silence = new AbortController();
     const giveUp = (): void => silence.abort(new Error('the model has not answered within an hour; --attempt-timeout can allow more'));
     const timer = context.attemptTimeoutMs === undefined ? setTimeout(giveUp, maxSilenceMs) : undefined;
-    const reply = await this.#server
+    const received = await this.#server
       .complete({ ...params, model, ...request }, anySignal(ended, silence.signal))
       .finally(() => clearTimeout(timer));
+    const reply = this.#quotaRefusals.judged(received, performance.now());
     if (reply.tokens !== undefined) spend(this.#bill.charge(reply.tokens));
     if (reply.tokens?.areEstimated) host.logOnce('estimate', 'warning: the server reports no usage, so 4 bytes count as one token');
     if (reply.is === 'answer') this.#answeredBytes = Math.max(this.#answeredBytes, promptBytesOf(request));

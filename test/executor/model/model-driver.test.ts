@@ -218,6 +218,19 @@ describe('model: a worker @slow', () => {
       if (state === 'dead') expect(task.error).to.contain(`only ${context} tokens, which seems to be its context length`);
     });
 
+  for (const [language, text, context, state, requests] of [
+    ['Chinese', '这家酒店的位置很好，'.repeat(1610), 5002, 'dead', 2],
+    ['Japanese', 'このホテルはとてもきれいでした。'.repeat(1000), 4500, 'dead', 2],
+    ['Chinese', '这家酒店的位置很好，'.repeat(1610), Infinity, 'succeeded', 1],
+  ] as const)
+    it(`ends a row in ${language} as ${state} if the server reads ${context} tokens`, async () => {
+      script = ({ prompt }) => completion({ usage: { prompt_tokens: Math.min(context, Math.round(0.7 * prompt.length)) } });
+
+      await Promise.all([work(), submit({ answerSchema: undefined, payload: { name: text } })]);
+
+      expect([(await ended()).state, calls.length]).to.deep.equal([state, requests]);
+    });
+
   it('keeps the model that has answered each row, also for a race and a reused answer', async () => {
     script = ({ prompt }) => completion({ model: prompt.includes('B') ? 'small-0613' : undefined });
     const table = join(folder, 'cars.csv');
