@@ -5,6 +5,7 @@ import { isTemporary } from '../core/retry.ts';
 import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
+import { meantArguments } from './meant-arguments.ts';
 import { boundedOutcome, jsonBytesOf, maxToolResultBytes, partOfOutcome } from './parts.ts';
 import { type AgentStanding, holdingsOf, type Me } from './standing.ts';
 import { counted, type Glance, type McpIdentity, type McpTool, type ToolCall, type ToolOutcome } from './tool.ts';
@@ -147,7 +148,9 @@ class Call implements ToolCall {
 }
 
 /** `tools/call`. */
-export async function callTool(door: McpDoor, caller: McpCaller, tool: McpTool, { me, ...input }: McpResult): Promise<McpResult> {
+export async function callTool(door: McpDoor, caller: McpCaller, tool: McpTool, { me: handle, ...given }: McpResult): Promise<McpResult> {
+  const me = handle === null || handle === '' ? undefined : handle;
+  const input = meantArguments(tool.input, given);
   const call = new Call(door, caller);
   const count = (outcome: 'ok' | 'error' | 'task'): void => door.onCall?.(tool.name, outcome);
   try {

@@ -145,7 +145,7 @@ export const workTool = mcpTool({
     }
     const agent = mine === true ? call.joined().name : undefined;
     if (by !== undefined) return await workStats(call.ask, { state, agent, batch, ...history, by });
-    const page = { state, limit: most, cursor: after };
+    const page = { state, limit: most, cursor: after || undefined };
     if (history !== undefined) return await endedWork(call.ask, { ...page, agent, batch, ...history });
     if (batch !== undefined) return await batchWork(call.ask, batch, page);
     const { items, cursor } = await call.ask.get(listSchema, '/v1/tasks', { ...page, agent });
