@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { Agent, request as secureRequest, type RequestOptions } from 'node:https';
 import { isIP, Socket } from 'node:net';
-import { unescape } from 'node:querystring';
 import type { Duplex } from 'node:stream';
 import { messageOf } from '../../client/answers.ts';
 import { type HttpsOptions, secureFetch } from '../../client/link/secure-fetch.ts';
@@ -61,10 +60,17 @@ class TunnelAgent extends Agent {
   }
 }
 
+/** The bytes of a part of a URL. They need not be UTF-8. */
+const escapedBytes = (text: string): Buffer =>
+  Buffer.from(
+    text.replaceAll(/%([\dA-F]{2})/gi, (_, hex: string) => String.fromCodePoint(Number.parseInt(hex, 16))),
+    'latin1',
+  );
+
 /** A refusal of the proxy is an error of the connection, so that no caller takes it for an answer of the server. */
 async function tunnelThrough(proxy: URL, target: string): Promise<Duplex> {
   const { protocol, hostname, port, username, password, origin } = proxy;
-  const credentials = Buffer.from(`${unescape(username)}:${unescape(password)}`).toString('base64');
+  const credentials = escapedBytes(`${username}:${password}`).toString('base64');
   const host = bareHost(hostname);
   const asked = (protocol === 'https:' ? secureRequest : plainRequest)({
     method: 'CONNECT',
@@ -73,7 +79,7 @@ async function tunnelThrough(proxy: URL, target: string): Promise<Duplex> {
     path: target,
     // Node.js would check the proxy's certificate against the header `host`.
     servername: isIP(host) === 0 ? host : '',
-    headers: { host: target, ...(username !== '' && { 'proxy-authorization': `Basic ${credentials}` }) },
+    headers: { host: target, ...(username + password !== '' && { 'proxy-authorization': `Basic ${credentials}` }) },
     agent: false,
   });
   const failure = (why: string): Error => Object.assign(new Error(`the proxy ${origin} ${why}`), { code: 'PROXY_REFUSED' });

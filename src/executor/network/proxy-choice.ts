@@ -15,7 +15,8 @@ export function proxyFor(url: URL, env: Environment): URL | undefined {
   if (url.protocol !== 'https:' || named === '') return undefined;
   const exceptions = firstOf(env, 'no_proxy', 'NO_PROXY').split(/[\s,]+/);
   if (exceptions.some((each) => isException(each, url))) return undefined;
-  const text = named.includes('://') ? named : `http://${named}`;
+  // To `URL`, the backslash of `DOMAIN\user` would end the host.
+  const text = (named.includes('://') ? named : `http://${named}`).replaceAll('\\', '%5C');
   if (/^socks/i.test(text)) return undefined;
   // The message lacks the value, which may have a password.
   if (!/^https?:/i.test(text) || !URL.canParse(text))

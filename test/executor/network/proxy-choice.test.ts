@@ -22,6 +22,12 @@ describe('executor: the choice of a proxy', () => {
       );
     });
 
+  it('takes a user with a Windows domain', () => {
+    const proxy = proxyFor(new URL('https://a'), { HTTPS_PROXY: String.raw`http://DOM\u:p@proxy:3128` });
+
+    expect([proxy?.host, decodeURIComponent(proxy?.username ?? '')]).to.deep.equal(['proxy:3128', String.raw`DOM\u`]);
+  });
+
   it('names no password in the error for a wrong value', () => {
     expect(() => proxyFor(new URL('https://a'), { https_proxy: 'http://me:secret@:x' })).to.throw(/^HTTPS_PROXY is no URL such as [^@]*$/);
   });
