@@ -1,8 +1,8 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { versionWith } from '../core/state-rules.ts';
+import { validTraceparent } from '../core/traceparent.ts';
 import { fittingTracestate } from '../core/tracestate.ts';
-import { submitterOf } from '../node/telemetry/trace-context.ts';
-import { maxNameLength, traceparentPattern } from '../state/bounds.ts';
+import { maxNameLength } from '../state/bounds.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 
 // Proxies and tracing libraries add these headers without the caller's knowledge. So none of them may fail a request:
@@ -13,11 +13,11 @@ type TraceOptions = Pick<TaskOptions, 'traceparent' | 'tracestate' | 'baggage' |
 
 /** A task's trace context and correlation: its own, or else the request's. Undefined if the headers offer nothing. */
 export function traceOptionsOf(header: Header, version: number, own: TraceOptions = {}): TraceOptions | undefined {
-  const [parent, members, id] = [header('traceparent'), header('baggage'), header('x-correlation-id')];
+  const [parent, members, id] = [validTraceparent(header('traceparent')), header('baggage'), header('x-correlation-id')];
   if ((parent ?? members ?? id) === undefined) return undefined;
-  const traceparent = own.traceparent ?? (version >= versionWith.traceparent && traceparentPattern.test(parent ?? '') ? parent : undefined);
+  const traceparent = own.traceparent ?? (version >= versionWith.traceparent ? parent : undefined);
   // The vendors' state belongs to the header `traceparent`, and to no other trace.
-  const hasState = version >= versionWith.tracestate && traceparent === parent && submitterOf({ extras: { traceparent } }) !== undefined;
+  const hasState = version >= versionWith.tracestate && parent !== undefined && validTraceparent(traceparent) === parent;
   const options = {
     traceparent,
     tracestate: own.tracestate ?? (hasState ? fittingTracestate(header('tracestate') ?? '') : undefined),
@@ -36,8 +36,14 @@ export const withoutSpareHeaders =
 /** A header has no encoding, so only ASCII is sure to equal the same id in a query. */
 const isCorrelation = (id: string): boolean => id.length <= maxNameLength && /^[ -~]+$/.test(id);
 
-/** W3C Baggage may lose its last members. */
-function fittingBaggage(members: string): string | undefined {
+/** W3C Baggage may lose its last members. An invalid member takes no other along. */
+function fittingBaggage(header: string): string | undefined {
+  const members = header
+    .replaceAll('\t', ' ')
+    .split(',')
+    .filter((member) => baggagePattern.test(member.trim()))
+    .join(',')
+    .trim();
   const fitting = members.length <= maxBaggageLength ? members : members.slice(0, Math.max(0, members.lastIndexOf(',', maxBaggageLength)));
   return baggagePattern.test(fitting) ? fitting : undefined;
 }

@@ -3,6 +3,7 @@ import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { fittingTracestate } from '../core/tracestate.ts';
 import { QuorateError } from '../core/errors.ts';
 import { compact } from '../core/object-of.ts';
+import { validTraceparent } from '../core/traceparent.ts';
 import { callTool, cancelWait, type McpCaller, type McpDoor, type McpExchange, type McpResult, pollWait, waitIn } from './calls.ts';
 import { Asker } from './cluster.ts';
 import { followResources, isResource, mcpResources, mcpTemplates, presentIndex, readResource } from './resources.ts';
@@ -64,11 +65,7 @@ export type RpcMessage = z.infer<typeof messageSchema>;
 const clientSchema = z.object({ name: z.string() });
 const metaSchema = z.object({
   progressToken: rpcId.optional(),
-  traceparent: z
-    .string()
-    .regex(/^00-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/)
-    .optional()
-    .catch(undefined),
+  traceparent: z.string().max(8192).transform(validTraceparent).optional().catch(undefined),
   tracestate: z.string().max(8192).transform(fittingTracestate).optional().catch(undefined),
   baggage: z.string().max(maxBaggageLength).regex(baggagePattern).optional().catch(undefined),
   'io.modelcontextprotocol/clientInfo': clientSchema.optional(),
@@ -214,7 +211,10 @@ async function answerCommon(door: McpDoor, { method, params }: RpcMessage, calle
     return { contents: [content], ...(isModern ? { ...lasting, ttlMs: 0 } : {}) };
   }
   if (method !== 'tools/call') throw new RpcError(rpcCodes.method, `there is no method ${method}`, { status: isModern ? 404 : 200 });
-  const { name, arguments: input } = parsed(z.object({ name: z.string().max(256), arguments: fields.default({}) }), params);
+  const { name, arguments: input } = parsed(
+    z.object({ name: z.string().max(256), arguments: fields.nullish().transform((given) => given ?? {}) }),
+    params,
+  );
   const tool = door.tools.find((each) => each.name === name);
   if (tool === undefined)
     throw new RpcError(rpcCodes.params, `there is no tool ${name}; choose from ${door.tools.map((each) => each.name).join(', ')}`);

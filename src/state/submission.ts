@@ -4,6 +4,7 @@ import type { TaskId } from '../core/ids.ts';
 import { capabilitiesFor, hasInstructions, instructionsIn } from '../core/instructions.ts';
 import { jsonIn } from '../core/parse-json.ts';
 import { comparableFieldsOf } from '../core/schema-fields.ts';
+import { withoutLaterFields } from '../core/traceparent.ts';
 import { defaultSettings } from '../tasks/queues.ts';
 import type { TaskOptions } from '../tasks/task.ts';
 import type { CommandOf } from './commands.ts';
@@ -113,7 +114,7 @@ export function optionsOf(body: TaskOptions): TaskOptions | undefined {
     key,
     inOrder,
     correlation,
-    traceparent,
+    traceparent: typeof traceparent === 'string' ? withoutLaterFields(traceparent) : traceparent,
     tracestate: body.tracestate,
     baggage,
     attemptTimeoutMs,

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, createWorker } from '../../src/index.ts';
+import { until } from '../end-to-end/dev-cluster.ts';
 import { modernAt } from '../mcp/clients.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -56,6 +57,35 @@ for (const version of [versionWith.tracestate - 1, versionWith.tracestate])
       ];
 
       for (const task of tasks) expect(task).to.not.have.property('tracestate');
+    });
+
+    it('ignores an invalid traceparent, and keeps one of a later version as version 00', async () => {
+      const later = `cc${traceparent.slice(2)}-more`;
+
+      for (const invalid of [parentOf('0'), traceparent.replaceAll('b', '0'), `ff${traceparent.slice(2)}`, `${traceparent}-more`])
+        expect(await taskWith({ traceparent: invalid })).to.not.have.property('traceparent');
+      expect(await taskWith({ traceparent: later, tracestate: 'a=1' })).to.include({ traceparent });
+      expect(await taskWith({}, { traceparent: later })).to.include({ traceparent });
+    });
+
+    it('keeps the valid members of a baggage', async () => {
+      expect(await taskWith({ baggage: 'junk,a=1,\tb=2,c=é' })).to.include({ baggage: 'a=1, b=2' });
+    });
+
+    it('hands no agent the invalid traceparent of a field', async () => {
+      const client = createClient({ endpoints: [node.base] });
+      const worker = createWorker({ client, agent: { id: 'zero', capabilities: [] } }).onTask(
+        'zero',
+        async (task) => task.traceparent ?? 'none',
+      );
+      await worker.start();
+
+      const { id } = await client.tasks.submit({ type: 'zero', traceparent: parentOf('0') });
+      const result = await until('the result', async () => (await taskOf(id)).result ?? undefined);
+      await worker.drain();
+      client.close();
+
+      expect(result).to.equal('none');
     });
 
     it('takes the correlation from the header, unless the task has its own or the header is no valid one', async () => {

@@ -3,6 +3,7 @@ import { baggagePattern, maxBaggageLength } from '../../core/baggage.ts';
 import { isTracestate, maxTracestateLength } from '../../core/tracestate.ts';
 import { taskId } from '../../core/ids.ts';
 import { maxPromptLength, maxSchemaLength } from '../../core/instructions.ts';
+import { traceparentForm } from '../../core/traceparent.ts';
 import {
   attemptTimeoutMs,
   leaseMs,
@@ -22,7 +23,6 @@ import {
   raceBounds,
   maxStackLength,
   taskLabels,
-  traceparentPattern,
   unitPattern,
 } from '../../state/bounds.ts';
 import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
@@ -112,7 +112,7 @@ export const taskBody = z.strictObject({
   key: z.string().min(1).max(maxNameLength).optional().describe('of the tasks of a queue with one key, one runs at a time'),
   inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
-  traceparent: z.string().regex(traceparentPattern, 'must be in the form of W3C Trace Context').optional(),
+  traceparent: z.string().regex(traceparentForm, 'must be in the form of W3C Trace Context').optional(),
   tracestate: z
     .string()
     .max(maxTracestateLength)

@@ -1,3 +1,4 @@
+import { validTraceparent } from '../../core/traceparent.ts';
 import type { Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
 import type { SpanName } from './otlp.ts';
@@ -17,9 +18,9 @@ interface Submitter extends SpanName {
 
 /** The span of the submitting request. Undefined if there is none, or W3C Trace Context calls it invalid. */
 export function submitterOf({ extras }: Pick<Task, 'extras'>): Submitter | undefined {
-  if (extras?.traceparent === undefined) return undefined;
-  const [version, traceId = '', spanId = '', flags = ''] = extras.traceparent.split('-');
-  if (version === 'ff' || /^0+$/.test(traceId) || /^0+$/.test(spanId)) return undefined;
+  const traceparent = validTraceparent(extras?.traceparent);
+  if (traceparent === undefined) return undefined;
+  const [, traceId = '', spanId = '', flags = ''] = traceparent.split('-');
   return { traceId, spanId, isSampled: (Number.parseInt(flags, 16) & 1) === 1 };
 }
 

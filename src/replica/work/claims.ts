@@ -4,6 +4,7 @@ import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { validTraceparent } from '../../core/traceparent.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
@@ -444,5 +445,5 @@ export function claimed(
     });
   // Only an attempt that has begun in the log times out.
   if (attemptTimeoutMs !== undefined) Object.assign(handed, { mustBegin: true, attemptTimeoutMs: Math.max(0, timeoutTsOf(task) - ts) });
-  return Object.assign(handed, { correlation, traceparent }, textsOf(task, { tasks, batches }));
+  return Object.assign(handed, { correlation, traceparent: validTraceparent(traceparent) }, textsOf(task, { tasks, batches }));
 }
