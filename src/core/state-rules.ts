@@ -219,4 +219,6 @@ export const versionWith = {
   breakersByTask: 9,
   /** A member whose breaker has been open for its time may get the seat, which closes the breaker. */
   seatsAfterOpenTime: 9,
+  /** A schedule keeps a step such as `0/5` as it was given. A leader of an earlier release would end that schedule. */
+  openCronSteps: 9,
 } as const;

@@ -7,6 +7,16 @@ const dayMs = 86_400_000;
 
 const yearOf = (ts: number): number => dateAt(ts).getUTCFullYear();
 
+/** The last value of each field, from the seconds on. A week ends on Saturday, as in Kubernetes. */
+const lastValues = [59, 59, 23, 31, 12, 6, 9999];
+
+/** Writes each step from a single value, such as `5/15`, as a step through a range: `5-59/15`. */
+export function withClosedSteps(cron: string): string {
+  const fields = cron.trim().split(/\s+/);
+  const closed = fields.map((field, at) => field.replaceAll(/(?<=^|,)(\w+)\//g, `$1-${lastValues[fields.length === 5 ? at + 1 : at]}/`));
+  return closed.every((field, at) => field === fields[at]) ? cron : closed.join(' ');
+}
+
 /** The dates of a schedule. Time zones differ between versions of Node, so `apply` never computes one. */
 export class CronDates {
   /** About how many years the searches have gone through. One takes up to a millisecond. */
@@ -20,9 +30,9 @@ export class CronDates {
   constructor({ cron, tz }: { readonly cron: string; readonly tz: string }) {
     // With a colon, croner would read the pattern as one date.
     if (cron.includes(':')) throw new RangeError('the pattern must have five or six fields, like 0 2 * * *');
-    this.#given = cron;
+    this.#given = withClosedSteps(cron);
     this.#timezone = new Intl.DateTimeFormat('en', { timeZone: tz }).resolvedOptions().timeZone;
-    this.#years = new CronPattern(cron).year;
+    this.#years = new CronPattern(this.#given).year;
   }
 
   /** The first date after `ts`; undefined if the next 40 of the pattern's years have none. */

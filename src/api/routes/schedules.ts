@@ -9,7 +9,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { hasDefault, queuedFields } from '../../state/work-fields.ts';
-import { CronDates } from '../../tasks/cron.ts';
+import { CronDates, withClosedSteps } from '../../tasks/cron.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { submissionFor } from '../submitting.ts';
 import { shownJson } from '../text.ts';
@@ -58,7 +58,8 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
       const nextTs = firstDate(schedule, node.logTs());
       // Earlier state versions take a repeat with a later first date for another request, and refuse it.
       const key = node.state().version < versionWith.repeatableRequests ? undefined : idempotencyKey;
-      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs }, key));
+      const cron = node.state().version < versionWith.openCronSteps ? withClosedSteps(schedule.cron) : schedule.cron;
+      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, cron, tasks, nextTs }, key));
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },
   }),
