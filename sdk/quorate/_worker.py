@@ -387,9 +387,7 @@ class Worker:
             ctx._is_reported = True
             ctx._steps.close()
             if handler is not None and handler.is_alive():
-                _log.warning("the handler of task %s ignores ctx.cancelled, and takes up a slot", ctx._task.id)
-                # Not beyond its timeout, because one handler that hangs could stop a whole list.
-                handler.join(None if ctx._times_out == math.inf else max(0.0, ctx._times_out + 3 - _now()))
+                _log.warning("the handler of task %s ignores ctx.cancelled, and loses its slot", ctx._task.id)
             del self._held[ctx.fence]
             self._slot_is_free.set()
 

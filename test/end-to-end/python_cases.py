@@ -226,6 +226,20 @@ def test_a_result_within_the_grace_counts_although_a_renewal_hangs():
     equal(client.task(task).get("result"), "paid")
 
 
+def test_a_cancelled_handler_that_hangs_loses_its_slot():
+    quorate._PATIENCE = 0.1
+    worker, hangs, is_over = Worker(name="stuck"), threading.Event(), threading.Event()
+    worker.on("stuck")(lambda task, ctx: task.payload or hangs.set() or is_over.wait())
+
+    first = client.submit("stuck").id
+    with running(worker, 0.2):
+        until(hangs.is_set)
+        second = client.submit("stuck", "done").id
+        client.cancel(first)
+        equal(until(lambda: client.task(second).get("result")), "done")
+        is_over.set()
+
+
 def test_an_async_handler_is_cancelled_when_its_lease_ends_although_a_renewal_hangs():
     worker, is_cancelled = AsyncWorker(name="cut-off"), threading.Event()
 

@@ -90,7 +90,7 @@ type Phase<Name> = Extract<AttemptPhase, { readonly is: Name }>;
 
 /** A task that has waited for a slot for so long goes back to the cluster: another worker may be free. */
 export const maxSlotWaitMs = 200;
-/** How long a handler may go on after its signal has aborted, before the attempt ends without it. */
+/** How long a handler may go on after its signal has aborted. Then it loses its slot, and the attempt ends. */
 export const stopPatienceMs = 10_000;
 /** How long a handler keeps its slot after the attempt's timeout. It allows for killing a command. */
 const overtimeMs = 3000;
@@ -136,6 +136,8 @@ export class Attempt {
   #phase: AttemptPhase = { is: 'received' };
   /** The pauses of the process. The timeout doesn't count them; a cluster that was awake ends the attempt itself. */
   #sleptMs = 0;
+  /** The time of the stop that has aborted the handler's signal. */
+  #stoppedMs: number | undefined;
 
   constructor(task: ClaimedTask, run: HeldRun) {
     this.task = task;
@@ -218,7 +220,7 @@ export class Attempt {
     if (event.is === 'lapse' && event.reason === 'lost' && (reason === 'released' || reason === 'cut-off')) return this.#reportStop(reason);
     if (event.is !== 'tick') return [];
     if (this.#isOvertime(nowMs)) return [{ is: 'vacate' }, ...this.#reportStop(reason)];
-    return nowMs >= sinceMs + stopPatienceMs ? [{ is: 'warn', of: 'stuck-handler' }, ...this.#reportStop(reason)] : [];
+    return this.#isStuck(nowMs) ? [{ is: 'warn', of: 'stuck-handler' }, { is: 'vacate' }, ...this.#reportStop(reason)] : [];
   }
 
   /** Ignores stops and lapses. The cluster may still hold the task, or may have the report already. */
@@ -226,9 +228,13 @@ export class Attempt {
     return event.is === 'reported' || event.is === 'worker-ended' ? this.#finish() : this.#stepWithoutHandler(event, nowMs);
   }
 
-  /** A handler that has outlasted its attempt takes up its slot until it ends, or until the attempt's timeout. */
+  /** A handler that has outlasted its attempt takes up its slot until it ends, is stuck, or has timed out. */
   #stepWithoutHandler(event: AttemptEvent, nowMs: number): Actions {
-    return endsHandler(event) || this.#isOvertime(nowMs) ? [{ is: 'vacate' }] : [];
+    return endsHandler(event) || this.#isStuck(nowMs) || this.#isOvertime(nowMs) ? [{ is: 'vacate' }] : [];
+  }
+
+  #isStuck(nowMs: number): boolean {
+    return this.#stoppedMs !== undefined && nowMs >= this.#stoppedMs + stopPatienceMs;
   }
 
   #isTimedOut(atMs: number): boolean {
@@ -246,6 +252,7 @@ export class Attempt {
   }
 
   #stop(reason: StopReason, nowMs: number): Actions {
+    this.#stoppedMs = nowMs;
     const actions = this.#become({ is: 'stopping', sinceMs: nowMs, reason }, { is: 'abort-handler', reason });
     return reason === 'cut-off' ? [...actions, { is: 'warn', of: 'cut-off' }] : actions;
   }

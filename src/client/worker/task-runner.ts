@@ -394,7 +394,7 @@ export class TaskRunner {
   }
 
   #stuckError(attempt: Attempt): Error {
-    const why = `still runs ${stopPatienceMs / 1000} s after its signal aborted, and takes up 1 of ${this.#parts.concurrency} slots`;
+    const why = `still runs ${stopPatienceMs / 1000} s after its signal aborted, so its slot goes to the next task`;
     return new Error(`the handler of task ${attempt.task.taskId} ${why}`, { cause: this.#slots.get(attempt)?.call.abort.signal.reason });
   }
 }

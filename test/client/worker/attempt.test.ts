@@ -63,12 +63,19 @@ describe('client: an attempt', () => {
       expect(step(attempt, ended)).to.deep.equal(['vacate', last]);
     });
 
-  it('ends without a handler that ignores its signal, which keeps the slot', () => {
+  it('ends without a handler that ignores its signal, which loses the slot', () => {
     const attempt = attemptIn('running');
     step(attempt, { is: 'stop', reason: 'released' });
 
-    expect([9999, 10_000].map((ms) => step(attempt, tick, ms))).to.deep.equal([[], ['warn', 'report released']]);
-    expect(step(attempt, ended, 20_000)).to.deep.equal(['vacate']);
+    expect([9999, 10_000].map((ms) => step(attempt, tick, ms))).to.deep.equal([[], ['warn', 'vacate', 'report released']]);
+  });
+
+  it('takes the slot from such a handler also if its attempt has ended earlier', () => {
+    const attempt = attemptIn('running');
+    step(attempt, { is: 'stop', reason: 'cut-off' });
+    step(attempt, { is: 'lapse', reason: 'lost' }, 1000);
+
+    expect([9999, 10_000].map((ms) => step(attempt, tick, ms))).to.deep.equal([[], ['vacate']]);
   });
 
   it('takes the slot from a handler that hangs beyond its timeout', () => {

@@ -282,7 +282,7 @@ describe('client: worker', () => {
     expect(await cluster.outcome(running.start().catch((error: unknown) => error))).to.have.property('code', 'wrong_state');
   });
 
-  it('ends although a handler ignores its signal, and says so when that takes up a slot', async () => {
+  it('ends although a handler ignores its signal, and says so', async () => {
     const running = worker().onTask('t', () => new Promise(() => {}));
     await cluster.outcome(running.start());
     await submit('a');
@@ -291,7 +291,7 @@ describe('client: worker', () => {
     await cluster.run(60_000);
 
     expect(errors.map(String)).to.deep.equal([
-      'Error: the handler of task a still runs 10 s after its signal aborted, and takes up 1 of 1 slots',
+      'Error: the handler of task a still runs 10 s after its signal aborted, so its slot goes to the next task',
     ]);
     expect(task('a')?.state, 'nobody waits for the end of the lease').to.equal('cancelled');
     await cluster.outcome(running.drain());
@@ -299,10 +299,10 @@ describe('client: worker', () => {
     expect(await cluster.timersIn(60_000), 'nothing keeps the process running').to.equal(0);
   });
 
-  it("frees the slot of a cancelled handler that hangs at the attempt's timeout", async () => {
+  it('frees the slot of a cancelled handler that hangs', async () => {
     const running = worker().onTask('t', ({ id }) => (id === 'a' ? new Promise(() => {}) : Promise.resolve()));
     await cluster.outcome(running.start());
-    await submit('a', { attemptTimeoutMs: 15_000 });
+    await submit('a');
     await submit('b');
     await cluster.run(500);
 
