@@ -137,6 +137,7 @@ function addReading(secret: Command, context: Context): void {
         if (typeof value === 'string') return printer.exact({ name, value }, () => value);
         throw usageError(`${requestFile(name)} is not in this directory`, `ask the members first: quorate secret ask ${name}`);
       }
+      if (wait) printer.note(`The secret comes once the members have approved; see \`quorate vote get ${request.vote}\``);
       const value = await forPeople(readSecret(http, request, wait ? (settings.givenTimeoutMs ?? maxWaitMs) : undefined));
       printer.exact({ name, value }, () => value);
       return rm(requestFile(name), { force: true });

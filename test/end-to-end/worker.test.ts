@@ -316,7 +316,8 @@ describe('end to end: clients and workers', function () {
 
       expect(first).to.include({ state: 'running', text: 'first\n' });
       expect(forged).to.include({ code: 'stale_fence' });
-      expect(await followed).to.deep.equal({ code: 0, out: 'first\nläst\n', err: '' });
+      expect(await followed).to.include({ code: 0, out: 'first\nläst\n' });
+      expect((await followed).err, 'at most the wait for an agent that starts slowly').to.match(/^(talk waits .*\n( {2}.*\n)*)*$/);
       expect(await client.tasks.output('talk', { after: first })).to.include({ offset: 6, end: 12, text: 'läst\n' });
       expect(await served(`${at(3)}/v1/tasks/talk/output?from=6&fence=1`), 'from of another attempt').to.include({ offset: 0 });
     });

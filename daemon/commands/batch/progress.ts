@@ -20,6 +20,8 @@ const [lookMs, logMs] = [250, 10_000];
 const maxSamples = 200;
 /** If no row runs, every so many looks ask for the reason. */
 const looksPerReason = 12;
+/** A wait that is shorter than this needs no reason. */
+export const reasonMs = looksPerReason * lookMs;
 /** If all errors differ, each would be the commonest for a moment. */
 const maxToldCauses = 3;
 
@@ -173,10 +175,24 @@ async function followed(
     idleLooks = 0;
     // The wait goes on without a reason, for example if the row has just left.
     const row = await firstWaitingRow(batch, session).catch(() => undefined);
-    for (const each of row?.waitsFor ?? [])
-      line.tellOnce(`${each.gate} ${each.next !== undefined}`, `${row?.id} waits at ${gateLines([each]).join('\n')}`);
-    if (row?.state === 'pending' || row?.runners !== undefined) await tellOfEndedWorkers(session.context, line).catch(() => {});
+    if (row !== undefined) await tellWhyItWaits(row, session.context, line);
   }
+}
+
+/** Tells each reason for which a task waits once. */
+export async function tellWhyItWaits(
+  { id, type, state, waitsFor = [], runners }: TaskAnswer,
+  context: Context,
+  line: ProgressLine,
+): Promise<void> {
+  for (const each of waitsFor) line.tellOnce(`${each.gate} ${each.next !== undefined}`, `${id} waits at ${gateLines([each]).join('\n')}`);
+  // Only the leader knows the types that agents ask for, so no gate names this reason.
+  if (state === 'pending' && waitsFor.length === 0)
+    line.tellOnce(
+      'unclaimed',
+      `${id} waits until an agent asks for a task of the type ${type}; see \`quorate explain task ${taskArgument(id)}\``,
+    );
+  if (state === 'pending' || runners !== undefined) await tellOfEndedWorkers(context, line).catch(() => {});
 }
 
 /** A detached worker that stops, as for a wrong key, has no terminal in which to say so. */

@@ -3,6 +3,7 @@ import type * as z from 'zod';
 import { gapsText } from '../../../src/client/calls/pages.ts';
 import { outputAnswer } from '../../../src/contract/answers/task-output.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
@@ -10,6 +11,7 @@ import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
+import { ProgressLine, reasonMs, tellWhyItWaits } from '../batch/progress.ts';
 import { followRace } from './race.ts';
 
 const outputSchema = pickFields(outputAnswer, 'state', 'fence', 'offset', 'end', 'text', 'earlier', 'earlierRuns', 'gaps').loose();
@@ -39,6 +41,8 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
         const { http, printer, settings } = session;
         const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
         let isEmpty = true;
+        const line = new ProgressLine(context);
+        let reasonAtMs = performance.now() + reasonMs;
         for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
           const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence, attempt, attemptFence };
           const output = outputSchema.parse(
@@ -58,6 +62,11 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
           if (last === undefined && output.fence === 0) await followRace(id, session);
           if (last === undefined) noteGaps(printer, output.gaps);
           if (isLast) return;
+          if (['blocked', 'pending', 'retry_wait'].includes(output.state) && performance.now() >= reasonAtMs) {
+            reasonAtMs = performance.now() + reasonMs;
+            const waiting = taskSchema.safeParse(await http.request('GET', taskPath(id)).catch(() => undefined)).data;
+            if (waiting !== undefined) await tellWhyItWaits(waiting, context, line);
+          }
           last = output;
         }
       }),

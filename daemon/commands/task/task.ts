@@ -20,6 +20,7 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { onTask, wholeTaskId } from '../../cli/short-ids.ts';
 import { noteSource, retryHeaders, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { startTime } from '../../cli/start-time.ts';
+import { ProgressLine, reasonMs, tellWhyItWaits } from '../batch/progress.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
 import { addFile } from './attached-files.ts';
@@ -349,9 +350,10 @@ const isCutOff = (error: unknown): error is CliError =>
 const terminal: ReadonlySet<string> = new Set(['succeeded', 'dead', 'cancelled', 'expired']);
 
 /** Waits until a task has ended, and prints it. Waits forever without --timeout, unless no node answers for long. */
-async function waitFor(id: string, { http, printer, settings }: Session): Promise<void> {
+async function waitFor(id: string, session: Session): Promise<void> {
+  const { printer, settings } = session;
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
-  const answer = await ended(id, { http, printer, settings }, endMs).catch((error: unknown) => {
+  const answer = await ended(id, session, endMs).catch((error: unknown) => {
     const isOpen = isCutOff(error) || (error instanceof CliError && error.exitCode === exitCodes.unavailable);
     throw isOpen ? withStep(error, `keep waiting with \`quorate task wait ${taskArgument(id)}\``) : error;
   });
@@ -361,21 +363,21 @@ async function waitFor(id: string, { http, printer, settings }: Session): Promis
     throw new CliError(exitCodes.error, `task ${id} is ${task.state}`, `see \`quorate task get ${taskArgument(id)}\``);
 }
 
-async function ended(
-  id: string,
-  { http, printer, settings: { consistency } }: Pick<Session, 'http' | 'printer' | 'settings'>,
-  endMs: number,
-): Promise<unknown> {
+async function ended(id: string, { http, printer, context, settings: { consistency } }: Session, endMs: number): Promise<unknown> {
   // The first request doesn't wait, and so shows at once that a node answers.
   let answer = await http.request('GET', taskPath(id), { query: { consistency } });
   let wasDisputed = false;
+  const line = new ProgressLine(context);
+  const reasonFromMs = performance.now() + reasonMs;
   for (let task = taskSchema.parse(answer); !terminal.has(task.state); task = taskSchema.parse(answer)) {
     const { state, agree, answers, waitsFor } = task;
     if (answers !== undefined && !wasDisputed) printer.note(`Task ${id} waits at ${gateLines(waitsFor).join('\n')}`);
     wasDisputed = answers !== undefined;
+    const isEarly = performance.now() < reasonFromMs;
+    if (!isEarly && !wasDisputed) await tellWhyItWaits(task, context, line);
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `task ${id} is still ${state}`);
-    // A node answers early only at the task's end, and a person should soon hear that the agents don't agree.
-    const mostMs = agree === undefined || wasDisputed ? 30_000 : 1000;
+    // A node answers early only at the task's end, and a person should soon hear of a closed gate or a dispute.
+    const mostMs = agree !== undefined && !wasDisputed ? 1000 : isEarly ? reasonMs + 10 : 10_000;
     const waitMs = Math.max(1, Math.min(mostMs, Math.ceil(endMs - performance.now())));
     answer = await http.awaited(taskPath(id), { query: { consistency }, waitMs }, endMs);
   }

@@ -157,6 +157,8 @@ function addReading(vote: Command, context: Context): void {
     .action(async (id: string, { wait = false }: { readonly wait?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const answer = await session.http.request('GET', pathOf(await wholeVoteId(id, session)));
+      if (wait && voteSchema.parse(answer).state === 'open')
+        session.printer.note(`The vote is open, and waits for ballots; \`quorate vote get ${id}\` shows those that were cast`);
       await print(wait ? await decided(answer, session) : answer, session);
     });
   withPages(vote.command('list').description('list votes, open ones first'))

@@ -92,11 +92,14 @@ export const waitTool = waitingTool({
     wanted.every((each) => each === 'message' || each === 'work')
       ? { after, work: wanted.includes('work'), messages: wanted.includes('message') }
       : undefined,
-  nothing: ({ index, ts }) => ({
-    text: 'Nothing has happened.',
-    data: { events: [], cursor: `${index}.${ts}` },
-    next: 'wait again with this cursor, or end your turn',
-  }),
+  async nothing({ index, ts, work }, { ask }) {
+    const gates = work === undefined ? [] : ((await recordOfWork(ask, work).catch(() => undefined))?.waitsFor ?? []);
+    return {
+      text: `Nothing has happened.${gates.length === 0 ? '' : ` Work ${work} waits: ${gates.map(({ detail }) => detail).join('; ')}.`}`,
+      data: { events: [], cursor: `${index}.${ts}` },
+      next: 'wait again with this cursor, or end your turn',
+    };
+  },
 });
 
 /** The conditions that hold now, however long ago they began: unread messages, ready work, and the named result. */
