@@ -221,4 +221,6 @@ export const versionWith = {
   seatsAfterOpenTime: 9,
   /** A schedule keeps a step such as `0/5` as it was given. A leader of an earlier release would end that schedule. */
   openCronSteps: 9,
+  /** The token of a worker's commands ends with the worker's token. */
+  commandTokensEnd: 9,
 } as const;

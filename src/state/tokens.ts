@@ -51,6 +51,11 @@ export function tokensEndingWith(name: string, tokens: Iterable<Descent>): reado
   return [...ids];
 }
 
+/** The id of a token that a worker creates for its commands. `random` has 12 hexadecimal digits. */
+export const commandTokenId = (random: string): string => `commands-${random}`;
+
+export const isCommandTokenId = (id: string): boolean => /^commands-[\da-f]{12}$/.test(id);
+
 /** Stands for a node's operator where a token's id is expected. No token has this id. */
 export const operatorId = 'operator';
 

@@ -30,6 +30,30 @@ describe('state: tokens of clients', () => {
     expect(log.refusal({ op: 'RevokeToken', token: 'ci' })).to.equal('not_found');
   });
 
+  for (const [version, left] of [
+    [8, ['commands-0123456789ab']],
+    [9, []],
+  ] as const)
+    it(`of a worker's commands ${left.length === 0 ? 'end' : "don't end"} with the worker's token in state version ${version}`, () => {
+      const log = new Log({}, version);
+      for (const id of ['worker', 'other']) log.state.tokens.put({ ...foundingToken('a'.repeat(64)), id });
+      for (const token of ['commands-0123456789ab', 'commands-of-ci']) log.applyBy('worker', tokenCreation({ token }));
+      log.applyBy('other', tokenCreation({ token: 'commands-ba9876543210' }));
+
+      log.must({ op: 'RevokeToken', token: 'worker' });
+
+      expect(idsIn(log.state)).to.deep.equal(['other', ...left, 'commands-of-ci', 'commands-ba9876543210']);
+    });
+
+  it("of a worker's commands expire with the worker's token at the latest", () => {
+    const log = new Log();
+    log.must(tokenCreation({ token: 'worker', scopes: ['admin'], ttlMs: 5_000 }));
+
+    for (const token of ['commands-0123456789ab', 'ci']) log.applyBy('worker', tokenCreation({ token, ttlMs: 9_000 }));
+
+    expect([...log.state.tokens.all()].map(({ endTs = 0 }) => endTs - startTs)).to.deep.equal([5_000, 5_000, 9_000]);
+  });
+
   it('end all at once, so that a creation that is on its way comes too late', () => {
     const log = logWith('mine', 'stolen');
 

@@ -7,7 +7,7 @@ import { contextsPath } from '../../../src/client/contexts/contexts-file.ts';
 import { voterMemoryOf } from '../../../src/client/contexts/voters-file.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { temporaryPath } from '../../../src/executor/process/temporary-files.ts';
-import { isOperatorToken, type Scope } from '../../../src/state/tokens.ts';
+import { commandTokenId, isOperatorToken, type Scope } from '../../../src/state/tokens.ts';
 import { readIfThere, writeDurably } from '../../../src/storage/files.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { ApiError, Http } from '../../cli/http.ts';
@@ -104,7 +104,7 @@ export class CommandAccess {
   }
 
   async #create(signal: AbortSignal): Promise<string> {
-    const [id, atMs] = [`commands-${randomBytes(6).toString('hex')}`, Date.now()];
+    const [id, atMs] = [commandTokenId(randomBytes(6).toString('hex')), Date.now()];
     const body = { id, scopes, ttlMs: lifeMs };
     const { token } = createdSchema.parse(await this.#httpOf(this.#session.settings.token, signal).request('POST', '/v1/tokens', { body }));
     this.#created = [...this.#created.filter((each) => atMs - each.atMs < lifeMs), { id, atMs }];

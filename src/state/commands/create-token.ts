@@ -4,7 +4,7 @@ import { command } from '../command.ts';
 import { name, optional, setOf, text, whole } from '../field.ts';
 import { originOf } from '../machine-rights.ts';
 import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
-import { operatorId, scopes } from '../tokens.ts';
+import { isCommandTokenId, operatorId, scopes } from '../tokens.ts';
 
 /** Lets the bearer of a token use client ports. The log holds only the token's hash. */
 export const createToken = command({
@@ -32,7 +32,8 @@ export const createToken = command({
     if (refusal !== undefined) return refusal;
     const { tokens, index, ts, by } = machine;
     const { hash, agents, swarm, keys } = rest;
-    const endTs = ttlMs === undefined ? undefined : ts + ttlMs;
+    const latestTs = machine.version >= versionWith.commandTokensEnd && isCommandTokenId(id) ? tokens.get(by ?? '')?.endTs : undefined;
+    const endTs = ttlMs === undefined ? latestTs : Math.min(ts + ttlMs, latestTs ?? Infinity);
     tokens.put({ id, hash, scopes: rest.scopes, agents, swarm, keys, endTs, creator: by, index, ...originOf(machine) });
     return done;
   },

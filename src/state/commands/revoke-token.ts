@@ -1,8 +1,11 @@
+import { versionWith } from '../../core/state-rules.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
 import { revokeTokens } from '../machine-rights.ts';
 import { done, refused } from '../machine.ts';
+import { isCommandTokenId } from '../tokens.ts';
 
+/** Ends a token, and those that workers have created with it for their commands. Its other tokens stay. */
 export const revokeToken = command({
   op: 'RevokeToken',
   number: 33,
@@ -17,7 +20,9 @@ export const revokeToken = command({
   check: 'none',
   apply(machine, { token }) {
     if (machine.tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
-    revokeTokens(machine, [token]);
+    const created =
+      machine.version < versionWith.commandTokensEnd ? [] : [...machine.tokens.all()].filter(({ creator }) => creator === token);
+    revokeTokens(machine, [token, ...created.map(({ id }) => id).filter(isCommandTokenId)]);
     return done;
   },
 });
