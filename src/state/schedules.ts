@@ -36,5 +36,5 @@ export const taskOfDate = (schedule: string, ts: number): TaskId =>
   );
 
 /** The name of the schedule that would make a task with this id, if it has that form. */
-export const scheduleOfTask = (task: TaskId): string | undefined =>
+export const scheduleOfTask = (task: string): string | undefined =>
   task.endsWith('Z') ? /^\{?([^{}]+)\}?@[\d-]+T[\d:]+Z$/.exec(task)?.[1] : undefined;

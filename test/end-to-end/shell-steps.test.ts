@@ -105,6 +105,14 @@ describe('end to end: quorate step', () => {
     }
   });
 
+  it("submits neither a landing nor a schedule's task with the worker's rights", async () => {
+    const landing = `'{"type": "quorate.land", "payload": {"changes": ["a"], "onto": "main"}}'`;
+    const dated = `'{"type": "sh", "id": "daily@2030-01-01T00:00:00Z"}'`;
+    const script = [`spawn a ${landing}`, `on-cancel b ${landing}`, `spawn c ${dated}`].map((verb) => `quorate step ${verb}; echo $?`);
+
+    expect(await endOf('lands', script.join('\n'))).to.include({ result: '7\n7\n7' });
+  });
+
   it('saves the step that uses up the budget, and stops before the next', async () => {
     const script = `quorate step run a -- sh -c 'quorate step spend usd=1; quorate step save 1'; quorate step run b -- touch b`;
     await submit('dear', script, { budget: { usd: 1 } });

@@ -3,7 +3,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type StepRun, type TaskContext } from '../../client/index.ts';
 import { stepNotesOf } from '../../client/worker/handler-call.ts';
+import { landingType } from '../../core/landing.ts';
 import { withdrawalOf } from '../../core/steps.ts';
+import { scheduleOfTask } from '../../state/schedules.ts';
 import type { Checkpoint } from '../execution/checkpoint.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
 import type { BackgroundSteps } from './background-steps.ts';
@@ -30,6 +32,14 @@ export interface CommandStepsParts {
 /** Saved with a step whose command has read its stdin to the end. */
 const drainedNote = 'read stdin';
 
+/** The worker submits a command's tasks with its own token. So it refuses those that need more than `submit`. */
+function excessOfRights(call: StepCall): string | undefined {
+  const tasks = call.is === 'spawn' ? call.tasks : call.is === 'on-cancel' && call.task !== null ? [call.task] : [];
+  if (tasks.some(({ type }) => type === landingType)) return 'a step starts no landing; a person does that with `quorate land`';
+  const dated = tasks.map(({ id }) => String(id)).find((id) => scheduleOfTask(id) !== undefined);
+  return dated && `the id ${dated} has the form of a schedule's tasks; choose another`;
+}
+
 /** Turns the calls of `quorate step` by one command into those of its handler's context, which has all the rules. */
 export class CommandSteps {
   readonly #parts: CommandStepsParts;
@@ -52,6 +62,8 @@ export class CommandSteps {
     const { call, within = '', isBackground = false } = await link.read(stepRequestSchema);
     if ((call.is === 'spawn' || call.is === 'on-cancel') && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
+    const excess = excessOfRights(call);
+    if (excess !== undefined) return { is: 'forbidden', why: excess };
     if ('name' in call && this.#parts.workersSteps?.test(call.name) === true)
       return { is: 'forbidden', why: `the worker keeps the name ${call.name} for a step of its own; choose another` };
     this.#parts.readUsage();
