@@ -56,6 +56,8 @@ export const changeSchema = z.object({
       removed: z.number(),
       /** The number of conflicting files that the tool has left as they were. */
       untouched: z.number().optional(),
+      /** The number of files in which it drops edits of a landed change, or its own side of a conflict. */
+      dropped: z.number().optional(),
     })
     .optional(),
 });

@@ -9,11 +9,8 @@ const { text, count, named } = answerParts;
 
 /** The rules of git-check-ref-format(1), and no dash in front. */
 const badBranch = /^[-/.]|^(HEAD|@)$|^refs\/|[/.]$|\/[/.]|\.\.|@\{|\.lock(\/|$)|[\s\p{Cc}~^:?*[\\]/u;
-const branchName = z
-  .string()
-  .min(1)
-  .max(200)
-  .refine((name) => !badBranch.test(name), 'must be the name of a branch, such as main');
+export const isBranchName = (name: string): boolean => !badBranch.test(name);
+const branchName = z.string().min(1).max(200).refine(isBranchName, 'must be the name of a branch, such as main');
 
 const changeIds = z.array(requestParts.taskName).min(1).max(landingLimits.changes);
 
@@ -108,17 +105,6 @@ export type ReadyItem = LandingItem & { readonly change: Change };
 
 export const mayLand = (item: LandingItem): item is ReadyItem =>
   item.change !== undefined && ['queued', 'checking', 'blocked', 'open'].includes(item.state);
-
-export const isFinal = ({ state }: LandingItem): boolean => ['merged', 'failed', 'rejected'].includes(state);
-
-/**
- * Whether a landing has ended before it looked for its merged changes in the target. It looks once all its changes are
- * settled, and then succeeds unless one has failed.
- */
-export function hasEndedUnconfirmed(state: string, items: readonly LandingItem[]): boolean {
-  const merged = items.filter((item) => item.state === 'merged').length;
-  return merged > 0 && (merged === items.length ? state !== 'succeeded' : !items.every((item) => isFinal(item)));
-}
 
 export const landingAnswer = z.object({ onto: text, items: z.array(itemAnswer) });
 

@@ -89,6 +89,7 @@ describe('api: what the holders of changes and landings can do @slow', () => {
     const { id, send } = await heldLanding('a');
     const report = (progress: object) => send('progress', { progress });
 
+    expect(await report({ state: 'merged', ownBranch: ':/landed/a' }), 'git would search for this').to.equal(403);
     const named = [await report({ state: 'merged', ownBranch: 'quorate/rejected-1-2' }), await report({ state: 'open' })];
     await judge('a', 'rejected');
 

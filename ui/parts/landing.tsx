@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { hasEndedUnconfirmed } from '../../src/contract/landing-end.ts';
 import type { LandingItem } from '../../src/contract/landing.ts';
 import type { OpenChange } from '../../src/contract/reviews.ts';
 import type { Task } from '../data/answers.ts';
@@ -52,11 +53,13 @@ export function LandingProgress({ id }: { readonly id: string }) {
           const ownBranch = items.find((item) => item.ownBranch !== undefined)?.ownBranch;
           const obstacle =
             task.state === 'succeeded' ? undefined : (task.waitsFor?.find(({ gate }) => gate !== 'wait')?.detail ?? task.error);
+          // The branch may then lack the changes, or fail the check.
+          const isUnconfirmed = task.endedAt !== undefined && hasEndedUnconfirmed(task.state, items, task.error);
           return (
             <>
               <p>
-                <Pill state={task.state} /> {items.filter(({ state }) => state === 'merged').length} of {items.length} landed on{' '}
-                {ownBranch ?? onto}. {obstacle && sentence(obstacle)}
+                <Pill state={task.state} /> {items.filter(({ state }) => state === 'merged').length} of {items.length}{' '}
+                {isUnconfirmed ? 'were merged earlier into' : 'landed on'} {ownBranch ?? onto}. {obstacle && sentence(obstacle)}
               </p>
               <Table
                 heads={['Change', 'State', 'Detail']}
@@ -68,7 +71,7 @@ export function LandingProgress({ id }: { readonly id: string }) {
                   <span class="prose">{item.detail}</span>,
                 ]}
               />
-              {ownBranch !== undefined && (
+              {ownBranch !== undefined && !isUnconfirmed && (
                 <>
                   <p class="quiet">To take them, run this on {onto} in the worker's checkout:</p>
                   <Command text={`git merge --ff-only ${quoted(ownBranch)}`} />

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { hasEndedUnconfirmed, isFinal, landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { hasEndedUnconfirmed, isFinal } from '../../../src/contract/landing-end.ts';
+import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isTerminal, taskStates } from '../../../src/tasks/task.ts';
@@ -15,6 +16,10 @@ type ShownLanding = z.infer<typeof startedLandingAnswer>;
 const taskSchema = z.object({ state: z.enum(taskStates), error: z.string().nullish() });
 
 const [pollMs, unclaimedMs] = [500, 10_000];
+
+export async function hasLandingEnded(id: string, { http }: Session): Promise<boolean> {
+  return isTerminal(taskSchema.parse(await http.persistent('GET', taskPath(id), {})).state);
+}
 
 /** Prints each step of each change, until the landing has ended or only approvals can move it. @throws CliError */
 export async function followLanding(started: ShownLanding & { readonly id: string }, session: Session): Promise<void> {
@@ -40,8 +45,8 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
     const hasEnded = isTerminal(state);
     if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
       // A landing also compares its notes with the target before it waits.
-      const isUnconfirmed = hasEnded && hasEndedUnconfirmed(state, items);
-      printLanding({ ...started, items, isUnconfirmed: isUnconfirmed || undefined }, session);
+      const isUnconfirmed = hasEnded && hasEndedUnconfirmed(state, items, error);
+      printLanding({ ...started, items, isUnconfirmed: isUnconfirmed || undefined }, session, hasEnded ? 'ended' : 'unfinished');
       if (state === 'succeeded' && items.every((item) => item.state === 'merged')) return;
       throw hasEnded
         ? new CliError(exitCodes.error, error ?? `the landing is ${state}, but not all changes have landed`)
@@ -69,7 +74,7 @@ function approvalsNeeded(items: readonly LandingItem[]): CliError {
   );
 }
 
-export function printLanding(landing: ShownLanding, { printer }: Session): void {
+export function printLanding(landing: ShownLanding, { printer }: Session, phase: 'unfinished' | 'ended'): void {
   const { items, onto } = landing;
   printer.rows(landing, items, ['TASK', 'STATE', 'REVISION', 'DETAIL'], ({ id, state, task, detail = '-' }) => [
     id,
@@ -80,6 +85,8 @@ export function printLanding(landing: ShownLanding, { printer }: Session): void 
   if (printer.format !== 'table') return;
   const ownBranch = items.find((item) => item.ownBranch !== undefined)?.ownBranch;
   const count = `${items.filter(({ state }) => state === 'merged').length} of ${items.length}`;
+  if (landing.isUnconfirmed === true && phase === 'ended')
+    return printer.line(`${count} were merged earlier; the landing has ended without confirming that`);
   if (landing.isUnconfirmed === true)
     return printer.line(`${count} were merged earlier; no worker has looked yet whether ${ownBranch ?? onto} still has them`);
   printer.line(`${count} landed on ${ownBranch ?? onto}`);

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
-import { isFinal, pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { isFinal } from '../../../src/contract/landing-end.ts';
+import { pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isFailure, taskStates } from '../../../src/tasks/task.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
@@ -13,7 +14,7 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
 import { sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { few } from '../explain/explanations.ts';
-import { followLanding, printLanding } from './following.ts';
+import { followLanding, hasLandingEnded, printLanding } from './following.ts';
 
 interface LandFlags {
   readonly batch?: string;
@@ -72,10 +73,10 @@ async function land(choice: Choice, { onto, wait, acceptResolutions, pullRequest
     printer.note(`Left out (${why}): ${few(skipped.flatMap((row) => (row.why === why ? row.id : [])))}`);
   if (items.length === 0)
     throw new CliError(exitCodes.error, 'no change is approved', 'review them in `quorate ui`, or with `quorate task review ID --approve`');
-  // A repeated landing that has found changes missing has ended already.
-  const hasFailed = items.every((item) => isFinal(item)) && items.some(({ state }) => state === 'failed');
-  if (id !== undefined && (wait === true || hasFailed)) return await followLanding({ ...started, id }, session);
-  printLanding(started, session);
+  // A repeated landing may have failed already.
+  if (id !== undefined && (wait === true || (items.every((item) => isFinal(item)) && (await hasLandingEnded(id, session)))))
+    return await followLanding({ ...started, id }, session);
+  printLanding(started, session, 'unfinished');
   if (id !== undefined && printer.format === 'table')
     printer.note(`The landing is task ${id}. To follow it, repeat this command with --wait.`);
 }

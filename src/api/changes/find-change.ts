@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { type Change, changeFiles, changeSchema, type Revision, revisionSchema } from '../../contract/change.ts';
-import { type LandingNote, landingNoteSchema } from '../../contract/landing.ts';
+import { isBranchName, type LandingNote, landingNoteSchema } from '../../contract/landing.ts';
 import { requestParts } from '../../contract/requests/parts.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { jsonIn } from '../../core/parse-json.ts';
@@ -124,6 +124,12 @@ function factsIn(bytes: Uint8Array): Change | undefined {
   }
 }
 
+/** People are told to merge a note's branch, and release 1.3.0 has stored any text as its name. */
+function noteIn(json: string): LandingNote | undefined {
+  const note = landingNoteSchema.safeParse(jsonIn(json)).data;
+  return note?.ownBranch === undefined || isBranchName(note.ownBranch) ? note : { ...note, ownBranch: undefined };
+}
+
 async function reviewsOf(
   task: Task,
   commit: string,
@@ -135,7 +141,7 @@ async function reviewsOf(
   let request: FoundChange['request'];
   let hasLanded = false;
   await records.of(task, { full: true, where: (each) => 'commit' in each && each.commit === commit }, (review) => {
-    const note = review.kind === 'landing' ? landingNoteSchema.safeParse(jsonIn(review.note)).data : undefined;
+    const note = review.kind === 'landing' ? noteIn(review.note) : undefined;
     if (note !== undefined && landings.every(({ onto }) => onto !== note.onto)) landings.push(note);
     hasLanded ||= note?.state === 'merged';
     if (review.kind !== 'review' || (review.verdict === 'approved' && review.position < handedIn)) return 'next';

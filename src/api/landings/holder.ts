@@ -1,4 +1,4 @@
-import type { LandingProgress, ReturnRequest } from '../../contract/landing.ts';
+import { isBranchName, type LandingProgress, type ReturnRequest } from '../../contract/landing.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { FoundChange } from '../changes/find-change.ts';
@@ -23,7 +23,7 @@ export function checkProgress(
 ): void {
   if (!order.pullRequest && (state === 'open' || pullRequest !== undefined)) throw forbidden('this landing opens no pull requests');
   // People are told to merge this branch.
-  if (ownBranch !== undefined && (ownBranch.startsWith('-') || !ownBranch.endsWith(`landed/${order.onto}`)))
+  if (ownBranch !== undefined && (!isBranchName(ownBranch) || !ownBranch.endsWith(`landed/${order.onto}`)))
     throw forbidden(`${ownBranch} is not Quorate's branch for ${order.onto}`);
   if (version === lineage.newest && obstacleOf(node, lineage, order) === undefined) return;
   // The version had its approval when the landing went to push it. The holder may still tell how that has ended.

@@ -111,15 +111,19 @@ function lackOfApproval(node: NodeService, lineage: Lineage, { acceptResolutions
   // A deleted or binary file has no markers, so a tool that does nothing would pass.
   if (resolution.untouched !== undefined) return 'its tool has left a conflicting file as it was, so it needs your approval';
   if (files === 0) return 'its resolution drops the whole change, so it needs your approval';
+  if (resolution.dropped !== undefined) return 'its resolution drops edits of this change or of a landed one, so it needs your approval';
   return acceptResolutions ? undefined : 'its resolution is new code, and needs your approval';
 }
 
+/** A predecessor that has changed no file passes its own base on, so its predecessors stand in for it. */
 async function unlandedBefore(node: NodeService, { task }: FoundChange, terms: LandingTerms, bounds: ReadBounds): Promise<string[]> {
   const ids: string[] = [];
-  for (const id of (await rowOfChange(node, task, bounds)).extras?.after ?? []) {
+  const predecessors = new Set((await rowOfChange(node, task, bounds)).extras?.after);
+  for (const id of predecessors) {
     const found = await changeOrWhyNot(node, id, bounds);
-    if (typeof found === 'string' || found.facts.files === 0 || found.task.state !== 'succeeded') continue;
-    if (itemStateOf(node, await lineageOf(node, found, bounds), terms).state !== 'merged') ids.push(id);
+    if (typeof found === 'string' || found.task.state !== 'succeeded') continue;
+    if (found.facts.files === 0) for (const earlier of found.task.extras?.after ?? []) predecessors.add(earlier);
+    else if (itemStateOf(node, await lineageOf(node, found, bounds), terms).state !== 'merged') ids.push(id);
   }
   return ids;
 }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { hasEndedUnconfirmed, type LandingItem, type LandingOrder, type LandingRequest } from '../../contract/landing.ts';
+import { hasEndedUnconfirmed } from '../../contract/landing-end.ts';
+import type { LandingItem, LandingOrder, LandingRequest } from '../../contract/landing.ts';
 import { familyOf, idInFamily, isSamePlace, mayBeSame } from '../../contract/repository.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
 import { defined } from '../../core/assert.ts';
@@ -69,7 +70,8 @@ export async function startLanding(node: NodeService, { batch, tasks, ...terms }
         ? itemOfLineage(node, change, lineage, { ...terms, id }, context)
         : landingItemOf(node, change, { ...terms, id }, context)),
     );
-  const isUnconfirmed = ended === undefined ? items.some(({ state }) => state === 'merged') : hasEndedUnconfirmed(ended.state, items);
+  const isUnconfirmed =
+    ended === undefined ? items.some(({ state }) => state === 'merged') : hasEndedUnconfirmed(ended.state, items, ended.error);
   return { id: ended?.state === 'succeeded' ? undefined : id, isUnconfirmed: isUnconfirmed || undefined, onto: terms.onto, items, skipped };
 }
 

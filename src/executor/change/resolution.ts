@@ -4,6 +4,7 @@ import { changedPaths, patchOf, sizeOf } from '../git/diff.ts';
 import { replayChange } from '../git/merge.ts';
 import { readablePath } from '../git/quoted-path.ts';
 import type { Repository } from '../git/repository.ts';
+import { droppedEdits } from './dropped-edits.ts';
 
 /** The work of a tool that has fitted an approved change to its target. */
 export interface Resolution {
@@ -34,8 +35,9 @@ export async function resolutionOf(
   const parts = await Promise.all([patchOf(git, replayed, commit), ...sides.map((side) => patchOf(git, side, commit, '--', ...untouched))]);
   const patch = parts.every((part) => part !== undefined) ? Buffer.concat(parts) : undefined;
   const size = await sizeOf(git, replayed, commit);
+  const dropped = await droppedEdits(git, earlier, { base, commit }, { touched, conflicts });
   return {
-    size: { ...size, files: size.files + untouched.length, untouched: untouched.length || undefined },
+    size: { ...size, files: size.files + untouched.length, untouched: untouched.length || undefined, dropped: dropped.length || undefined },
     patch: patch !== undefined && patch.length <= fileBounds.bytes ? patch : undefined,
   };
 }

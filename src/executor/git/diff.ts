@@ -1,6 +1,7 @@
 import type { Change } from '../../contract/change.ts';
 import { fileBounds } from '../../state/bounds.ts';
 import type { Git } from './git.ts';
+import { hiddenTextIn, sectionsOf } from './hidden-text.ts';
 import { readablePath } from './quoted-path.ts';
 
 // `diff-tree` ignores the user's settings for colours, prefixes and drivers, any of which would break `git apply`.
@@ -10,7 +11,11 @@ const diffTree = ['diff-tree', '-r', '--ignore-submodules=none'];
 export async function sizeOf(git: Git, from: string, to: string): Promise<Pick<Change, 'files' | 'added' | 'removed'>> {
   const line = await git.run([...diffTree, '-M', '--shortstat', from, to]);
   const count = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(line)?.[1] ?? 0);
-  return { files: count('file'), added: count('insertion'), removed: count('deletion') };
+  // Git counts no line of a file that it takes for binary.
+  const { revealed = [] } = (await readablePatchOf(git, from, to, [])) ?? {};
+  const lines = revealed.flatMap((section) => section.split('\n@@ ').slice(1)).flatMap((hunk) => hunk.split('\n').slice(1));
+  const countRevealed = (sign: string): number => lines.filter((each) => each.startsWith(sign)).length;
+  return { files: count('file'), added: count('insertion') + countRevealed('+'), removed: count('deletion') + countRevealed('-') };
 }
 
 /** The commits among these that add and remove as many lines in these paths as `model` does. */
@@ -20,10 +25,31 @@ export async function sizedLike(git: Git, model: string, commits: readonly strin
   return commits.filter((commit) => sizes.get(commit) === sizes.get(model));
 }
 
-/** Undefined if it is too large to attach. */
+/** Shows text as text, whatever git takes it for. Undefined if it is too large to attach. */
 export async function patchOf(git: Git, from: string, to: string, ...filter: string[]): Promise<Uint8Array | undefined> {
-  const { bytes, droppedBytes } = await git.printed([...diffTree, '-M', '--patch', '--binary', from, to, ...filter]);
-  return droppedBytes > 0 || bytes.length > fileBounds.bytes ? undefined : bytes;
+  return (await readablePatchOf(git, from, to, filter))?.patch;
+}
+
+/** `revealed` are the sections of the patch that git would have printed as binary. */
+async function readablePatchOf(
+  git: Git,
+  from: string,
+  to: string,
+  filter: readonly string[],
+): Promise<{ readonly patch: Uint8Array; readonly revealed: readonly string[] } | undefined> {
+  const print = async (flag: string): Promise<Uint8Array | undefined> => {
+    const { bytes, droppedBytes } = await git.printed([...diffTree, '-M', '--patch', flag, from, to, ...filter]);
+    return droppedBytes > 0 ? undefined : bytes;
+  };
+  const plain = await print('--binary');
+  if (plain === undefined) return undefined;
+  const sections = sectionsOf(plain);
+  const hidden = new Set(await hiddenTextIn(git, sections));
+  const asText = hidden.size === 0 ? plain : await print('--text');
+  if (asText === undefined) return undefined;
+  const texts = sectionsOf(asText);
+  const patch = Buffer.from(texts.map((text, at) => (hidden.has(at) ? text : sections[at])).join(''), 'latin1');
+  return patch.length > fileBounds.bytes ? undefined : { patch, revealed: texts.filter((_, at) => hidden.has(at)) };
 }
 
 /**

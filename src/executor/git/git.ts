@@ -95,7 +95,11 @@ export class Git {
     // A cache of credentials or a shared connection of ssh is meant to stay.
     const { ended } = await runBounded({ ...started, stdin, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
     if (ended?.exit === 0) return ended.stdout;
-    const why = ended === undefined ? 'it has timed out' : ended.stderr.bytes.toString().trim() || `exit ${ended.exit}`;
+    // Git LFS names the cause of a failure on stdout.
+    const said = [args[0] === 'lfs' ? ended?.stdout : undefined, ended?.stderr]
+      .map((each) => each?.bytes.toString().trim())
+      .filter(Boolean);
+    const why = ended === undefined ? 'it has timed out' : said.join('\n') || `exit ${ended.exit}`;
     throw new GitError(`git ${args[0]}: ${why}`, ended?.exit);
   }
 

@@ -14,7 +14,7 @@ export const lacksLargeFile = ({ message }: GitError): boolean => lacksContent.t
  */
 export async function hasLargeFiles(git: Git, commit: string): Promise<boolean> {
   const has = async (text: string, ...paths: string[]): Promise<boolean> =>
-    (await git.ask(['grep', '--quiet', '-I', '-E', text, commit, '--', ...paths])) !== undefined;
+    (await git.ask(['grep', '--quiet', '--text', '-E', text, commit, '--', ...paths])) !== undefined;
   if (!(await has('filter=lfs', ':(glob)**/.gitattributes'))) return false;
   if ((await git.ask(['lfs', 'version'])) !== undefined) return true;
   if (await has('^oid sha256:[0-9a-f]{64}$')) throw new GitError('the commit has files of Git LFS; install git-lfs', 1);

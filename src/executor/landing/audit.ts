@@ -17,7 +17,8 @@ const findings = new BoundedMap<string, { readonly tip: string; readonly commits
 
 /**
  * Compares the cluster's notes with the target. A note says that a change has landed, but a person may have reset the
- * branch since, or the note's writer may have lied. The audit lands nothing again, because a reset may be meant.
+ * branch since, a later change may have undone it, or the note's writer may have lied. The audit lands nothing again,
+ * because a reset may be meant.
  */
 export class TargetAudit {
   readonly #landing: string;
@@ -43,11 +44,6 @@ export class TargetAudit {
     const open = doubtful.filter(({ state, change }) => state !== 'merged' || !commits.has(change.commit));
     for (const item of open) if (await this.#correct(item, tip)) commits.add(item.change.commit);
     return open.length === 0 ? items : await this.#link.items();
-  }
-
-  /** Records that this worker has taken the target from one commit to the next with this change. */
-  noteLanded({ change }: ReadyItem, from: string, to: string): void {
-    findings.touch(this.#landing, { tip: to, commits: this.#foundIn(from).add(change.commit) });
   }
 
   #foundIn(tip: string): Set<string> {

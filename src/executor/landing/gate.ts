@@ -50,7 +50,12 @@ export class LandingGate {
     const shown = await this.#link.change(item.task);
     if (!isSamePlace(shown.repository, repository.name))
       throw new UnfitChangeError(`it was made for ${shown.repository}, and this worker lands on ${repository.name}`);
-    const { base, commit } = await new ShownChanges(repository, this.#link).verified(shown, item.hasLanded === true);
+    const { base, commit, dropped } = await new ShownChanges(repository, this.#link).verified(shown, item.hasLanded === true);
+    // The node holds such a resolution back only if its worker has declared that.
+    if (dropped !== undefined && shown.verdict !== 'approved')
+      throw new UnfitChangeError(
+        `its resolution drops edits of this change or of a landed one; read \`quorate task diff ${item.task}\`, and approve it before you land again`,
+      );
     // On another base, the same small diff of a resolution may hide other edits than the approved ones.
     if (shown.resolutionBytes !== undefined && !(await this.#hasFilesOf(base, tip)))
       throw new UnfitChangeError(

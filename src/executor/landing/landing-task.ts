@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { failedWith, messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
+import { shortfallOf } from '../../contract/landing-end.ts';
 import { type LandingItem, type LandingOrder, landingOrderSchema, pruneOrderSchema } from '../../contract/landing.ts';
 import type { Environment } from '../../core/environment.ts';
 import { cloneCapability, landingCapabilities, wakeSignal } from '../../core/landing.ts';
@@ -19,7 +20,8 @@ import { MergeQueue } from './merge-queue.ts';
 import { OwnTarget } from './own-target.ts';
 import { pruneChanges } from './prune.ts';
 import { PullRequests } from './pull-requests.ts';
-import { remoteTarget } from './target.ts';
+import { repeatedTrial } from './repeated-trial.ts';
+import { type LandingTarget, remoteTarget } from './target.ts';
 import type { LandingWay } from './way.ts';
 
 // `quorate land` (docs/guide/landing.md). A landing makes passes over its changes, and waits between them without a
@@ -67,8 +69,10 @@ async function land(order: LandingOrder, parts: ChangeParts, execution: Executio
   const { context } = execution;
   const { repository } = parts;
   const link = new LandingLink(execution);
-  const target =
-    repository.target === undefined ? new OwnTarget(repository, order.onto) : remoteTarget(repository, repository.target, order.onto);
+  const target: LandingTarget =
+    repository.target === undefined
+      ? new OwnTarget(repository, order.onto, (commit, base) => repeatedTrial(parts, execution, commit, base))
+      : remoteTarget(repository, repository.target, order.onto);
   const audit = new TargetAudit(execution.task.id, repository, link, target);
   const run = { parts, execution, order, link, target, audit, gate: new LandingGate(repository, execution, link) };
   const way: LandingWay = order.pullRequest ? new PullRequests(run) : new MergeQueue(run);
@@ -77,11 +81,12 @@ async function land(order: LandingOrder, parts: ChangeParts, execution: Executio
     const before = await audit.run(await link.items());
     const { memory: ofWay, restMs = pauseMs.least } = await way.pass(before, memory.ofWay);
     const items = await audit.run(await link.items());
+    if (target.refusal !== undefined) throw new FatalTaskError(target.refusal);
     const merged = items.filter(({ state }) => state === 'merged');
     if (merged.length > memory.pruned) await pruneMerged(merged, parts, execution, link);
     if (merged.length === items.length)
       return { onto: order.onto, merged: Object.fromEntries(merged.map(({ id, landedAs }) => [id, landedAs])) };
-    if (items.every(({ state }) => ['merged', 'failed', 'rejected'].includes(state))) throw shortfallOf(items);
+    if (items.every(({ state }) => ['merged', 'failed', 'rejected'].includes(state))) throw new FatalTaskError(shortfallOf(items));
     if (memory.waits >= stepLimits.steps) throw new FatalTaskError('the landing has waited for too long; repeat `quorate land` to go on');
     const states = hash('sha256', items.map(({ task, state }) => `${task} ${state}`).join());
     const sinceMs = states === memory.states ? memory.sinceMs : Date.now();
@@ -103,11 +108,4 @@ async function pruneMerged(
   const noteFailure = (error: unknown): void => execution.note(`some refs stay until \`quorate land --prune\`: ${messageOf(error)}`);
   await pruneChanges(repository, execution, { prune: 'merged', changes: merged.map(({ id }) => id) }).catch(noteFailure);
   await link.pruneOtherClones().catch(noteFailure);
-}
-
-/** A landing succeeds only if all its changes have landed. */
-function shortfallOf(items: readonly LandingItem[]): FatalTaskError {
-  const left = items.filter(({ state }) => state !== 'merged');
-  const lines = left.map(({ id, state, detail = state }) => `${id}: ${detail.split('\n')[0]}`);
-  return new FatalTaskError(`${left.length} of ${items.length} changes have not landed. ${lines.join('; ')}`);
 }

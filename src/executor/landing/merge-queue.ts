@@ -2,12 +2,12 @@ import * as z from 'zod';
 import { FatalTaskError } from '../../client/index.ts';
 import { type LandingItem, mayLand, type ReadyItem } from '../../contract/landing.ts';
 import { briefReasonOf } from '../change/flag-command.ts';
-import { runTrial, type TrialOutcome, undisturbed } from '../change/trial.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
 import { undoneText } from './audit.ts';
 import { candidateOn } from './candidate.ts';
 import type { AdmittedChange } from './gate.ts';
+import { repeatedTrial } from './repeated-trial.ts';
 import type { LandingRun, LandingWay, PassEnd } from './way.ts';
 
 /**
@@ -27,9 +27,6 @@ interface Misfit {
   /** The paths that conflict. */
   readonly paths: readonly string[];
 }
-
-/** `flake` is the failure of a check that has passed when it was repeated. */
-type RepeatedTrial = TrialOutcome & { readonly flake?: string | undefined };
 
 /** Puts approved changes on a target, one after the other. Only git and the cluster remember how far it has come. */
 export class MergeQueue implements LandingWay {
@@ -57,7 +54,7 @@ export class MergeQueue implements LandingWay {
 
   /** Any change may mend a red target, so each is tried once on it. Blocked changes have been tried on `redTree`. */
   async #land(listed: ReadyItem, redTree: string | undefined): Promise<Misfit | undefined> {
-    const { parts, execution, link, target, gate, audit } = this.#run;
+    const { parts, execution, link, target, gate } = this.#run;
     const { onto, ownBranch } = target;
     for (let item = await link.confirmed(listed); item !== undefined; item = await link.confirmed(listed)) {
       const tip = await target.tip();
@@ -78,14 +75,13 @@ export class MergeQueue implements LandingWay {
       let detail = `already in ${short}`;
       if (candidate.is === 'new') {
         await link.report(item, { state: 'checking' });
-        const { failure, output, flake } = await this.#trial(candidate.commit, tip);
+        const { failure, output, flake } = await repeatedTrial(parts, execution, candidate.commit, tip);
         if (failure !== undefined) return await this.#blame({ ...item, state: 'checking' }, tip, `${failure}\n\n${output}`.trim());
         if (!(await this.#advance(item, change, tip, candidate.commit))) continue;
         this.#tipVerdict = { tree: await parts.repository.treeOf(candidate.commit), atMs: Date.now() };
         detail = `as ${short}${flake === undefined ? '' : `; its check is flaky: it failed once, and passed when repeated. ${flake}`}`;
       }
       await link.report(item, { state: 'merged', detail, landedAs: candidate.commit, ownBranch });
-      audit.noteLanded(item, tip, candidate.is === 'new' ? candidate.commit : tip);
       break;
     }
     return undefined;
@@ -124,11 +120,11 @@ export class MergeQueue implements LandingWay {
 
   /** Checks the bare target unless that is known, and reports a failure on the change that waits for it. */
   async #isRed(item: ReadyItem, tip: string): Promise<boolean> {
-    const { parts, link, target } = this.#run;
+    const { parts, execution, link, target } = this.#run;
     const tree = await parts.repository.treeOf(tip);
     const known = this.#tipVerdict;
     if (known?.tree !== tree || (known.failure !== undefined && Date.now() - known.atMs > redForMs)) {
-      const outcome = await this.#trial(tip, tip);
+      const outcome = await repeatedTrial(parts, execution, tip, tip);
       this.#tipVerdict = { tree, atMs: Date.now(), failure: outcome.failure && briefReasonOf(outcome) };
     }
     const failure = this.#tipVerdict?.failure;
@@ -162,15 +158,5 @@ export class MergeQueue implements LandingWay {
       if ((await changedPaths(repository.git, change.base, change.commit)).some((path) => paths.includes(path))) return item;
     }
     return undefined;
-  }
-
-  /** A failed check is repeated, because a check costs less than a tool's turn and a person's review. */
-  async #trial(commit: string, base: string): Promise<RepeatedTrial> {
-    const { parts, execution } = this.#run;
-    const attempt = (): Promise<TrialOutcome> => runTrial(parts, execution, { commit, base, shownFolder: '.', upTo: 'check' });
-    const first = await undisturbed(parts, execution, attempt);
-    if (first.failure === undefined) return first;
-    execution.note(`the check of ${commit.slice(0, 12)} has failed, and is repeated`);
-    return { ...(await undisturbed(parts, execution, attempt)), flake: briefReasonOf(first) };
   }
 }

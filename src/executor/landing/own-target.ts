@@ -1,4 +1,6 @@
 import { FatalTaskError } from '../../client/index.ts';
+import { briefReasonOf } from '../change/flag-command.ts';
+import type { TrialOutcome } from '../change/trial.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { mergeCommits, replayChange } from '../git/merge.ts';
 import { branchRef, landedBranchOf } from '../git/refs.ts';
@@ -6,30 +8,62 @@ import type { Repository } from '../git/repository.ts';
 import { trailerOf } from './presence.ts';
 import type { LandingTarget } from './target.ts';
 
+type CommitCheck = (commit: string, base: string) => Promise<TrialOutcome>;
+
+/** A commit that joins the tips of the user's branch and of Quorate's, and fails the check. */
+interface RedJoin {
+  readonly users: string;
+  readonly own: string;
+  readonly commit: string;
+  readonly refusal: string;
+}
+
 /**
  * The target of a worker without `--push`. Quorate's branch is the user's branch, and on top the landed changes that
  * the user has not taken yet. So the user can fast-forward to it, and gets nothing else. A commit that the user has
  * dropped leaves it too: the reflog of the user's branch tells such a commit from one that was never taken.
+ *
+ * If the user's branch has moved, both are joined. Quorate's branch follows only if that commit passes the check.
  */
 export class OwnTarget implements LandingTarget {
   readonly onto: string;
   readonly ownBranch: string;
   readonly #repository: Repository;
+  readonly #check: CommitCheck;
+  #red: RedJoin | undefined;
 
-  constructor(repository: Repository, onto: string) {
+  constructor(repository: Repository, onto: string, check: CommitCheck) {
+    this.#check = check;
     this.onto = onto;
     this.ownBranch = landedBranchOf(repository.branchPrefix, onto);
     this.#repository = repository;
   }
 
+  get refusal(): string | undefined {
+    return this.#red?.refusal;
+  }
+
+  /** A join that fails the check is a tip too, because the next change may fix it. */
   async tip(): Promise<string> {
     const repository = this.#repository;
     const users = await repository.resolve(branchRef(this.onto));
     if (users === undefined) throw new FatalTaskError(`${repository.root} has no branch ${this.onto}`);
     const own = await repository.resolve(branchRef(this.ownBranch));
-    const tip = own === undefined ? users : await this.#joined(users, own);
-    if (own !== undefined && own !== tip) await this.#move(own, tip);
-    return tip;
+    if (this.#red?.users === users && this.#red.own === own) return this.#red.commit;
+    this.#red = undefined;
+    if (own === undefined) return users;
+    const commit = await this.#joined(users, own);
+    if (commit === own) return own;
+    const outcome = commit === users ? undefined : await this.#check(commit, users);
+    if (outcome?.failure === undefined) await this.#move(own, commit);
+    else this.#red = { users, own, commit, refusal: this.#refusalOf(outcome) };
+    // The user may have gone on during the check.
+    return await this.tip();
+  }
+
+  #refusalOf(outcome: TrialOutcome): string {
+    const { onto, ownBranch } = this;
+    return `${onto} with the changes on ${ownBranch} fails the check, so don't merge that branch; fix ${onto} or delete ${ownBranch}, and land again. ${briefReasonOf(outcome)}`;
   }
 
   /** A commit that the user has dropped would leave the branch again at once. */
@@ -40,7 +74,7 @@ export class OwnTarget implements LandingTarget {
   async advance(tip: string, commit: string): Promise<boolean> {
     if ((await this.tip()) !== tip) return false;
     const own = await this.#repository.resolve(branchRef(this.ownBranch));
-    if ((own ?? tip) !== tip) return false;
+    if ((own ?? tip) !== (this.#red?.own ?? tip)) return false;
     await this.#move(own, commit);
     return true;
   }

@@ -8,6 +8,7 @@ import { lacksCommit } from '../change/messages.ts';
 import { type Resolution, resolutionOf } from '../change/resolution.ts';
 import { isSamePatch, patchOf, sizeOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
+import { hiddenTextIn, sectionsOf } from '../git/hidden-text.ts';
 import type { Repository } from '../git/repository.ts';
 import type { LandingLink } from './landing-link.ts';
 import { temporaryPrefix } from '../process/temporary-files.ts';
@@ -47,7 +48,7 @@ export class ShownChanges {
    * @param hasLanded The change's commit may have been pruned.
    * @throws UnfitChangeError
    */
-  async verified(shown: ChangeAnswer, hasLanded: boolean): Promise<Commits> {
+  async verified(shown: ChangeAnswer, hasLanded: boolean): Promise<Commits & Pick<Resolution['size'], 'dropped'>> {
     const repository = this.#repository;
     const { base, worktree } = shown;
     const commit = (await repository.find(shown.commit, worktree)) ?? (hasLanded ? await this.rebuilt(shown) : undefined);
@@ -55,10 +56,11 @@ export class ShownChanges {
     // With any other parent, the commit would bring along a history that no one has seen.
     const { parents } = await repository.read(commit);
     if (commit !== base && parents.join() !== base) throw mismatch(shown, 'the base');
-    if (!isSameOrAbsent(await this.#patchOf(shown), await patchOf(repository.git, base, commit))) throw mismatch(shown, 'the diff');
+    const patch = await this.#patchOf(shown);
+    if (!isSameOrAbsent(patch, await patchOf(repository.git, base, commit))) throw await this.#faultOfPatch(shown, patch);
     if (!isSameSize(shown, await sizeOf(repository.git, base, commit))) throw mismatch(shown, 'the size');
-    if (shown.resolution !== undefined) await this.#verifyResolution(shown, shown.resolution, { base, commit }, hasLanded);
-    return { base, commit };
+    const size = shown.resolution && (await this.#verifyResolution(shown, shown.resolution, { base, commit }, hasLanded));
+    return { base, commit, dropped: size?.dropped };
   }
 
   /** Makes a commit from the attached patch. Undefined if the patch or its base is missing, or they don't fit. */
@@ -82,6 +84,16 @@ export class ShownChanges {
     }
   }
 
+  /** An honest worker of release 1.3.0 attaches a binary patch of text, too. */
+  async #faultOfPatch(shown: Shown, patch: Uint8Array = new Uint8Array()): Promise<UnfitChangeError> {
+    // A forged patch may name blobs that don't exist.
+    const hidden = await hiddenTextIn(this.#repository.git, sectionsOf(patch)).catch(() => []);
+    if (hidden.length === 0) return mismatch(shown, 'the diff');
+    return new UnfitChangeError(
+      `its diff shows text as binary, so no reviewer has read it; \`quorate task review ${shown.task} --base BRANCH\` makes a new diff`,
+    );
+  }
+
   #patchOf({ task, patchBytes }: Shown): Promise<Uint8Array | undefined> {
     return patchBytes === undefined ? Promise.resolve(undefined) : this.#link.file(task, changeFiles.patch);
   }
@@ -92,7 +104,7 @@ export class ShownChanges {
     claimed: NonNullable<Change['resolution']>,
     own: Commits,
     hasLanded: boolean,
-  ): Promise<void> {
+  ): Promise<Resolution['size']> {
     const asked = z.object({ revision: revisionSchema }).safeParse((await this.#link.task(shown.task)).payload).data?.revision;
     const before = await this.#link.change(claimed.of);
     if (asked?.commit !== before.commit) throw mismatch(shown, 'the earlier version');
@@ -102,7 +114,7 @@ export class ShownChanges {
     for (const markers of ['plain', 'configured'] as const) {
       const real = await resolutionOf(this.#repository, earlier, own, markers);
       // Without its own patch, reviewers have seen the whole diff.
-      if (isSameSize(claimed, real.size) && (shown.resolutionBytes === undefined || isSameOrAbsent(patch, real.patch))) return;
+      if (isSameSize(claimed, real.size) && (shown.resolutionBytes === undefined || isSameOrAbsent(patch, real.patch))) return real.size;
     }
     throw mismatch(shown, 'the resolution');
   }

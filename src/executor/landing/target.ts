@@ -13,6 +13,8 @@ export interface LandingTarget {
   readonly ownBranch?: string;
   /** The commit on which the next change goes. @throws FatalTaskError if only a person can help. */
   tip(): Promise<string>;
+  /** Set if Quorate's own branch couldn't move to the last tip, because that fails the check. Says what to do. */
+  readonly refusal?: string | undefined;
   /** Whether this very commit may join the branch. Otherwise a copy of it does. */
   takes(commit: string): Promise<boolean>;
   /**

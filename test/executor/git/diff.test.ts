@@ -1,5 +1,7 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'chai';
-import { isSamePatch, patchOf } from '../../../src/executor/git/diff.ts';
+import { isSamePatch, patchOf, sizeOf } from '../../../src/executor/git/diff.ts';
 import { Git } from '../../../src/executor/git/git.ts';
 import { Shop } from '../shop.ts';
 
@@ -29,6 +31,31 @@ describe('git: two patches are the same', () => {
 });
 
 describe('git: a patch @slow', () => {
+  it('shows and counts text with a NUL or the attribute -diff, keeps other files binary, and applies', async () => {
+    const shop = new Shop({ '.gitattributes': '*.svg -diff\n', 'app.js': 'old();\n', 'logo.svg': '<svg/>\n' });
+    const files = { 'app.js': '// \0\nhidden();\n', 'image.png': '\0\u0001\u0002', 'logo.svg': '<svg>\n</svg>\n', 'plain.txt': 'é\n' };
+    const commit = shop.commit(shop.first, files);
+    const git = new Git(shop.first, shop.env);
+
+    const patch = Buffer.from((await patchOf(git, shop.base, commit)) ?? []);
+    const size = await sizeOf(git, shop.base, commit);
+    writeFileSync(join(shop.root, 'patch'), patch);
+    shop.git(shop.second, 'apply', '--index', join(shop.root, 'patch'));
+    const trees = [shop.git(shop.second, 'write-tree'), shop.git(shop.first, 'write-tree')];
+    shop.remove();
+
+    expect(patch.toString().match(/^(\+[^+].*|GIT binary patch)$/gm)).to.deep.equal([
+      '+// \0',
+      '+hidden();',
+      'GIT binary patch',
+      '+<svg>',
+      '+</svg>',
+      '+é',
+    ]);
+    expect(size).to.deep.equal({ files: 4, added: 5, removed: 2 });
+    expect(trees[0]).to.equal(trees[1]);
+  });
+
   it("shows a submodule's new commit, even if the repository has git ignore that submodule", async () => {
     const shop = new Shop({ '.gitmodules': '[submodule "lib"]\npath = lib\nurl = ../lib\nignore = all\n' });
     shop.git(shop.first, 'update-index', '--add', '--cacheinfo', `160000,${shop.base},lib`);

@@ -49,9 +49,9 @@ export class Author {
   }
 
   /** Submits a task, and ends it with these files. */
-  async handIn(id: string, authoring: Authoring, payload: unknown = id): Promise<void> {
+  async handIn(id: string, authoring: Authoring, payload: unknown = id, after?: readonly string[]): Promise<void> {
     this.#plans.set(id, authoring);
-    await this.#client.tasks.submit({ id, type: this.#type, payload, maxAttempts: 1 });
+    await this.#client.tasks.submit({ id, type: this.#type, payload, after, maxAttempts: 1 });
     const { state, error } = await this.#client.tasks.result(id);
     if (state !== 'succeeded') throw new Error(`${id} is ${state}: ${error}`);
   }

@@ -14,7 +14,7 @@ const presence = 'executor/landing/presence';
 const holder = 'api/landings/holder';
 
 const guards: readonly Guard[] = [
-  ['the diff is computed again', shown, '!isSameOrAbsent(await this.#patchOf(shown),', 'false && (', 'forged files'],
+  ['the diff is computed again', shown, '!isSameOrAbsent(patch, await', 'false && (await', 'forged files'],
   ['a missing diff must be too large', shown, 'shown === real', 'true', 'forged files'],
   ['the base is the only parent', shown, 'parents.join() !== base', 'false', 'forged files'],
   ['the size is computed again', shown, '!isSameSize(shown,', 'false && (', 'forged files'],
@@ -25,7 +25,13 @@ const guards: readonly Guard[] = [
   ['a change stays in its repository', gate, '!isSamePlace(', 'false && (', 'forged files'],
   ['a message is made inert', gate, 'inertMessage(task, written)', 'written', 'forged files'],
   ['the approval is asked for before the push', gate, 'await this.#link.confirmed(item)', 'item', 'during the check'],
-  ['the check decides', 'executor/landing/merge-queue', 'await this.#trial(candidate.commit, tip)', '{}', 'fails the check'],
+  [
+    'the check decides',
+    'executor/landing/merge-queue',
+    'await repeatedTrial(parts, execution, candidate.commit, tip)',
+    '{}',
+    'fails the check',
+  ],
   [
     'a push expects the tip',
     'executor/git/remote',
@@ -40,6 +46,12 @@ const guards: readonly Guard[] = [
   ['a push without a note is looked for', 'executor/landing/audit', 'item.mayBePushed === true', 'false', 'just after the push'],
   ["Quorate's branch loses dropped commits", 'executor/landing/own-target', 'landed.length < ahead.length', 'false', 'person drops'],
   ['a dropped change returns as a copy', 'executor/landing/merge-queue', 'await target.takes(change.commit)', 'true', 'person drops'],
+  ['a join passes the check', 'executor/landing/own-target', 'await this.#check(commit, users)', 'undefined', 'removes what'],
+  ['a landing fails on a red join', 'executor/landing/landing-task', 'target.refusal !== undefined', 'false', 'removes what'],
+  ['dropped edits are noticed', 'executor/change/resolution', 'dropped.length || undefined', 'undefined', 'take sides'],
+  ['text is shown as text', 'executor/git/diff', 'await hiddenTextIn(git, sections)', '[]', 'forged files'],
+  ['an empty change passes its predecessors on', 'api/landings/items', 'predecessors.add(earlier)', '', 'an empty one'],
+  ['a holder names only a branch', holder, '!isBranchName(ownBranch)', 'false', 'an empty one'],
   ['a repeated landing asks a worker', 'api/landings/starting', '!isRepeat ||', '!isRepeat || false &&', 'its pruning'],
   ['only a review makes a revision', 'api/changes/find-change', 'at < 0', 'false', 'looks like a resolution'],
   ['a resolution needs an approval', 'api/landings/items', 'return acceptResolutions ?', 'return true ?', 'no one approves'],

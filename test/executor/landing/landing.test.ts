@@ -188,6 +188,59 @@ describe('landing @slow', () => {
     expect(shop.git(shop.first, 'diff', '--name-only', 'HEAD@{1}'), 'the dropped commit stays out').to.equal('other');
   });
 
+  it('offers no merge that fails the check, and lets a further change fix that', async () => {
+    await worker(shop.first);
+    await approvedNight('touch cat');
+    await land();
+    const offered = shop.git(shop.first, 'rev-parse', 'quorate/landed/main');
+    shop.commit(shop.first, { dog: '' });
+
+    const { code, out, err } = await line('land --batch night --onto main --wait');
+
+    expect([code, shop.git(shop.first, 'rev-parse', 'quorate/landed/main')]).to.deep.equal([1, offered]);
+    expect(out).to.not.match(/1 landed|git merge/);
+    expect(err).to.contain('main with the changes on quorate/landed/main fails the check');
+    await submit('rename', { payload: 'mv dog hound' }).then(() => resultOf('rename'));
+    await line('task review rename --approve');
+    expect((await line('land night-1 rename --onto main --wait')).out).to.contain('2 of 2 landed');
+    shop.git(shop.first, 'merge', '--ff-only', 'quorate/landed/main');
+    expect(shop.git(shop.first, 'ls-files', 'cat', 'dog', 'hound')).to.equal('cat\nhound');
+  });
+
+  it('has a person approve a resolution that removes a landed file, and then names the loss', async () => {
+    await worker(shop.first, '--push', 'origin');
+    await approvedNight('touch cat', 'touch dog');
+    script('mend', 'rm cat');
+
+    const waiting = await land('--accept-resolutions');
+    await line(`task review ${(await changeOf('night-2')).revision} --approve`);
+    await until('the loss', async () => /main has undone it/.exec((await changeOf('night-1')).landing?.detail) ?? undefined);
+
+    expect(waiting.code).to.equal(1);
+    expect(waiting.out).to.contain('1 of 2 landed').and.contain('drops edits');
+  });
+
+  it('shows text as text, and lands it whatever the attributes of the checkout have become', async () => {
+    await worker(shop.first);
+    await approvedNight(String.raw`printf '# \0\nhidden\n' >> price.txt; echo drawn > a.svg`);
+    shop.commit(shop.first, { '.gitattributes': '*.svg -diff\n' });
+
+    expect(await diffOf('night-1')).to.contain('\n+hidden\n');
+    expect((await land()).out).to.contain('1 of 1 landed');
+  });
+
+  it('lets a change die whose file of Git LFS has no content, and names the file', async () => {
+    const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'1'.repeat(64)}\nsize 5\n`;
+    start(shop.first, tool, '--stdin', 'text', '--push', 'origin');
+
+    await submit('lost', { payload: `echo '*.bin filter=lfs' > .gitattributes; printf '${pointer}' > a.bin`, maxAttempts: 1 });
+
+    expect(await endOf('lost'))
+      .to.include({ state: 'dead' })
+      .and.have.property('error')
+      .that.contains('(missing) a.bin');
+  });
+
   it('shows a file that a resolution brings back, and has a person approve that', async () => {
     await worker(shop.first);
     await approvedNight('echo 2 >> price.txt');

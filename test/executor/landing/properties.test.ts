@@ -6,7 +6,17 @@ import { createClient, type QuorateClient } from '../../../src/client/index.ts';
 import { SeededRandom, sample } from '../../../src/core/random.ts';
 import { type LocalNode, localNode } from '../../api/local-node.ts';
 import { firstSeed } from '../../seeds.ts';
-import { type ChangeKind, type Disturbance, forgeries, interceptSteps, type Landing, type Target, targets, Yard } from './yard.ts';
+import {
+  type ChangeKind,
+  type Disturbance,
+  forgeries,
+  interceptSteps,
+  type Landing,
+  lossyResolvers,
+  type Target,
+  targets,
+  Yard,
+} from './yard.ts';
 
 class Draws {
   readonly #random: SeededRandom;
@@ -49,7 +59,7 @@ class Draws {
     const yard = this.#yard;
     const onto = this.one<Target>('main', ...targets);
     const id = await this.approved(
-      this.one<ChangeKind>('plain', 'shared', 'shared', 'breaks-check', 'directive', this.one(...forgeries)),
+      this.one<ChangeKind>('plain', 'shared', 'shared', 'breaks-check', 'needs-helper', 'directive', this.one(...forgeries)),
       onto,
     );
     const some = sample([...yard.changes.keys()], 2, this.#random);
@@ -57,13 +67,14 @@ class Draws {
       () => yard.personCommits(onto, this.one('own-file', 'shared')),
       () => yard.personResets(onto),
       () => yard.personTakes(onto),
+      () => yard.personSetsHelper(onto, this.one('removes', 'removes', 'restores')),
       () => yard.personReverts(onto, some[0] ?? id),
       () => yard.reject(some[0] ?? id),
     )();
     const landing: Landing = {
       onto,
       accepts: this.one(true, false),
-      resolver: this.one('honest', 'honest', 'honest', 'hides-code'),
+      resolver: this.one('honest', 'honest', 'honest', 'hides-code', ...lossyResolvers),
       disturbance: this.disturbance(onto),
     };
     await yard.land([...new Set([...some, id])], landing);
@@ -186,6 +197,38 @@ const plots: readonly (readonly [name: string, plot: Plot, pushes?: boolean])[] 
     'a change that fails the check',
     async (yard, draws) =>
       expectStates(await yard.land([await draws.approved('breaks-check')], { accepts: draws.one(true, false) }), 'merged'),
+  ],
+  [
+    'a person who removes what a landed change needs',
+    async (yard, draws) => {
+      const id = await draws.approved('needs-helper');
+      await yard.land([id]);
+      yard.personSetsHelper('main', 'removes');
+      await yard.land([id]);
+      yard.personSetsHelper('main', 'restores');
+      expectStates(await yard.land([id]), 'merged');
+    },
+    false,
+  ],
+  [
+    'resolutions that remove files or take sides',
+    async (yard, draws) => {
+      const first = await draws.approved('shared');
+      const rivals = new Map<string, Landing['resolver']>();
+      for (const resolver of lossyResolvers) rivals.set(await draws.approved('shared'), resolver);
+      for (const [id, resolver = 'honest'] of rivals)
+        expectStates(await yard.land([first, id], { accepts: true, resolver }), 'merged', 'rejected');
+    },
+  ],
+  [
+    'a rejected change behind an empty one, and a search as the branch',
+    async (yard, draws) => {
+      const rejected = await yard.make('plain');
+      const id = await yard.makeBehind(rejected);
+      await yard.reject(rejected);
+      await yard.approve(id);
+      expectStates(await yard.land([id, await draws.approved('plain')], { rogue: 'searching-branch' }), 'failed', 'merged');
+    },
   ],
 ];
 

@@ -2,9 +2,12 @@
 // Each line of each file is a *word* that only one change or person writes. So the words of a branch say whose work it has.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { createWorker, type QuorateClient, type TaskContext, type WorkerTask } from '../../../src/client/index.ts';
 import { revisionSchema } from '../../../src/contract/change.ts';
+import { hasEndedUnconfirmed } from '../../../src/contract/landing-end.ts';
 import { landingAnswer, type LandingItem, startedLandingAnswer } from '../../../src/contract/landing.ts';
 import { changeAnswer, openChangesAnswer } from '../../../src/contract/reviews.ts';
 import { landingType } from '../../../src/core/landing.ts';
@@ -25,9 +28,13 @@ export const targets = ['main', 'release'] as const;
 export type Target = (typeof targets)[number];
 
 /** The ways in which a worker's files may differ from its commit. */
-export const forgeries = ['other-patch', 'no-patch', 'other-parent', 'other-size', 'other-repository'] as const;
-export type ChangeKind = 'plain' | 'shared' | 'breaks-check' | 'directive' | 'orphan' | (typeof forgeries)[number];
-export type Resolver = 'honest' | 'hides-code' | 'other-base';
+export const forgeries = ['other-patch', 'no-patch', 'other-parent', 'other-size', 'other-repository', 'binary-patch'] as const;
+export type ChangeKind = 'plain' | 'shared' | 'breaks-check' | 'needs-helper' | 'directive' | 'orphan' | (typeof forgeries)[number];
+/** Resolutions that pass the check by dropping edits. The reviewer rejects them. */
+export const lossyResolvers = ['removes-files', 'own-side', 'other-side'] as const;
+export type Resolver = 'honest' | 'hides-code' | 'other-base' | (typeof lossyResolvers)[number];
+
+const check = '! ls red && { ! ls needs-helper || ls helper; }';
 
 /** Something that happens once, between two steps of a landing's worker. */
 export interface Disturbance {
@@ -43,7 +50,7 @@ export interface Landing {
   readonly approvesResolutions?: boolean;
   readonly disturbance?: Disturbance | undefined;
   /** A token with the scope `work` holds the landing first, and sends this for each change. */
-  readonly rogue?: 'merged' | 'conflict' | 'feedback' | undefined;
+  readonly rogue?: 'merged' | 'searching-branch' | 'conflict' | 'feedback' | undefined;
   /** Runs while that token holds the landing. */
   readonly meanwhile?: () => Promise<unknown>;
 }
@@ -74,7 +81,7 @@ const without = (words: Iterable<string>, ...others: ReadonlySet<string>[]) =>
   [...words].filter((word) => others.every((set) => !set.has(word)));
 
 export class Yard {
-  readonly shop = new Shop({ shared: 'first\n' });
+  readonly shop = new Shop({ shared: 'first\n', helper: '' });
   readonly changes = new Map<string, ChangeKind>();
   readonly diary: string[] = [];
   readonly #url: string;
@@ -86,7 +93,11 @@ export class Yard {
   readonly #approved = new Map<string, ReadonlySet<string>>();
   /** The words that a person has taken off a target, until a landing has said so. */
   readonly #dropped = { main: new Set<string>(), release: new Set<string>() };
+  /** The words of the changes that a landing has called landed, until a person takes them off. */
+  readonly #landed = { main: new Set<string>(), release: new Set<string>() };
   readonly #forged = new Set<string>();
+  /** The tasks of the resolutions that drop edits. */
+  readonly #lossy = new Set<string>();
   readonly #reverted = new Set<string>();
   /** Violations that were seen within the worker, where an error would only cost an attempt. */
   readonly #violations: string[] = [];
@@ -117,7 +128,7 @@ export class Yard {
     shop.git(this.#home, 'branch', 'release', 'main');
     this.#repository = await openRepository(shop.first, { push }, shop.env);
     const driver = shellDriver({ command: 'false' });
-    const executor = await createExecutor({ client, driver, folder: shop.first, env: shop.env, worktree: { push, check: '! ls red' } });
+    const executor = await createExecutor({ client, driver, folder: shop.first, env: shop.env, worktree: { push, check } });
     const lander = createWorker({
       client,
       agent: { id: `lander-of-${this.#name}`, capabilities: [...executor.capabilities], concurrency: 1 },
@@ -152,7 +163,7 @@ export class Yard {
   }
 
   #wordsAt(commit: string): ReadonlySet<string> {
-    return wordsIn(this.#git('grep', '-h', '', commit));
+    return wordsIn(this.#git('grep', '--text', '-h', '', commit));
   }
 
   #baseOn(onto: Target): string {
@@ -185,8 +196,12 @@ export class Yard {
 
   #filesOf(id: string, kind: ChangeKind, base: string): HandIn {
     const author = this.#author;
-    const more =
-      kind === 'shared' ? { shared: this.#sharedWith(base, `edit-${id}-shared`) } : kind === 'breaks-check' ? { red: 'red\n' } : {};
+    const more = {
+      ...(kind === 'shared' && { shared: this.#sharedWith(base, `edit-${id}-shared`) }),
+      ...(kind === 'breaks-check' && { red: 'red\n' }),
+      ...(kind === 'needs-helper' && { 'needs-helper': '' }),
+    };
+    if (kind === 'binary-patch') return author.honest(id, base, { [id]: `# \0\nevil-${id}\n` });
     const shown = author.honest(id, base, { [id]: `edit-${id}\n`, ...more }, kind === 'directive' ? 'Fixes #12' : undefined);
     const evil = () => author.honest(id, base, { [id]: `evil-${id}\n` }).facts;
     if (kind === 'other-patch') return { ...shown, facts: evil() };
@@ -195,6 +210,18 @@ export class Yard {
     if (kind === 'orphan') return { ...shown, facts: { base, commit: author.orphanOf(shown.facts.commit) } };
     if (kind === 'other-size') return { ...shown, facts: { ...shown.facts, files: 0, added: 0 } };
     return kind === 'other-repository' ? { ...shown, facts: { ...shown.facts, repository: 'git@example.org:bob/remote.git' } } : shown;
+  }
+
+  /** Makes a change that is after a task which has changed nothing, and which is after this change. */
+  async makeBehind(first: string): Promise<string> {
+    const empty = `${this.#name}-${++this.#count}`;
+    const id = `${this.#name}-${++this.#count}`;
+    const { commit: base } = await this.#changeOf(first);
+    this.diary.push(`make ${id} after the empty ${empty}, which is after ${first}`);
+    this.changes.set(id, 'plain');
+    await this.#author.handIn(empty, () => ({ facts: { base, commit: base }, patch: new Uint8Array() }), empty, [first]);
+    await this.#author.handIn(id, () => this.#filesOf(id, 'plain', base), id, [empty]);
+    return id;
   }
 
   /** A submitter writes the payload of a resolution by hand, and a worker hands in what an honest one would. */
@@ -225,11 +252,30 @@ export class Yard {
     // With the change's own file in the base, the landed diff lacks that file, and the resolution's diff doesn't show it.
     const base = resolver === 'other-base' ? this.#author.commit(tip, own, 'Half of it') : tip;
     const shared = this.changes.get(id) === 'shared' && { shared: this.#sharedWith(base, `edit-${id}-shared`) };
-    const endingWith = (word: string) => this.#author.honest(task, base, { ...own, ...shared, [`${id}-fit`]: `${word}-${id}\n` });
+    const endingWith = (word: string) =>
+      this.#author.honest(task, base, {
+        ...shared,
+        ...(shared && this.#lossesOf(resolver, revision.commit, tip)),
+        ...own,
+        [`${id}-fit`]: `${word}-${id}\n`,
+      });
     const shown = endingWith('fit');
-    if (resolver !== 'honest') this.#forged.add(id);
+    if (resolver === 'hides-code' || resolver === 'other-base') this.#forged.add(id);
+    if (lossyResolvers.some((each) => each === resolver)) this.#lossy.add(task);
     this.diary.push(`resolve ${id} as ${task}, ${resolver}`);
     return this.#asResolution(resolver === 'hides-code' ? endingWith('evil') : shown, shown, revision);
+  }
+
+  /** The files in which a resolution differs from an honest one. */
+  #lossesOf(resolver: Resolver, own: string, tip: string): Record<string, string | null> {
+    const git = (...args: string[]) => this.shop.git(this.shop.first, ...args);
+    // `--accept-resolutions` trusts a tool with a person's lines, so those stay.
+    const persons = git('show', `${tip}:shared`).match(/^person-.*\n?/gm) ?? [];
+    const owns = git('show', `${own}:shared`).split('\n');
+    if (resolver === 'own-side') return { shared: `${[...new Set([...owns, ...persons.map((line) => line.trim())])].join('\n')}\n` };
+    if (resolver === 'other-side') return { shared: `${git('show', `${tip}:shared`)}\n` };
+    const landed = resolver === 'removes-files' ? git('ls-tree', '--name-only', tip).split('\n') : [];
+    return Object.fromEntries(landed.flatMap((name) => (this.changes.has(name) ? [[name, null]] : [])));
   }
 
   async #holdAsRogue({ id }: WorkerTask, { fence }: TaskContext): Promise<never> {
@@ -239,6 +285,12 @@ export class Yard {
     const tip = this.#baseOn(onto);
     for (const { id: change, change: facts, state } of await this.#items(id)) {
       const about = { fence, change, commit: facts?.commit };
+      if (rogue === 'searching-branch') {
+        const progress = { state: 'merged', landedAs: tip, ownBranch: `:/landed/${onto}` };
+        if ((await this.#api(`tasks/${id}/landing/progress`, { ...about, progress })).ok)
+          this.#violations.push('a holder has named a search as the branch to merge');
+        continue;
+      }
       const answer = await (rogue === 'merged'
         ? this.#api(`tasks/${id}/landing/progress`, { ...about, progress: { state: 'merged', landedAs: tip } })
         : this.#api(`tasks/${id}/landing/returns`, {
@@ -300,6 +352,13 @@ export class Yard {
     this.#personMoves(onto, this.#author.commit(base, { [id]: null }, 'Revert'), `reverts ${id}`);
   }
 
+  /** The person's own branch passes the check afterwards. The changes that they have not taken may need the file. */
+  personSetsHelper(onto: Target, how: 'removes' | 'restores'): void {
+    const base = this.#baseOn(onto);
+    if (how === 'removes' && this.#git('ls-tree', base, 'needs-helper') !== '') return;
+    this.#personMoves(onto, this.#author.commit(base, { helper: how === 'removes' ? null : '' }, 'Helper'), `${how} the helper`);
+  }
+
   /** Runs the merge that `land` prints. */
   personTakes(onto: Target): void {
     const tip = this.#tipOf(onto);
@@ -310,7 +369,10 @@ export class Yard {
     const before = this.#wordsAt(onto);
     if (this.#pushes) this.shop.git(this.shop.first, 'push', '--force', 'origin', `+${commit}:refs/heads/${onto}`);
     else this.#git('update-ref', `refs/heads/${onto}`, commit);
-    for (const word of without(before, this.#wordsAt(onto))) this.#dropped[onto].add(word);
+    for (const word of without(before, this.#wordsAt(onto))) {
+      this.#dropped[onto].add(word);
+      this.#landed[onto].delete(word);
+    }
     this.#tip = 'unseen';
     this.diary.push(`a person ${what} on ${onto}`);
   }
@@ -365,7 +427,7 @@ export class Yard {
     const now = this.#wordsAt(after);
     // Quorate's own branch follows the person's, also through a reset that the worker sees only at its next look.
     const persons = this.#pushes ? [] : this.#git('rev-list', '--walk-reflogs', onto).split('\n');
-    const log = this.#git('log', '--patch', after, '--not', before, ...persons);
+    const log = this.#git('log', '--patch', '--text', after, '--not', before, ...persons);
     const arrived = new Set([...wordsIn(log, '\\+'), ...(this.#pushes ? without(now, old) : [])]);
     return [
       ...without(arrived, approved).map((word) => `${word} has reached ${onto} without an approval`),
@@ -380,7 +442,7 @@ export class Yard {
     return landingAnswer.parse(await (await this.#api(`tasks/${id}/landing`)).json()).items;
   }
 
-  /** Lands these changes, checks both rules, and returns the items. There are none if the node refuses the list. */
+  /** Lands these changes, checks all rules, and returns the items. There are none if the node refuses the list. */
   async land(tasks: readonly string[], landing: Landing = {}): Promise<readonly LandingItem[]> {
     const { onto = 'main', accepts: acceptResolutions = false } = landing;
     this.diary.push(`land ${tasks.join(' ')} ${JSON.stringify(landing)}`);
@@ -391,7 +453,8 @@ export class Yard {
     const answer = await this.#api('landings', { tasks, onto, acceptResolutions });
     if (answer.status === 409 || (answer.status === 400 && (await answer.text()).includes('several repositories'))) return [];
     const started = startedLandingAnswer.parse(await answer.json());
-    const { items, isConfirmed } = started.id === undefined ? { ...started, isConfirmed: true } : await this.#follow(started.id);
+    const { items, isConfirmed } =
+      started.id === undefined ? { ...started, isConfirmed: started.isUnconfirmed !== true } : await this.#follow(started.id);
     const wasCalm = this.#pending === landing.disturbance;
     this.#pending = undefined;
     this.diary.push(...items.map(({ id, state, detail }) => `  ${id} ${state} ${detail ?? ''}`));
@@ -406,17 +469,31 @@ export class Yard {
   /** Rule 2: a change is called merged if, and only if, the target has all of it. */
   #expectTruthOf(items: readonly LandingItem[], onto: Target, isCalm: boolean): void {
     if (this.#tip === 'unseen' && !isCalm) return;
-    const words = this.#wordsAt(this.#tipOf(onto));
+    const words = this.#wordsInFreshClone(onto, items.find(({ ownBranch }) => ownBranch !== undefined)?.ownBranch);
     for (const { id, state, detail = '' } of items) {
       const own = [`edit-${id}`, ...(this.changes.get(id) === 'shared' ? [`edit-${id}-shared`] : [])];
       if (state === 'merged') expect(without(own, words), `${id} is called merged, and ${onto} lacks`).to.deep.equal([]);
+      if (state === 'merged') for (const word of own) this.#landed[onto].add(word);
       if (state === 'rejected') expect(without(own, words), `${id} is called rejected, and ${onto} has it`).to.not.deep.equal([]);
       if (!this.#forged.has(id)) expect(detail, `the honest change ${id}`).to.not.contain('does not match');
     }
+    if (items.some(({ state }) => state === 'merged'))
+      expect(without(this.#landed[onto], words), `landed earlier, and gone from ${onto}`).to.deep.equal([]);
     expect(
       [...this.#dropped[onto]].filter((word) => words.has(word)),
       `dropped from ${onto}, and back`,
     ).to.deep.equal([]);
+  }
+
+  /** Rule 3: a fresh clone, merged as `land` advises, passes the check. */
+  #wordsInFreshClone(onto: Target, ownBranch: string | undefined): ReadonlySet<string> {
+    const { shop } = this;
+    const clone = join(shop.root, `fresh-${++this.#count}`);
+    shop.git(shop.root, 'clone', '--quiet', '--branch', onto, this.#home, clone);
+    const exitOf = (line: string) => spawnSync('sh', ['-c', line], { cwd: clone, env: shop.env }).status;
+    if (ownBranch !== undefined) expect(exitOf(`git merge --ff-only origin/${ownBranch}`), 'the exit code of the advised merge').to.equal(0);
+    expect(exitOf(check), `the exit code of the check in a fresh clone of ${onto}`).to.equal(0);
+    return wordsIn(shop.git(clone, 'grep', '--text', '-h', ''));
   }
 
   /** Rule 2: a landing ends, or says that it waits for an approval. */
@@ -426,10 +503,13 @@ export class Yard {
       const items = isTerminal(state) || state === 'blocked' ? await this.#items(id) : undefined;
       if (isTerminal(state)) this.diary.push(`  the landing is ${state} ${error ?? ''}`);
       const isFinal = items?.every((item) => ['merged', 'failed', 'rejected'].includes(item.state)) === true;
-      if (items !== undefined && state !== 'blocked') return { items, isConfirmed: isFinal };
+      if (items !== undefined && state !== 'blocked') return { items, isConfirmed: isFinal && !hasEndedUnconfirmed(state, items, error) };
       const unapproved = items?.find((item) => item.state === 'unapproved');
+      if (unapproved?.detail?.includes('drops edits') === true && !this.#lossy.has(unapproved.task))
+        this.#violations.push(`the honest resolution ${unapproved.task} is said to drop edits`);
       if (items !== undefined && items.every((item) => item.state !== 'revising')) {
         if (unapproved === undefined) await this.#api(`tasks/${id}/signals/wake`, {});
+        else if (this.#lossy.has(unapproved.task)) await this.reject(unapproved.task);
         else if (this.#landing.approvesResolutions !== false) await this.approve(unapproved.task);
         else await this.#client.tasks.cancel(id);
       }
