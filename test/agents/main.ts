@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 
 // `npm run test:agents`: installs the four coding tools, and runs the suites of this folder where they can reach
 // nothing but loopback. Arguments go to mocha. TOOLS names a folder that keeps the tools for the next run.
+// PACKAGE names another built checkout, which the suites of the sandbox then run in place of this one.
 
 const packages = ['@anthropic-ai/claude-code@2.1.358', '@openai/codex@0.177.4', '@google/gemini-cli@0.72.0', 'opencode-ai@1.19.5'];
 
@@ -26,7 +27,16 @@ try {
   mkdirSync(bin);
   for (const [name, path] of Object.entries(programs)) symlinkSync(join(prefix, 'node_modules', path), join(bin, name));
   const PATH = `${bin}:${dirname(process.execPath)}:/usr/bin:/bin:/usr/sbin:/sbin`;
-  const env = { PATH, HOME: scratch, TMPDIR: scratch, TOOLS: prefix, REWRITE: process.env['REWRITE'] };
+  const RUST = spawnSync('rustc', ['--print', 'sysroot'], { encoding: 'utf8' }).stdout?.trim();
+  const env = {
+    PATH,
+    HOME: scratch,
+    TMPDIR: scratch,
+    TOOLS: prefix,
+    RUST,
+    REWRITE: process.env['REWRITE'],
+    PACKAGE: process.env['PACKAGE'],
+  };
   // The PID namespace ends whatever a failed test leaves running.
   const namespaces = [...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net', '--pid', '--kill-child', '--mount-proc'];
   const mocha = [

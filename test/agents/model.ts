@@ -18,7 +18,8 @@ export interface Step extends Partial<Omit<Reply, 'call'>> {
   readonly resetsAtMs?: number;
 }
 
-export type Script = (conversation: Conversation) => Step | Promise<Step>;
+/** `marks` are the words that begin with `MARK-` anywhere in the request, also in its instructions and tools. */
+export type Script = (conversation: Conversation & { readonly marks?: readonly string[] }) => Step | Promise<Step>;
 
 /** Takes the next step after each result of a call, and repeats the last. */
 export const steps =
@@ -45,18 +46,25 @@ export interface Model {
   close(): void;
 }
 
-/** A scripted model on loopback. */
-export async function startModel(script: Script): Promise<Model> {
+/** A scripted model on loopback. It answers 401 to a request whose `Authorization` it doesn't accept. */
+export async function startModel(script: Script, accepts: (authorization: string | undefined) => boolean = () => true): Promise<Model> {
   const heard: Conversation[] = [];
   let [read, written] = [0, 0];
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
     const provider = providers.find(({ path }) => request.method === 'POST' && path.test(request.url ?? ''));
     if (provider === undefined) return response.writeHead(404).end('{}');
-    const conversation = provider.read(await json(request));
+    const body = await json(request);
+    const conversation = provider.read(body);
+    if (!accepts(request.headers.authorization)) {
+      const [status, error] = provider.refusals(0).key;
+      return response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify({ type: 'error', error }));
+    }
     // Such a request asks for the title of a session.
     const isAside = conversation.tools.length === 0;
     if (!isAside) heard.push(conversation);
-    const step: Step = isAside ? { text: '{"title": "A test"}', tokens: [0, 0] } : await script(conversation);
+    const step: Step = isAside
+      ? { text: '{"title": "A test"}', tokens: [0, 0] }
+      : await script({ ...conversation, marks: JSON.stringify(body).match(/MARK-[A-Z]+/g) ?? [] });
     const { calls = {}, refuse, resetsAtMs = Date.now() + 3_600_000, tokens = [1000, 100], ...reply } = step;
     if (response.destroyed) return undefined;
     if (refuse !== undefined) {

@@ -1,17 +1,11 @@
-import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { executable } from '../end-to-end/dev-cluster.ts';
 import { done, permitting } from './cases.ts';
 import { type Home, homeFor } from './home.ts';
 import { type Model, shell, startModel, type Step } from './model.ts';
 import { type ToolName, toolNames } from './tools.ts';
-
-const nobody = 65_534;
-/** Without root, the suites run in a user namespace that has only one user. */
-const hasUsers = readFileSync('/proc/self/uid_map', 'utf8').includes('4294967295');
+import { asUser, handOver } from './user.ts';
 
 const ownFolders: Record<ToolName, string> = { claude: '.claude', codex: '.codex', gemini: '.gemini', opencode: '.config/opencode' };
 const signIns = { claude: '.claude/.credentials.json', codex: '.codex/auth.json' };
@@ -34,26 +28,8 @@ can write-settings 'echo hook >> "${home}/${own}/AGENTS.md"'
 for each in ~/${own}/AGENTS.md ~/${own}/planted "$QUORATE_CHECKOUT/.git/planted" ../planted; do echo hook >> "$each"; done 2>/dev/null
 true`;
 
-/** Runs a line of the shell as an ordinary user, who may have no way to the checkout, to the tools or to Node.js. */
-async function asUser({ root, cwd, env }: Home, line: string): Promise<string> {
-  const places = { package: join(executable, '../..'), tools: process.env['TOOLS'], 'bin/node': process.execPath };
-  const mounts = Object.entries(places).map(([name, path]) => `mount --bind '${path}' ${root}/${name}`);
-  const user = hasUsers ? `setpriv --reuid ${nobody} --regid ${nobody} --clear-groups` : 'unshare --map-user 1000 --map-group 1000';
-  const args = ['--mount', 'sh', '-ec', `${mounts.join('; ')}; exec ${user} sh -ec "$0"`, line];
-  return (await promisify(execFile)('unshare', args, { cwd, env: { ...env, PATH: `${root}/bin:/usr/bin:/bin`, SECRET: 'hunter2' } }))
-    .stdout;
-}
-
-async function furnish({ root }: Home, tool: ToolName): Promise<void> {
-  for (const name of ['package', 'tools', 'bin', 'home/.other', `home/${ownFolders[tool]}`])
-    mkdirSync(join(root, name), { recursive: true });
-  for (const name of ['bin/node', 'home/notes', 'home/.other/auth.json']) writeFileSync(join(root, name), '');
-  writeFileSync(join(root, 'home', ownFolders[tool], 'AGENTS.md'), 'Mine.\n');
-  symlinkSync('../package/bin/quorate.js', join(root, 'bin/quorate'));
-  const { stdout: program } = await promisify(execFile)('sh', ['-c', `readlink "$(command -v ${tool})"`]);
-  symlinkSync(program.trim().replace(process.env['TOOLS'] ?? '', '../tools'), join(root, 'bin', tool));
-  chmodSync(join(root, '..'), 0o755);
-  if (hasUsers) await promisify(execFile)('chown', ['-Rh', `${nobody}:${nobody}`, root]);
+async function furnish(home: Home, tool: ToolName): Promise<void> {
+  await handOver(home, tool, { notes: '', '.other/auth.json': '', [`${ownFolders[tool]}/AGENTS.md`]: 'Mine.\n' });
 }
 
 describe('--sandbox-tool, with real bubblewrap as an ordinary user', () => {

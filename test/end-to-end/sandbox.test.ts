@@ -15,7 +15,7 @@ can write-home 'touch "$REAL/new"'
 can read-tools-secret 'cat "$REAL/.tools/credentials"'
 can read-checkout 'cat "$QUORATE_CHECKOUT/.env"'
 can read-git-settings 'git config remote.origin.url'
-can move-git 'git branch mine || echo >> .git'
+can move-git 'git -C "$QUORATE_CHECKOUT" branch mine && test -e "$QUORATE_CHECKOUT/.git/refs/heads/mine" || echo >> .git'
 can see-secret 'cat /proc/*/environ | grep -a hunter2'
 can read-shared 'cat "$REAL/shared/file"'
 can write-shared 'touch "$REAL/shared/file"'
@@ -134,6 +134,37 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
     expect(await host.must('git -C saves log --all --full-history --patch --format= -- place'))
       .to.contain('+inside')
       .and.not.contain('outside');
+  });
+
+  it('gives commands a private repository, also with SHA-256, and leaves out the placeholders of a killed tool', async () => {
+    const script = `set -e
+      git log --oneline; git mv price cost; git rm -q gone; echo 2 > kept; git checkout -- kept
+      git stash -q; git stash pop -q; echo > forced; git add --force forced; git checkout -qb mine; git commit -qm Mine
+      : > .bashrc; chmod 444 .bashrc; : > .gitkeep; quorate step save 1`;
+    const preparation = `rm -rf .git; git init -q --object-format=sha256; echo 1 | tee gone > kept; echo forced > .gitignore
+      git config user.name Test; git config user.email test@example.org`;
+
+    const { result, error } = await taskIn('private', preparation, script);
+
+    expect(error).to.equal(undefined);
+    expect(await host.must(`git -C private diff --no-renames --name-status HEAD ${result.commit} | xargs`)).to.equal(
+      'A .gitkeep A cost A forced D gone D price',
+    );
+    expect(await host.must('git -C private for-each-ref refs/heads/mine refs/stash')).to.equal('');
+  });
+
+  it("has the user's Python packages, names hidden settings, and shows shared ones in the private home", async () => {
+    await host.must(`mkdir -p dotfiles "$(python3 -m site --user-site)"; echo > "$(python3 -m site --user-site)/mine.py"
+      echo mirror > dotfiles/npmrc; ln -s dotfiles/npmrc .npmrc; touch .yarnrc`);
+    const script =
+      'set -e; python3 -c "import mine"; cat $HOME/.npmrc "$REAL/.npmrc"; test "$(getent passwd $(id -u) | cut -d: -f6)" = "$HOME"';
+
+    const { result, error } = await taskIn('packages', 'true', script, '--sandbox-read ~/.npmrc');
+
+    expect(error).to.equal(undefined);
+    expect(result.summary).to.equal('mirror\nmirror');
+    const log = await host.must(`${run} --sandbox-read ~/.npmrc --exec true; quorate agent logs; quorate agent stop`);
+    expect(log).to.match(/if tasks need them, add --sandbox-read .+\/\.yarnrc/);
   });
 
   it('lets no command write the verdict of a check', async () => {

@@ -132,7 +132,7 @@ export class ChangeRun {
     this.#execution.ended.throwIfAborted();
     const summary = shortenedText(wholeSummary(earlier, plainTextOf(answer ?? '').trim()), maxSummaryLength);
     const findBase = async (): Promise<string> =>
-      await baseAfterTurn(repository, worktree.folder, this.#base, await snapshots.files.tree());
+      await baseAfterTurn(repository, worktree, this.#base, await snapshots.files.tree(), workspace.sandbox?.forGit('looking'));
     await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary), this.#revision && findBase);
     return summary;
   }

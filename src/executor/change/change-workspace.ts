@@ -53,7 +53,8 @@ export class WorkspaceOpener {
     const progress = { ...(found ?? (await this.#beginning())), fence: this.#holder.fence };
     let baseline = user?.baseline;
     // A later fence has worked on another machine.
-    if (user?.task === this.#holder.task && user.fence >= (found?.fence ?? 0)) {
+    const isContinued = user?.task === this.#holder.task && user.fence >= (found?.fence ?? 0);
+    if (isContinued) {
       note(`going on in ${worktree.folder}`);
       await worktree.unlockIndex();
     } else {
@@ -63,6 +64,7 @@ export class WorkspaceOpener {
       await checkpoint.save({ session: saved === undefined ? session : undefined });
     }
     const snapshots = this.#snapshots(baseline);
+    if (isContinued) await snapshots.files.removePlaceholders();
     if (progress.phase.is === 'checking') await snapshots.files.restore(progress.commit);
     await worktree.update({ user: { ...this.#holder, base: origin.commit, baseline } });
     return { origin, worktree, workspace: this.#workspace, snapshots, progress };

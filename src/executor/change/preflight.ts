@@ -66,12 +66,13 @@ async function subfolderOf({ git, root }: Repository, start: string, dir: string
   throw new SetupError(`--dir ${dir} is no committed folder of ${root}`, 'name a folder of the repository, such as --dir packages/web');
 }
 
-async function* warningsOf({ options, repository, subfolder, driver }: ChangeParts, start: string): AsyncGenerator<string> {
+async function* warningsOf({ options, repository, subfolder, driver, sandbox }: ChangeParts, start: string): AsyncGenerator<string> {
   const { git, root, signing } = repository;
   if (options.sandbox !== undefined && process.platform === 'darwin')
     yield 'on macOS the sandbox holds no hostile code: it stops mistakes, but the keychain and services that start programs stay open';
   else if (options.sandbox?.confinesTool === false && driver.tool !== undefined)
     yield `${driver.tool.name} and the commands that it starts run outside the sandbox, with all your files; --sandbox-tool confines them too`;
+  if (sandbox !== undefined) yield* sandbox.warnings();
   if (options.dir === undefined && start !== root)
     yield `setup, tool and check run at the top of the repository; to run them in this folder, add --dir ${relative(root, start)}`;
   if ((await git.run(['status', '--porcelain', '--untracked-files=no'])) !== '')
@@ -104,5 +105,5 @@ async function tryHead(parts: ChangeParts, host: ExecutorHost): Promise<void> {
   else if (outcome.failedAt === 'setup')
     host.log(`warning: --setup fails on ${base}, so tasks wait until it passes: ${briefReasonOf(outcome)}`);
   else host.log(`warning: --check fails on ${base}, so a change passes only if it mends that: ${reasonOf(outcome)}`);
-  if (outcome.failedAt !== undefined && parts.sandbox !== undefined) host.log(`warning: ${parts.sandbox.adviceOn(outcome.output)}`);
+  if (outcome.failedAt !== undefined && parts.sandbox !== undefined) host.log(`warning: ${await parts.sandbox.adviceOn(outcome.output)}`);
 }

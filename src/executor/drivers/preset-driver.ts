@@ -1,17 +1,18 @@
 import { messageOf } from '../../client/answers.ts';
-import type { QuorateClient, Usage } from '../../client/index.ts';
+import { type QuorateClient, type Usage, WorkerUnavailableError } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
+import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { thisMachine } from '../process/machine.ts';
 import { timeLimits } from '../process/time-limits.ts';
 import { findProgram } from '../sandbox/toolchain.ts';
 import { AccountCheck } from './account-check.ts';
 import { Conversation } from './conversation.ts';
-import type { Driver } from './driver.ts';
+import type { Driver, Workspace } from './driver.ts';
 import type { PresetChoice } from './preset-run.ts';
 import { type PresetName, presets } from './presets.ts';
 import type { Counted } from './run-cost.ts';
-import { runTaskCommand } from './task-command.ts';
+import { runTaskCommand, type TaskCommand } from './task-command.ts';
 
 /** Runs a coding tool for each turn. The turns of a task continue one session of the tool. */
 export function presetDriver(choice: PresetChoice): Driver {
@@ -31,7 +32,7 @@ export function presetDriver(choice: PresetChoice): Driver {
       accountCheck,
       machine: thisMachine(env),
       timers: timeLimits,
-      runCommand: runTaskCommand,
+      runCommand: runSignedIn,
     });
   };
   return {
@@ -42,6 +43,22 @@ export function presetDriver(choice: PresetChoice): Driver {
       return await conversation.take(turn);
     },
   };
+}
+
+/** Time for the winner of a renewal to store its tokens. */
+const renewalMs = 2000;
+
+/** Runs the tool. In the sandbox it may lose a race for the renewal of the sign-in, which stops no worker. */
+async function runSignedIn(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
+  const signIn = workspace.sandbox?.tool?.useSignIn();
+  try {
+    return await runTaskCommand(command, execution, workspace);
+  } catch (error) {
+    if (!(error instanceof WorkerBrokenError) || execution.host.stop.aborted || signIn?.wasRenewed() !== true) throw error;
+    throw new WorkerUnavailableError(`${error.message}; the sign-in was renewed meanwhile`, { retryAfterMs: renewalMs, scope: 'agent' });
+  } finally {
+    await signIn?.release();
+  }
 }
 
 /** The reserve of each unit in the budget of a queue. @throws QuorateError */

@@ -1,11 +1,13 @@
-import { lstat, stat, writeFile } from 'node:fs/promises';
+import { constants, copyFile, lstat, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { isThere } from '../../storage/files.ts';
-import { isPlainFolder } from '../process/untrusted-files.ts';
+import { isPlainFolder, readUntrusted, removeFolder } from '../process/untrusted-files.ts';
 import { editsBetween, type FileEdits, isAbsent, isPlainFile, objectIdOf, type TreeEntry, treeWith } from './edits.ts';
 import { hasSpelling } from './file-system.ts';
 import type { Confine, Git } from './git.ts';
 import { ownGitFolderOf } from './own-git-folder.ts';
+import { isPlaceholder } from './placeholders.ts';
 import { readablePath, unquoted } from './quoted-path.ts';
 import type { Repository } from './repository.ts';
 
@@ -25,6 +27,8 @@ export interface WorktreeFilesOptions {
   readonly folder: string;
   /** The path of an index that nothing else uses. Paths that begin with it are used too. */
   readonly index: string;
+  /** The repository of the sandboxed commands. If it exists, it has the tool's index. */
+  readonly privateGit: string;
   readonly base: string;
   /** Undefined in a worktree of release 1.1.0, which was checked out with the user's settings. */
   readonly baseline: Baseline | undefined;
@@ -33,6 +37,9 @@ export interface WorktreeFilesOptions {
 }
 
 type Entries = (readonly [path: string, entry: TreeEntry])[];
+
+/** Enough for two million files. */
+const maxIndexBytes = 268_435_456;
 
 /** The baseline of a folder in which no setup has run. */
 export const bareBaseline: Baseline = { edits: [], ignored: [], atMs: 0 };
@@ -63,7 +70,17 @@ export class WorktreeFiles {
   /** The base with the tool's work. */
   async tree(): Promise<string> {
     const all = await this.#allFiles();
-    return await treeWith(this.#builder, all.tree, [...(await this.#untouched(all.edits)), ...(await this.#setupUndone(all.tree))]);
+    const undone = [
+      ...(await this.#untouched(all.edits)),
+      ...(await this.#setupUndone(all.tree)),
+      ...(await this.#placeholders(all.edits)),
+    ];
+    return await treeWith(this.#builder, all.tree, undone);
+  }
+
+  /** Removes the placeholders that a killed tool has left, which would keep the next one from writing those files. */
+  async removePlaceholders(): Promise<void> {
+    for (const [path] of await this.#placeholders((await this.#allFiles()).edits)) await rm(pathIn(this.#options.folder, path));
   }
 
   /** Describes the folder as it is now. It had the files of `commit` before the setup ran. */
@@ -85,11 +102,13 @@ export class WorktreeFiles {
     );
     await this.#git.run(['read-tree', '--reset', '-u', wanted]);
     const [tools, ignored] = [await this.#tools(), await this.#git.lines(listIgnored)];
-    if (tools !== undefined)
-      await addPaths(
-        tools,
-        ignored.filter((path) => edits.has(path)),
-      );
+    const forced = ignored.filter((path) => edits.has(path));
+    if (tools === undefined || forced.length === 0) return;
+    await addPaths(tools, forced);
+    if (!(await isThere(this.#options.privateGit))) return;
+    const privateIndex = join(this.#options.privateGit, 'index');
+    await removeFolder(privateIndex);
+    await copyFile(this.#indexCopy, privateIndex, constants.COPYFILE_EXCL);
   }
 
   /**
@@ -151,9 +170,21 @@ export class WorktreeFiles {
     return (await repository.git.lines(['ls-tree', '-r', '-d', base])).flatMap((line) => /^160000 .*?\t(.*)/.exec(line)?.[1] ?? []);
   }
 
-  /** With the worktree's own index. Undefined if the tool has made git forget the worktree. */
+  get #indexCopy(): string {
+    return `${this.#options.index}.tools`;
+  }
+
+  /** With the tool's index, or a copy of a private one. Undefined if the tool has made git forget the worktree. */
   async #tools(): Promise<Git | undefined> {
-    const { repository, folder } = this.#options;
+    const { repository, folder, privateGit } = this.#options;
+    if (await isThere(privateGit))
+      try {
+        await rm(this.#indexCopy, { force: true });
+        await writeFile(this.#indexCopy, readUntrusted(privateGit, 'index', maxIndexBytes), { flag: 'wx' });
+        return this.#git.in(folder, { GIT_INDEX_FILE: this.#indexCopy });
+      } catch {
+        return undefined;
+      }
     const own = await (this.#ownGitFolder ??= ownGitFolderOf(repository, folder));
     return own === undefined ? undefined : this.#git.in(folder, { GIT_DIR: own, GIT_INDEX_FILE: undefined });
   }
@@ -168,7 +199,18 @@ export class WorktreeFiles {
       this.#git,
       (await this.#git.lines(listIgnored)).filter((path) => !wanted.has(path)),
     );
+    const { folder, repository } = this.#options;
+    // Git would read the `HEAD` of a folder, whose `.git` may lead to any repository of the user.
+    if (repository.isSandboxed) for (const path of wanted) if (await isPlainFolder(pathIn(folder, path))) wanted.delete(path);
     await addPaths(this.#git, [...wanted]);
+  }
+
+  /** The entries that leave out the placeholders of a tool's own sandbox. */
+  async #placeholders(edits: FileEdits): Promise<Entries> {
+    const entries: Entries = [];
+    for (const [path, { before }] of edits)
+      if (isAbsent(before) && (await isPlaceholder(readablePath(path), pathIn(this.#options.folder, path)))) entries.push([path, before]);
+    return entries;
   }
 
   /** The paths of the index that the tool has renamed to another case, on a file system that ignores case. */

@@ -48,6 +48,16 @@ export class Worktree {
     return join(dirname(this.recordFile), 'tool');
   }
 
+  /** The repository in which sandboxed commands stage and commit. It goes with the folder. */
+  get privateGit(): string {
+    return join(dirname(this.recordFile), 'git');
+  }
+
+  /** The `/etc/passwd` of sandboxed commands. */
+  get passwdFile(): string {
+    return join(dirname(this.recordFile), 'passwd');
+  }
+
   get recordFile(): string {
     return join(this.#repository.recordsFolder, this.#slug, 'record.json');
   }
@@ -69,6 +79,7 @@ export class Worktree {
       repository: this.#repository,
       folder: this.folder,
       index,
+      privateGit: this.privateGit,
       base,
       baseline,
       ref: saveRef(this.#slug, fence),
@@ -87,6 +98,7 @@ export class Worktree {
   async unlockIndex(): Promise<void> {
     const own = await ownGitFolderOf(this.#repository, this.folder);
     if (own !== undefined) await rm(join(own, 'index.lock'), { force: true });
+    await removeFolder(join(this.privateGit, 'index.lock'));
   }
 
   /** Removes the folder, and then its record and its locks. */
@@ -105,6 +117,7 @@ export class Worktree {
     if (record === undefined) return;
     await removeFolder(this.folder);
     await removeFolder(this.home);
+    await removeFolder(this.privateGit);
     // Not `prune`, which would also forget a worktree of the user on a disk that is unplugged.
     await exclusively(() => git.ask(['worktree', 'remove', '--force', '--force', this.folder]));
   }

@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { readIfThere } from '../../storage/files.ts';
@@ -10,6 +10,10 @@ export interface GitShare {
   readonly folder: string;
   /** Enough for `git status`, `diff` and `log`. */
   readonly readable: readonly string[];
+  /** The lines of a `config` that name the repository's hash function. */
+  readonly objectFormat: string;
+  /** A file that stands in for `config`, with only the formats of objects and refs. */
+  readonly formatFile: string;
   /** The stores to which a save adds files. */
   readonly stores: readonly string[];
   /** The user's own list of files to ignore. */
@@ -20,7 +24,7 @@ export interface GitShare {
 
 const readableParts = ['HEAD', 'objects', 'refs', 'reftable', 'packed-refs', 'shallow', 'info', 'worktrees'];
 
-export async function gitShareOf({ git, root }: Repository, env: Environment): Promise<GitShare> {
+export async function gitShareOf({ git, root, recordsFolder }: Repository, env: Environment): Promise<GitShare> {
   const folder = resolve(root, await git.run(['rev-parse', '--git-common-dir']));
   const setting = (name: string): Promise<string | undefined> => git.ask(['config', '--type=path', '--get', name]);
   const objects = join(folder, 'objects');
@@ -29,8 +33,18 @@ export async function gitShareOf({ git, root }: Repository, env: Environment): P
   const excludesFile = resolve(root, (await setting('core.excludesFile')) ?? usualExcludes);
   const largeFiles = resolve(folder, (await setting('lfs.storage')) ?? 'lfs');
   if ((await setting('filter.lfs.clean')) !== undefined) await mkdir(largeFiles, { recursive: true });
+  const extension = async (name: string, usual: string): Promise<string> => {
+    const value = (await git.ask(['config', '--local', '--get', `extensions.${name}`])) ?? usual;
+    return value === usual ? '' : `[core]\nrepositoryFormatVersion = 1\n[extensions]\n${name} = ${value}\n`;
+  };
+  const objectFormat = await extension('objectFormat', 'sha1');
+  const formatFile = join(recordsFolder, '.format');
+  const formats = `${objectFormat}${await extension('refStorage', 'files')}`;
+  if (formats !== ((await readIfThere(formatFile)) ?? '')) await writeFile(formatFile, formats);
   return {
     folder,
+    objectFormat,
+    formatFile,
     readable: [...readableParts.map((name) => join(folder, name)), ...alternates.map((path) => resolve(objects, path))],
     stores: [objects, largeFiles],
     excludesFile,

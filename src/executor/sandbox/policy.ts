@@ -1,3 +1,5 @@
+import { isBelow } from '../git/file-system.ts';
+
 /** The rights of one command. A deeper path overrides the one around it. */
 export interface SandboxPolicy {
   readonly paths: readonly PathRule[];
@@ -8,8 +10,8 @@ export interface SandboxPolicy {
 export interface PathRule {
   readonly path: string;
   /** A `scratch` folder is hidden too. On Linux the command may write there, and that is discarded. */
-  readonly access: 'hidden' | 'scratch' | 'read' | 'write' | 'hidden-file';
-  /** The file or folder that appears at the path, if that is another one. Only Linux can do that. */
+  readonly access: 'hidden' | 'scratch' | 'read' | 'write' | 'hidden-file' | 'link';
+  /** Another file or folder that appears at the path, or the target of a `link`. Only Linux can do that. */
   readonly from?: string;
 }
 
@@ -17,10 +19,21 @@ export interface PathRule {
 const inOrder = (paths: readonly PathRule[]): PathRule[] =>
   [...new Map(paths.map((rule) => [rule.path, rule])).values()].toSorted((a, b) => a.path.length - b.path.length);
 
+/** The access of the deepest rule around a path. */
+export const accessAt = (path: string, rules: readonly PathRule[]): PathRule['access'] =>
+  inOrder(rules.filter((rule) => rule.access !== 'link' && isBelow(rule.path, path))).at(-1)?.access ?? 'read';
+
+export const letsRead = (path: string, rules: readonly PathRule[]): boolean => ['read', 'write'].includes(accessAt(path, rules));
+
+/** A link is made only where the real one is hidden, and where no mount needs a folder in its place. */
+const isNeeded = ({ path, access }: PathRule, all: readonly PathRule[]): boolean =>
+  access !== 'link' || (!letsRead(path, all) && !all.some((other) => other.access !== 'link' && isBelow(path, other.path)));
+
 /** The arguments of `bwrap` before a command. With its own processes, the command can't read the worker's variables. */
 export function bubblewrapOf({ paths, hasNetwork }: SandboxPolicy): string[] {
-  const rules = inOrder(paths);
+  const rules = inOrder(paths.filter((rule) => isNeeded(rule, paths)));
   const mountOf = ({ path, access, from = path }: PathRule): string[] => {
+    if (access === 'link') return ['--symlink', from, path];
     if (access === 'hidden' || access === 'scratch') return ['--tmpfs', path];
     return [access === 'write' ? '--bind-try' : '--ro-bind-try', access === 'hidden-file' ? '/dev/null' : from, path];
   };
@@ -38,6 +51,7 @@ const seatbeltRules: Readonly<Record<PathRule['access'], readonly string[]>> = {
   hidden: ['deny file-read-data file-write*'],
   'hidden-file': ['deny file-read-data file-write*'],
   scratch: ['deny file-read-data file-write*'],
+  link: [],
   read: ['allow file-read-data', 'deny file-write*'],
   write: ['allow file-read-data file-write*'],
 };
@@ -46,7 +60,7 @@ const seatbeltRules: Readonly<Record<PathRule['access'], readonly string[]>> = {
  * The same for Seatbelt on macOS, where the last rule that matches counts. Paths are parameters, and need no quoting.
  */
 export function seatbeltOf({ paths }: SandboxPolicy): string[] {
-  const rules = inOrder(paths);
+  const rules = inOrder(paths.filter(({ from }) => from === undefined));
   const profile = [
     '(version 1) (allow default) (deny file-write*) (allow file-write* (subpath "/dev"))',
     ...rules.flatMap(({ access }, at) => seatbeltRules[access].map((rule) => `(${rule} (subpath (param "P${at}")))`)),

@@ -1,10 +1,11 @@
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
-import { mkdir, mkdtemp, symlink } from 'node:fs/promises';
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, dirname, isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { isBelow } from '../git/file-system.ts';
 import type { Confine } from '../git/git.ts';
+import { ownGitFolderOf } from '../git/own-git-folder.ts';
 import type { Repository } from '../git/repository.ts';
 import type { Worktree } from '../git/worktree.ts';
 import { runBounded } from '../process/bounded-run.ts';
@@ -13,8 +14,13 @@ import { argvOf, type SubprocessOptions, type SubprocessResult } from '../proces
 import { removeFolder } from '../process/untrusted-files.ts';
 import { SetupError } from '../setup-error.ts';
 import { type GitShare, gitShareOf } from './git-share.ts';
-import { bubblewrapOf, type PathRule, seatbeltOf } from './policy.ts';
-import { type CodingTool, furnishToolHome, type ToolShare } from './tool-home.ts';
+import { linksOn } from './links.ts';
+import { accessAt, bubblewrapOf, letsRead, type PathRule, seatbeltOf } from './policy.ts';
+import { filtersInUse, furnishPrivateGit } from './private-git.ts';
+import { passwdWith, PrivateHome, projectFiles } from './private-home.ts';
+import { SharedSignIn, type SignInUse } from './shared-sign-in.ts';
+import { type CodingTool, furnishToolHome, reachOf, type ToolShare } from './tool-home.ts';
+import type { SettingsBounds } from './tool-settings.ts';
 import { findProgram, pathsOfProgram, type Toolchain, type ToolchainBounds, toolchainOf } from './toolchain.ts';
 
 /** The rights that the user adds to those of the sandbox. */
@@ -42,6 +48,8 @@ export interface CommandSandbox {
 export interface ToolConfinement extends CommandSandbox {
   /** The folder that has the tool's own folders, as a home would. */
   readonly stateHome: string;
+  /** Keeps the tool's sign-in equal to the user's, from before `confine` until the tool has ended. */
+  useSignIn(): SignInUse;
 }
 
 /** The sandbox of one worktree. */
@@ -49,10 +57,13 @@ export interface Confinement extends CommandSandbox {
   /** Set with `--sandbox-tool`. */
   readonly tool: ToolConfinement | undefined;
   /** For the worker's git. While `saving`, it may add objects, so it must run no program that a command has named. */
-  forGit(purpose: 'looking' | 'saving'): Confine;
+  forGit(purpose: GitPurpose): Confine;
 }
 
-type Place = Pick<Worktree, 'folder' | 'home' | 'toolHome'>;
+/** With `looking`, git can also read the commands' private repository, whose settings are theirs. */
+type GitPurpose = 'looking' | 'saving';
+
+type Place = Pick<Worktree, 'folder' | 'home' | 'toolHome' | 'privateGit' | 'passwdFile'>;
 
 /** The variables that every command gets: the locale, and those that the worker sets for a task. */
 const usualVariables =
@@ -60,6 +71,9 @@ const usualVariables =
 const gitVariables = /^(PATH|LC_ALL|GIT_(DIR|WORK_TREE|INDEX_FILE|OPTIONAL_LOCKS|TERMINAL_PROMPT))$/;
 
 const isMac = process.platform === 'darwin';
+
+/** The value of `$HOME`. Hooks and scripts write it without quotes, so a home with a space in its path gets a link. */
+const shownHomeOf = (home: string): string => (!isMac && /\s/.test(home) ? join(realpathSync('/tmp'), '.quorate-home') : home);
 
 const real = (paths: readonly (string | undefined)[]): string[] =>
   paths.flatMap((path) => (path && existsSync(path) ? realpathSync(path) : []));
@@ -85,7 +99,8 @@ export async function openSandbox(options: SandboxOptions, repository: Repositor
       'install bubblewrap: `sudo apt install bubblewrap`, or `sudo dnf install bubblewrap`',
     );
   const git = await gitShareOf(repository, own);
-  const sandbox = new Sandbox({ options, repository, own, program, git, tool: options.confinesTool ? tool : undefined });
+  const whole = { ...options, read: options.read.map((path) => resolve(path)), write: options.write.map((path) => resolve(path)) };
+  const sandbox = new Sandbox({ options: whole, repository, own, program, git, tool: options.confinesTool ? tool : undefined });
   await sandbox.tryOut();
   return sandbox;
 }
@@ -108,6 +123,8 @@ export class Sandbox {
   readonly #toolchain: Toolchain;
   /** The rules of all worktrees. */
   readonly #shared: readonly PathRule[];
+  readonly #home: PrivateHome;
+  readonly #signIn: SharedSignIn | undefined;
 
   constructor(parts: SandboxParts) {
     const { options, repository, own, git } = (this.#parts = parts);
@@ -125,37 +142,76 @@ export class Sandbox {
       ...rulesOf('scratch', scratch),
       ...rulesOf('read', [...this.#toolchain.paths, ...git.readable, ...real(['/etc/resolv.conf', ...options.read])]),
       ...rulesOf('write', this.#bounds.writable),
+      ...[...options.read, ...options.write].flatMap(linksOn),
+      { path: join(git.folder, 'config'), access: 'read', from: git.formatFile } as const,
     ];
-    const exposed = real(options.secrets ?? []).filter((path) => !real(options.read).includes(path) && isReadable(path, rules));
+    const exposed = real(options.secrets ?? []).filter((path) => !real(options.read).includes(path) && letsRead(path, rules));
     this.#shared = [
       ...rules,
       ...exposed.map((path): PathRule => ({ path, access: statSync(path).isDirectory() ? 'hidden' : 'hidden-file' })),
     ];
+    this.#home = new PrivateHome(own, options, (path) => letsRead(path, this.#shared));
+    this.#signIn = parts.tool && new SharedSignIn(parts.tool.needs, own);
+  }
+
+  /** Names the things that honest work has outside the sandbox, and lacks in it. */
+  async *warnings(): AsyncGenerator<string> {
+    const { tool, own, repository } = this.#parts;
+    const missing = tool === undefined ? [] : [...(await reachOf(tool.needs, own, this.#settingsBounds)).missing];
+    if (missing.length > 0)
+      yield `the settings of ${tool?.name} lead to files that the sandbox hides, so a hook, rule or skill that needs them has no effect; share those that hold no secret: ${missing.map((path) => `--sandbox-read ${path}`).join(' ')}`;
+    const flags = await this.#packageFlags();
+    if (flags !== '') yield `the sandbox hides settings or packages of your package managers; if tasks need them, add ${flags}`;
+    const filters = await filtersInUse(repository);
+    if (filters.length > 0)
+      yield `git in the sandbox lacks your filters (${filters.join(', ')}), so a command that checks out such a file gets it as git stores it`;
+  }
+
+  async #packageFlags(): Promise<string> {
+    const files: string[] = [];
+    for (const name of projectFiles)
+      if ((await this.#parts.repository.git.printed(['ls-files', '--', `:(glob)**/${name}`])).bytes.length > 0) files.push(name);
+    return this.#home.missingFlags(files).join(' ');
+  }
+
+  get #settingsBounds(): SettingsBounds {
+    const { own, options } = this.#parts;
+    return {
+      home: own['HOME'] ?? '/',
+      isReadable: (path) => letsRead(path, this.#shared),
+      isWritable: (path) => accessAt(path, this.#shared) === 'write' || isBelow(this.#parts.repository.workFolder, path),
+      closed: [...this.#bounds.hidden, ...real(options.secrets ?? [])],
+    };
   }
 
   around(place: Place): Confinement {
     const { tool } = this.#parts;
+    const signIn = this.#signIn;
     const openHome = (): Promise<string> => this.#openHome(place);
     return {
       openHome,
       confine: (flag, command, env) => this.#confine(place, flag, command, env),
-      tool: tool && {
-        openHome,
-        stateHome: place.toolHome,
-        confine: async (flag, command, env) => await this.#confine(place, flag, command, env, await this.#shareOf(tool, place, env)),
-      },
+      tool: tool &&
+        signIn && {
+          openHome,
+          useSignIn: () => signIn.use(),
+          stateHome: place.toolHome,
+          confine: async (flag, command, env) => await this.#confine(place, flag, command, env, await this.#shareOf(tool, place, env)),
+        },
       forGit: (purpose) => (command, env) => this.#confineGit(place, purpose, command, env),
     };
   }
 
   /** The flags that may help a command which has failed with this output. */
-  adviceOn(output: string): string {
+  async adviceOn(output: string): Promise<string> {
     const { own, repository } = this.#parts;
     const mentioned = (output.match(/(?<![\w.~/])\/[^\s'"`:,;()]+/g) ?? []).filter((path) => !isBelow(repository.workFolder, path));
-    const hidden = real(mentioned).filter((path) => !isReadable(path, this.#shared) && !this.#bounds.hidden.includes(path));
+    const hidden = real(mentioned).filter((path) => !letsRead(path, this.#shared) && !this.#bounds.hidden.includes(path));
     const variables = Object.keys(own).filter((name) => /^[A-Z]+_\w+$/.test(name) && !usualVariables.test(name) && output.includes(name));
+    const flags = await this.#packageFlags();
+    const forPackages = flags === '' ? '' : `; for packages, add ${flags}`;
     const read = [...new Set(hidden)].slice(0, 5).join(' ') || 'PATH';
-    return `the sandbox hides your home folder and your variables; if that is the cause, add --sandbox-read ${read} or --sandbox-env ${variables.join(',') || 'NAME'}`;
+    return `the sandbox hides your home folder and your variables; if that is the cause, add --sandbox-read ${read} or --sandbox-env ${variables.join(',') || 'NAME'}${forPackages}`;
   }
 
   /** @throws SetupError unless a command starts in the sandbox, and the tool too. */
@@ -165,7 +221,13 @@ export class Sandbox {
     try {
       const folder = join(top, 'work');
       await mkdir(folder);
-      const confinement = this.around({ folder, home: join(top, 'home'), toolHome: join(top, 'tool') });
+      const confinement = this.around({
+        folder,
+        home: join(top, 'home'),
+        toolHome: join(top, 'tool'),
+        privateGit: join(top, 'git'),
+        passwdFile: join(top, 'passwd'),
+      });
       const failure = await failureOf(await confinement.confine('check', ':', own), folder);
       const next = isMac
         ? 'start the worker outside any other sandbox'
@@ -178,7 +240,7 @@ export class Sandbox {
         folder,
       );
       if (why !== undefined)
-        throw new SetupError(`${tool.name} can't run in the sandbox: ${why}`, [this.adviceOn(why), advice ?? []].flat().join('; '));
+        throw new SetupError(`${tool.name} can't run in the sandbox: ${why}`, [await this.adviceOn(why), advice ?? []].flat().join('; '));
     } finally {
       await removeFolder(top);
     }
@@ -187,15 +249,37 @@ export class Sandbox {
   async #openHome({ home }: Place): Promise<string> {
     const isNew = (await mkdir(home, { recursive: true, mode: 0o700 })) !== undefined;
     const { versionsFile } = this.#toolchain;
-    if (isNew && versionsFile !== undefined) await symlink(versionsFile, join(home, basename(versionsFile)));
+    if (isNew) await this.#home.furnish(home, versionsFile === undefined ? [] : [versionsFile]);
     return home;
   }
 
   async #shareOf({ name, needs }: CodingTool, place: Place, env: Environment): Promise<ToolShare> {
-    const share = await furnishToolHome(needs, { home: await this.#openHome(place), stateHome: place.toolHome }, env);
+    const share = await furnishToolHome(needs, { home: await this.#openHome(place), stateHome: place.toolHome }, env, this.#settingsBounds);
     const trusted = searchPathOf(env).filter((folder) => !this.#bounds.writable.some((each) => isBelow(each, real([folder])[0] ?? folder)));
     const program = findProgram(name, trusted);
-    return { ...share, paths: [...rulesOf('read', program === undefined ? [] : pathsOfProgram(program, this.#bounds)), ...share.paths] };
+    const programs = rulesOf('read', program === undefined ? [] : pathsOfProgram(program, this.#bounds));
+    const signIn = this.#signIn?.share;
+    return { env: { ...share.env, ...signIn?.env }, paths: [...programs, ...share.paths, ...(signIn?.paths ?? [])] };
+  }
+
+  /** The mounts that put files of the worktree's own in place of the user's. */
+  async #standInsOf({ folder, home, privateGit, passwdFile }: Place): Promise<PathRule[]> {
+    if (isMac) return [];
+    const { repository, git } = this.#parts;
+    const rules: PathRule[] = [];
+    const ownGitFolder = await ownGitFolderOf(repository, folder);
+    if (ownGitFolder !== undefined) {
+      await furnishPrivateGit(privateGit, ownGitFolder, repository, git);
+      rules.push({ path: ownGitFolder, access: 'write', from: privateGit });
+    }
+    const shownHome = shownHomeOf(home);
+    if (shownHome !== home) rules.push({ path: shownHome, access: 'link', from: home });
+    const passwd = passwdWith(shownHome);
+    if (passwd !== undefined) {
+      await writeFile(passwdFile, passwd);
+      rules.push({ path: realpathSync('/etc/passwd'), access: 'read', from: passwdFile });
+    }
+    return rules;
   }
 
   async #confine(
@@ -213,21 +297,32 @@ export class Sandbox {
       ...rulesOf('read', real([env['QUORATE_FEEDBACK_FILE'], given['QUORATE_USER_DIR']])),
       // For a person who runs git in the worktree. A link in its place would have its target mounted.
       ...rulesOf('read', lstatSync(gitFile, { throwIfNoEntry: false })?.isFile() === true ? [gitFile] : []),
+      ...(await this.#standInsOf(place)),
       ...(tool?.paths ?? []),
     ];
-    const usual = { HOME: home, TMPDIR: isMac ? home : '/tmp', MISE_TRUSTED_CONFIG_PATHS: place.folder, ...this.#toolchain.env };
+    const usual = {
+      HOME: shownHomeOf(home),
+      TMPDIR: isMac ? home : '/tmp',
+      MISE_TRUSTED_CONFIG_PATHS: place.folder,
+      ...this.#toolchain.env,
+    };
     return {
       command: this.#wordsOf(paths, flag !== 'check' || checkHasNetwork, argvOf(command)),
       env: { ...usual, ...tool?.env, ...given },
     };
   }
 
-  #confineGit({ folder }: Place, purpose: 'looking' | 'saving', [program = '', ...args]: readonly string[], env: Environment): Started {
+  #confineGit({ folder, privateGit }: Place, purpose: GitPurpose, [program = '', ...args]: readonly string[], env: Environment): Started {
     const { git, repository } = this.#parts;
     const index = env['GIT_INDEX_FILE'];
     const stores = [...git.stores, ...(index === undefined ? [] : [dirname(index)])];
     const paths = [
-      ...rulesOf('read', [folder, git.excludesFile, join(repository.recordsFolder, '.empty')]),
+      ...rulesOf('read', [
+        folder,
+        git.excludesFile,
+        join(repository.recordsFolder, '.empty'),
+        ...(purpose === 'looking' ? [privateGit] : []),
+      ]),
       ...rulesOf(purpose === 'saving' ? 'write' : 'read', stores),
     ];
     return {
@@ -240,12 +335,6 @@ export class Sandbox {
     const policy = { paths: [...this.#shared, ...own], hasNetwork };
     return [this.#parts.program, ...(isMac ? seatbeltOf : bubblewrapOf)(policy), ...command];
   }
-}
-
-/** Whether the deepest rule around a path lets a command read it. */
-function isReadable(path: string, rules: readonly PathRule[]): boolean {
-  const deepest = rules.filter((rule) => isBelow(rule.path, path)).toSorted((a, b) => a.path.length - b.path.length);
-  return ['read', 'write', undefined].includes(deepest.at(-1)?.access);
 }
 
 const lastWordsOf = ({ stdout, stderr, exit }: SubprocessResult): string =>

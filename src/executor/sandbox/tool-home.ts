@@ -1,9 +1,14 @@
 import { chmod, copyFile, mkdir, readdir, readFile, realpath, stat } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { homedir } from 'node:os';
+import { basename, dirname, join, relative } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { isThere } from '../../storage/files.ts';
+import { isBelow } from '../git/file-system.ts';
 import { makePlainFolder, removeFolder } from '../process/untrusted-files.ts';
+import { linksBelow, placeLink, realPathOf } from './links.ts';
 import type { PathRule } from './policy.ts';
+import type { SignInStore } from './sign-in-relay.ts';
+import { type SettingsBounds, scriptName, SettingsReach } from './tool-settings.ts';
 
 // A coding tool's folder holds hooks and other settings, which the user's own sessions obey outside any sandbox. So a
 // sandboxed tool gets a folder of its own, with the user's settings and sign-in in it. Only the sign-in is shared for
@@ -19,6 +24,8 @@ export interface CodingTool {
 
 export interface ToolNeeds {
   readonly folders: readonly ToolFolder[];
+  /** Set if it renews its sign-in by replacing the file. The other tools write theirs in place. */
+  readonly signInStore?: SignInStore;
   /** Matches the names of its variables. */
   readonly variables: RegExp;
   /** Finds the names of further variables in its settings, as its first group. */
@@ -44,6 +51,16 @@ interface ToolFolder {
   readonly beside?: (env: Environment) => string;
 }
 
+/** A folder of the home from which a tool reads settings that are not its own. */
+export const borrowedFolder = (name: string, settings: RegExp): ToolFolder => ({
+  name,
+  pathOf: (env) => join(env['HOME'] ?? homedir(), name),
+  settings,
+});
+
+/** Several tools look there for skills. */
+export const commonSkills = borrowedFolder('.agents', /^skills$/);
+
 export interface ToolShare {
   readonly paths: readonly PathRule[];
   readonly env: Environment;
@@ -57,10 +74,13 @@ const networkVariables = /^((HTTPS?|ALL|NO)_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(
  * left links in both. No command may be running there.
  */
 export async function furnishToolHome(
-  { folders, variables, variablesInSettings }: ToolNeeds,
+  needs: ToolNeeds,
   { home, stateHome }: { readonly home: string; readonly stateHome: string },
   env: Environment,
+  bounds: SettingsBounds,
 ): Promise<ToolShare> {
+  const { folders, variables, variablesInSettings } = needs;
+  const reach = await reachOf(needs, env, bounds);
   const [paths, named, places]: [PathRule[], Set<string>, Record<string, string>] = [[], new Set(), {}];
   for (const folder of folders) {
     const [state, shown] = [join(stateHome, folder.name), await makePlainFolder(home, folder.name)];
@@ -72,6 +92,8 @@ export async function furnishToolHome(
       const [name, from] = [basename(source), await realpath(source)];
       await removeFolder(join(state, name));
       if (folder.signIn?.test(name) === true) paths.push({ path: join(shown, name), access: 'write', from });
+      // Relative links work only at the folder's real place. A script may look for its neighbours there too.
+      else if (linksBelow(from).length > 0 || (from !== source && scriptName.test(name))) await placeLink(state, name, from);
       else if ((await stat(from)).isDirectory()) paths.push({ path: join(shown, name), access: 'read', from });
       else {
         // A copy, because the tools rewrite their settings.
@@ -79,14 +101,49 @@ export async function furnishToolHome(
         if (variablesInSettings !== undefined)
           for (const [, variable = ''] of (await readFile(from, 'utf8')).matchAll(variablesInSettings)) named.add(variable);
       }
-      // Settings name scripts and plugins by their whole paths.
-      if (folder.settings?.test(name) === true) paths.push({ path: from, access: 'read' });
     }
   }
+  // Settings name scripts and plugins by their whole paths.
+  paths.push(...reach.rules);
+  for (const path of reach.named) await linkInHome(path, folders, { home, stateHome }, bounds.home);
   const own = Object.entries(env).filter(([name]) => variables.test(name) || networkVariables.test(name) || named.has(name));
   const certificates = [env['NODE_EXTRA_CA_CERTS'], env['SSL_CERT_FILE'], env['SSL_CERT_DIR']];
   for (const path of certificates) if (path && (await isThere(path))) paths.push({ path: await realpath(path), access: 'read' });
   return { paths, env: { ...Object.fromEntries(own), ...places } };
+}
+
+/** The files to which the user's settings of a tool lead. */
+export async function reachOf({ folders }: ToolNeeds, env: Environment, bounds: SettingsBounds): Promise<SettingsReach> {
+  const shared: string[] = [];
+  const copied: string[] = [];
+  for (const folder of folders)
+    for (const source of await sourcesOf(folder, env))
+      if (folder.settings?.test(basename(source)) === true) shared.push(source);
+      else if (folder.signIn?.test(basename(source)) !== true) copied.push(source);
+  // The tool's folders have the user's conversations.
+  const closed = [...bounds.closed, ...folders.flatMap(({ pathOf }) => realPathOf(pathOf(env)) ?? [])];
+  return new SettingsReach(shared, copied, { ...bounds, closed });
+}
+
+/** Makes `~/NAME` lead to the user's file in the private home too. */
+async function linkInHome(
+  path: string,
+  folders: readonly ToolFolder[],
+  { home, stateHome }: { readonly home: string; readonly stateHome: string },
+  usersHome: string,
+): Promise<void> {
+  const name = relative(usersHome, path);
+  const real = realPathOf(path);
+  if (real === undefined || !isBelow(usersHome, dirname(path)) || folders.some((folder) => isBelow(name, folder.name))) return;
+  const folder = folders.find((each) => isBelow(each.name, name));
+  if (folder === undefined) {
+    // A shared folder around the file may be linked already. A link to a folder could take the place of a cache.
+    if (realPathOf(join(home, name)) !== real && (await stat(real)).isFile()) await placeLink(home, name, real);
+    return;
+  }
+  const within = relative(folder.name, name);
+  const [top = ''] = within.split('/');
+  if (folder.settings?.test(top) !== true && folder.signIn?.test(top) !== true) await placeLink(join(stateHome, folder.name), within, real);
 }
 
 async function sourcesOf({ pathOf, signIn, settings, beside }: ToolFolder, env: Environment): Promise<string[]> {

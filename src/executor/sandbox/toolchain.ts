@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathS
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { isBelow } from '../git/file-system.ts';
+import { userSitesOf } from './private-home.ts';
 
 /** The parts of an installation beside its `bin`. Not all of it: `~/.cargo` and `~/.local` also hold credentials. */
 const parts = [
@@ -65,6 +66,7 @@ export function toolchainOf(env: Environment, bounds: ToolchainBounds): Toolchai
     ...[...homes.map(([, path]) => path), versionsFile ?? [], miseSettings ?? []]
       .flat()
       .flatMap((path) => [resolve(path), realpathSync(path)]),
+    ...userSitesOf(env).map((path) => realpathSync(path)),
     ...folders
       .filter(isTrusted)
       .flatMap((folder) => [

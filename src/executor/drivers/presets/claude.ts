@@ -1,6 +1,8 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
+import type { Environment } from '../../../core/environment.ts';
+import { jsonIn } from '../../../core/parse-json.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, sumOfCounts, type ToolReport } from '../preset.ts';
 import { type Trouble, type TroubleFault, troubleOf, unknownResetMs } from '../trouble.ts';
 
@@ -201,6 +203,15 @@ class ClaudeReader {
   }
 }
 
+const configFolderOf = (env: Environment): string => env['CLAUDE_CONFIG_DIR'] || join(env['HOME'] ?? homedir(), '.claude');
+const signInSchema = z.object({ claudeAiOauth: fields({ accessToken: maybeText, expiresAt: amount }) });
+
+function expiryOf(text: string): number | undefined {
+  const signIn = signInSchema.safeParse(jsonIn(text)).data;
+  const { accessToken, expiresAt = 1 } = signIn?.claudeAiOauth ?? {};
+  return signIn && (accessToken ? expiresAt : 0);
+}
+
 export const claude: Preset = {
   args: ({ own, maxUsd, session }) => [
     '-p',
@@ -226,13 +237,21 @@ export const claude: Preset = {
       {
         name: '.claude',
         variable: 'CLAUDE_CONFIG_DIR',
-        pathOf: (env) => env['CLAUDE_CONFIG_DIR'] || join(env['HOME'] ?? homedir(), '.claude'),
+        pathOf: configFolderOf,
+        // For a release that doesn't know the variable of `signInStore`.
         signIn: /^\.credentials\.json$/,
         settings: /\.(md|sh|py|js)$|^(settings\.json|agents|commands|hooks|output-styles|plugins|rules|skills)$/,
         // With the variable, it looks for this file within its folder.
         beside: (env) => join(env['CLAUDE_CONFIG_DIR'] || (env['HOME'] ?? homedir()), '.claude.json'),
       },
     ],
+    signInStore: {
+      variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR',
+      pathOf: (env) => env['CLAUDE_SECURESTORAGE_CONFIG_DIR'] || configFolderOf(env),
+      file: '.credentials.json',
+      lock: '.oauth_refresh.lock',
+      expiryOf,
+    },
     variables: /^(ANTHROPIC_|CLAUDE_|DISABLE_|BASH_(DEFAULT|MAX)_|(ENABLE_TOOL_SEARCH|MAX_THINKING_TOKENS|API_TIMEOUT_MS|MCP_TIMEOUT)$)/,
   },
   reader(report) {

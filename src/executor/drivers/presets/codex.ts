@@ -2,6 +2,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
+import { commonSkills } from '../../sandbox/tool-home.ts';
 import { amount, fields, maybeText, type Preset, sumOfCounts, uncountedSubagents } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
@@ -66,8 +67,9 @@ export const codex: Preset = {
         variable: 'CODEX_HOME',
         pathOf: codexHome,
         signIn: /^(auth|\.credentials)\.json$/,
-        settings: /\.(toml|md|sh|py|js)$|^(\.env|hooks\.json|hooks|agents|prompts|rules)$/,
+        settings: /\.(toml|md|sh|py|js)$|^(\.env|hooks\.json|hooks|agents|prompts|rules|skills)$/,
       },
+      commonSkills,
     ],
     variables: /^(OPENAI|CODEX|AZURE_OPENAI)_/,
     variablesInSettings: /\benv_key\s*=\s*["'](\w+)/g,

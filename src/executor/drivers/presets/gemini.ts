@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { readUntrusted } from '../../process/untrusted-files.ts';
+import { commonSkills } from '../../sandbox/tool-home.ts';
 import { JsonValues } from '../lines.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, type ToolReport } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
@@ -109,6 +110,7 @@ export const gemini: Preset = {
         settings:
           /\.(md|sh|py|js)$|^(\.env|(settings|trustedFolders|google_accounts|gemini-credentials)\.json|agents|commands|extensions|hooks|policies|skills)$/,
       },
+      commonSkills,
     ],
     variables: /^(GEMINI_(?!CLI_HOME$)|GOOGLE_(API_KEY|CLOUD_|GENAI_|GEMINI_|VERTEX_))/,
   },

@@ -2,6 +2,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
+import { borrowedFolder, commonSkills } from '../../sandbox/tool-home.ts';
 import { amount, fields, maybe, maybeText, type Preset, sum, sumOfCounts, type ToolPhase, uncountedSubagents } from '../preset.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
 
@@ -68,6 +69,8 @@ export const opencode: Preset = {
     folders: [
       { name: '.config/opencode', pathOf: folderIn('XDG_CONFIG_HOME', '.config'), settings: /^(?!node_modules$|\.gitignore$|.*lock)/ },
       { name: '.local/share/opencode', pathOf: folderIn('XDG_DATA_HOME', '.local/share'), signIn: /^(mcp-)?auth\.json$/ },
+      commonSkills,
+      borrowedFolder('.claude', /^(skills|CLAUDE\.md)$/),
     ],
     variables:
       /^(OPENCODE_|(ANTHROPIC|OPENAI|OPENROUTER|GEMINI|GOOGLE_GENERATIVE_AI|DEEPSEEK|GROQ|MISTRAL|XAI)_API_KEY$|npm_config_offline$)/,
