@@ -491,7 +491,8 @@ export class Yard {
     const clone = join(shop.root, `fresh-${++this.#count}`);
     shop.git(shop.root, 'clone', '--quiet', '--branch', onto, this.#home, clone);
     const exitOf = (line: string) => spawnSync('sh', ['-c', line], { cwd: clone, env: shop.env }).status;
-    if (ownBranch !== undefined) expect(exitOf(`git merge --ff-only origin/${ownBranch}`), 'the exit code of the advised merge').to.equal(0);
+    if (ownBranch !== undefined)
+      expect(exitOf(`git merge --ff-only origin/${ownBranch}`), 'the exit code of the advised merge').to.equal(0);
     expect(exitOf(check), `the exit code of the check in a fresh clone of ${onto}`).to.equal(0);
     return wordsIn(shop.git(clone, 'grep', '--text', '-h', ''));
   }
