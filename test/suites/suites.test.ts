@@ -43,7 +43,7 @@ describe('the suites', () => {
     const withTests = sources.filter((file) => /^\s*describe\(/m.test(textOf(`test/${file}`)));
     // A file that exports its tests is called by others, or else knip reports it.
     const entries = withTests.filter((file) => !file.endsWith('.test.ts') && !/^export /m.test(textOf(`test/${file}`)));
-    const ofOwnScripts = /^((agents|deploy)\/[\w-]+\.suite|releases\/promises)\.ts$/;
+    const ofOwnScripts = /^((agents|deploy|references)\/[\w-]+\.suite|releases\/promises)\.ts$/;
 
     expect(entries.filter((file) => !ofOwnScripts.test(file))).to.deep.equal([]);
   });
