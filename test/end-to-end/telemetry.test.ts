@@ -96,13 +96,10 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     base = cluster.endpoints[0] ?? '';
     const first = await leader();
     base = cluster.endpoints.find((endpoint) => endpoint !== first) ?? '';
-    await until('a quorum of voters', async () => {
-      const { partition } = (await (await ask(`${first}/v1/status`)).json()) as { partition?: { reachable: string[] } };
-      return partition?.reachable.length === 4 || undefined;
-    });
     generation = Number((await call('PUT', '/v1/agents/curl', { capabilities: [], concurrency: 8, ttlMs: 300_000 }))['generation']);
     // It waits for a person from the start, so that no test has to wait for that.
-    await call('POST', '/v1/votes', { subject: 'by-hand', kind: 'rare', timeoutMs: 600_000 });
+    const vote = { method: 'POST', body: JSON.stringify({ subject: 'by-hand', kind: 'rare', timeoutMs: 600_000 }) };
+    await until('a quorum to be reachable', async () => (await ask(`${base}/v1/votes`, vote)).ok || undefined);
     // The same for a lease that is to expire, but not before the claim is answered.
     await submit('doomed', { maxAttempts: 1, leaseMs: 3000 });
     doomed = await claim('doomed');
