@@ -47,7 +47,7 @@ describe('tasks: a broken agent', () => {
     expect(leader.state.tasks.get(task)).to.include({ agent: 'healthy', attempt: 3 });
   });
 
-  it('spoils the last attempt of none of 200 tasks while the others rest for five hours @slow', () => {
+  it('costs each of 200 tasks one attempt at most while the others rest for five hours @slow', () => {
     const leader = withAgents('broken', 'h1', 'h2');
     fill(leader, 200);
 
@@ -55,8 +55,7 @@ describe('tasks: a broken agent', () => {
     pass(leader, hourMs, 10_000, (task, agent) => (agent === 'broken' ? leader.fail(task) : leader.complete(task)));
 
     expect(leader.state.tasks.counts()).to.include({ succeeded: 200 });
-    // Its trials need tasks, and all have failed there before.
-    expect(Math.max(...Array.from(leader.state.tasks, ({ attempt }) => attempt))).to.equal(3);
+    expect(Math.max(...Array.from(leader.state.tasks, ({ attempt }) => attempt))).to.equal(2);
   });
 
   it("doesn't get the last attempt of a task that has failed once at the healthy one, too", () => {
