@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { codeOf } from '../../core/errors.ts';
+import { temporaryPrefix } from '../process/temporary-files.ts';
 import { readUntrusted, removeFolder } from '../process/untrusted-files.ts';
 import { realPathOf } from './links.ts';
 
@@ -101,7 +102,7 @@ export class SignInRelay {
   constructor(store: SignInStore, env: Environment) {
     this.#store = store;
     this.#users = new SignInFolder(store.pathOf(env), store);
-    this.#tools = new SignInFolder(mkdtempSync(join(realpathSync(tmpdir()), 'quorate-sign-in-')), store);
+    this.#tools = new SignInFolder(mkdtempSync(join(realpathSync(tmpdir()), temporaryPrefix('signin'))), store);
     for (const { path } of [this.#users, this.#tools])
       try {
         this.#watchers.push(watch(path, { persistent: false }, () => this.sync()).on('error', () => {}));

@@ -1,7 +1,9 @@
+import { spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmdirSync,
@@ -14,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { claude } from '../../../src/executor/drivers/presets/claude.ts';
+import { removeLeftovers } from '../../../src/executor/process/temporary-files.ts';
 import { SignInRelay } from '../../../src/executor/sandbox/sign-in-relay.ts';
 
 const signIn = (number: number) =>
@@ -55,6 +58,22 @@ describe("sandbox: the relay of Claude Code's sign-in", () => {
       expect(storedIn(other)).to.equal(signIn(2));
       expect([renewing, other].filter((each) => existsSync(lockIn(each)))).to.deep.equal([]);
     });
+
+  it('leaves no copy of the tokens beyond the next cleaning, if its worker is killed @slow', async () => {
+    const temporary = join(users, 'tmp');
+    mkdirSync(temporary);
+    const worker = `
+      const { claude } = await import('${import.meta.resolve('../../../src/executor/drivers/presets/claude.js')}');
+      const { SignInRelay } = await import('${import.meta.resolve('../../../src/executor/sandbox/sign-in-relay.js')}');
+      new SignInRelay(claude.needs.signInStore, process.env);
+      process.kill(process.pid, 'SIGKILL');`;
+    spawnSync(process.execPath, ['--input-type=module', '-e', worker], { env: { CLAUDE_CONFIG_DIR: users, TMPDIR: temporary } });
+    expect(readdirSync(temporary).map((name) => storedIn(join(temporary, name)))).to.deep.equal([signIn(1)]);
+
+    await removeLeftovers(temporary);
+
+    expect(readdirSync(temporary)).to.deep.equal([]);
+  });
 
   it('keeps the tokens of the winner if both sides renew at once', () => {
     for (const each of [users, relay.folder]) mkdirSync(lockIn(each));
