@@ -1,7 +1,8 @@
 import * as z from 'zod';
+import { shellWord } from '../../src/core/shell-word.ts';
 
 /** Quotes a word for the shell, so that text from a node can't run a command. */
-export const quoted = (word = ''): string => (/^[\w:.@/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+export const quoted = (word = ''): string => (/^[\w:.@/-]+$/.test(word) ? word : shellWord(word));
 
 /** A node's text as an argument. With these first characters it would name a local file, stdin or an option. */
 export const argumentSchema = z.string().regex(/^(?![@-])/);

@@ -13,7 +13,9 @@ type TraceOptions = Pick<TaskOptions, 'traceparent' | 'tracestate' | 'baggage' |
 
 /** A task's trace context and correlation: its own, or else the request's. Undefined if the headers offer nothing. */
 export function traceOptionsOf(header: Header, version: number, own: TraceOptions = {}): TraceOptions | undefined {
-  const [parent, members, id] = [validTraceparent(header('traceparent')), header('baggage'), header('x-correlation-id')];
+  const parent = validTraceparent(header('traceparent'));
+  const members = header('baggage');
+  const id = header('x-correlation-id');
   if ((parent ?? members ?? id) === undefined) return undefined;
   const traceparent = own.traceparent ?? (version >= versionWith.traceparent ? parent : undefined);
   // The vendors' state belongs to the header `traceparent`, and to no other trace.

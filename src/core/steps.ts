@@ -2,6 +2,7 @@ import { type Cell, drawnId } from './cell.ts';
 import { isName } from './ids.ts';
 import { instructionCapabilities, modelCapability } from './instructions.ts';
 import { isLandingCapability } from './landing.ts';
+import { shellWord } from './shell-word.ts';
 import { isRepositoryCapability } from './source.ts';
 
 // The words of steps that nodes, clients and tools share (docs/guide/steps.md).
@@ -50,7 +51,7 @@ export const isStepName = (text: unknown): text is string =>
   typeof text === 'string' && text.length <= stepLimits.nameLength && /^[^\p{Cc}\p{Cs}]+$/u.test(text);
 
 /** The name of a step or signal as one word of a shell command. */
-export const stepArgument = (name: string): string => (isName(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`);
+export const stepArgument = (name: string): string => (isName(name) ? name : shellWord(name));
 
 /** The name of the step that withdraws the clean-up task of this step. */
 export const withdrawalOf = (name: string): string => `${name}:withdrawn`;

@@ -128,7 +128,8 @@ const isCapitalized = (cell = ''): boolean => /^\p{Lu}/u.test(cell);
 
 /** Whether the rows of a text may be one column, whose cells have lists such as `red;green`. */
 function mayBeOneColumn(rows: readonly LineCells[], at: number): boolean {
-  const [first, wide] = [rows[0], rows[at]];
+  const first = rows[0];
+  const wide = rows[at];
   const below = rows.slice(at + 1);
   if (first === undefined || wide === undefined || wide.line !== first.line + at || rows.slice(0, at).some(isSplit)) return false;
   const words = /^\p{L}[^:]*$/u.exec(first.cells.join(''))?.[0].trim().split(' ').length ?? Infinity;

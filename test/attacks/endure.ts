@@ -7,6 +7,7 @@ import { Writers } from '../../daemon/bench/writers.ts';
 import { readGenesis } from '../../daemon/node/genesis.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { DevCluster, post, until } from '../end-to-end/dev-cluster.ts';
+import { isAlive } from '../end-to-end/is-alive.ts';
 
 // Runs seven real nodes of which two flood the others, F of them, and prints what the honest ones still do:
 // `npm run test:floods -- [SECONDS] [FLOOD]`. Each flood is followed by a rest of the same length, with the same load:
@@ -117,17 +118,9 @@ try {
   print('longest pause in a flood, ms', pauseMs);
   await loops.stop();
   for (const client of clients) client.close();
-  const ended = honest.filter((node) => !isRunning(cluster.pid(node)));
+  const ended = honest.filter((node) => !isAlive(cluster.pid(node)));
   print('honest processes that ended', ended.length);
   isEndured = ended.length === 0 && pauseMs <= maxPauseMs && loads.every((what) => mean(what, 0) > mean(what, 1) / 2);
 } finally {
   await end(isEndured ? 0 : 1);
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
 }

@@ -104,7 +104,8 @@ export class CommandAccess {
   }
 
   async #create(signal: AbortSignal): Promise<string> {
-    const [id, atMs] = [commandTokenId(randomBytes(6).toString('hex')), Date.now()];
+    const id = commandTokenId(randomBytes(6).toString('hex'));
+    const atMs = Date.now();
     const body = { id, scopes, ttlMs: lifeMs };
     const { token } = createdSchema.parse(await this.#httpOf(this.#session.settings.token, signal).request('POST', '/v1/tokens', { body }));
     this.#created = [...this.#created.filter((each) => atMs - each.atMs < lifeMs), { id, atMs }];

@@ -1,5 +1,6 @@
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { lockIn, type LockAnswer, lockSchema } from '../../cli/answers/locks.ts';
+import { everyItem } from '../../cli/http.ts';
 import { fieldText } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { orMissing, polled } from '../../cli/watch.ts';
@@ -25,12 +26,7 @@ export async function showLock(path: string, { http, printer, settings: { consis
 /** Prints all locks that are held, with a row for each holder. */
 export async function listLocks({ http, printer, settings: { consistency } }: Session): Promise<void> {
   const items: LockAnswer[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = pageWith(lockSchema).parse(await http.request('GET', '/v1/locks', { query: { consistency, cursor, limit: 1000 } }));
-    items.push(...page.items);
-    cursor = page.cursor;
-  } while (cursor !== undefined);
+  for await (const lock of everyItem(() => http, '/v1/locks', pageWith(lockSchema), { consistency })) items.push(lock);
   if (printer.format === 'table' && items.length === 0) return printer.value({ items }, () => 'no lock is held');
   if (printer.format !== 'table') return printer.rows({ items }, items, [], () => []);
   const rows = items.flatMap(({ name, holders, waiters }) => holders.map((holder) => [name, `${waiters.length}`, ...rowOf(holder)]));

@@ -1,12 +1,11 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { shellWord } from '../../core/shell-word.ts';
 import type { Git } from './git.ts';
 import { recordsFolderIn } from './source.ts';
 
 // A worktree's `.gitattributes` chooses among the filters and merge drivers of the user's settings, and git starts them
 // in that worktree. There `./clean.sh` or `python -m tool` is a command's code, and `.lfsconfig` its settings.
-
-const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
 /** Git's own merge of texts, with the markers that `unresolvedIn` looks for. */
 const textMerge = `git merge-file --marker-size=%L -L HEAD -L base -L ${'0'.repeat(40)} %A %O %B`;
@@ -32,7 +31,7 @@ export async function driversElsewhere(git: Git, root: string, gitFolder: string
     // A filter that is told a file's path may look at that file, and the checkout has another version of it.
     const folder = key.endsWith('.process') || command.includes('%f') ? nowhere : root;
     if (folder === nowhere) await mkdir(nowhere, { recursive: true, mode: 0o700 });
-    const move = `cd ${quoted(folder)} || exit; unset GIT_INDEX_FILE; export GIT_DIR=${quoted(gitFolder)} GIT_WORK_TREE="$PWD"; `;
+    const move = `cd ${shellWord(folder)} || exit; unset GIT_INDEX_FILE; export GIT_DIR=${shellWord(gitFolder)} GIT_WORK_TREE="$PWD"; `;
     settings.set(key, `${key.endsWith('.process') ? move : move.replaceAll('%', '%%')}${command}`);
     // If a filter fails in its new place, git must not take the file unfiltered: the filter may encrypt it.
     const filter = key.replace(/\.\w+$/, '');

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { failedWith, messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
-import { shortfallOf } from '../../contract/landing-end.ts';
+import { isFinal, shortfallOf } from '../../contract/landing-end.ts';
 import { type LandingItem, type LandingOrder, landingOrderSchema, pruneOrderSchema } from '../../contract/landing.ts';
 import type { Environment } from '../../core/environment.ts';
 import { cloneCapability, landingCapabilities, wakeSignal } from '../../core/landing.ts';
@@ -86,7 +86,7 @@ async function land(order: LandingOrder, parts: ChangeParts, execution: Executio
     if (merged.length > memory.pruned) await pruneMerged(merged, parts, execution, link);
     if (merged.length === items.length)
       return { onto: order.onto, merged: Object.fromEntries(merged.map(({ id, landedAs }) => [id, landedAs])) };
-    if (items.every(({ state }) => ['merged', 'failed', 'rejected'].includes(state))) throw new FatalTaskError(shortfallOf(items));
+    if (items.every((item) => isFinal(item))) throw new FatalTaskError(shortfallOf(items));
     if (memory.waits >= stepLimits.steps) throw new FatalTaskError('the landing has waited for too long; repeat `quorate land` to go on');
     const states = hash('sha256', items.map(({ task, state }) => `${task} ${state}`).join());
     const sinceMs = states === memory.states ? memory.sinceMs : Date.now();

@@ -1,4 +1,5 @@
 import type { Environment } from '../../core/environment.ts';
+import { shellWord } from '../../core/shell-word.ts';
 import { originalBytes } from './inheritance.ts';
 import { marking } from './process-family.ts';
 
@@ -19,8 +20,6 @@ const shellsOwn =
 
 const passesShell = (variable: string): boolean => /^[A-Za-z_]\w*=/.test(variable) && !shellsOwn.test(variable);
 
-const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
-
 /** The shell's first script. It waits for the second, so the command never runs before the watchdog knows of it. */
 export const waitingScript = ({ gate }: Launch): string => `eval "$(command -p cat <&${gate})"`;
 
@@ -39,8 +38,8 @@ export function launchScript({ command, env, mark, gate, ignoresHangup }: Launch
   const lines = [
     `${marking(mark)} || { echo "quorate: the command doesn't begin, because \\\`ulimit -m\\\` can't mark its processes" >&2; exit 1; }`,
     ...(ignoresHangup ? ["trap '' HUP"] : []),
-    ...variables.filter(passesShell).map((each) => `export ${quoted(each)}`),
-    `exec /usr/bin/env -u PWD -u OLDPWD -u SHLVL -u _ -- ${last.map(quoted).join(' ')} ${gate}<&-`,
+    ...variables.filter(passesShell).map((each) => `export ${shellWord(each)}`),
+    `exec /usr/bin/env -u PWD -u OLDPWD -u SHLVL -u _ -- ${last.map(shellWord).join(' ')} ${gate}<&-`,
   ];
   return Buffer.from(`{\n${lines.join('\n')}\n}`, 'latin1');
 }
