@@ -43,7 +43,7 @@ describe('package', () => {
   it('is built by an install, but not again by each `npx quorate` in a checkout', () => {
     // Without a PATH, the attempt to build ends with the shell's code for a missing program.
     const prepare = (command: string): number | null =>
-      spawnSync('/bin/sh', ['tools/prepare.sh'], { cwd: root, env: { npm_command: command, PATH: '/none' } }).status;
+      spawnSync('/bin/sh', ['tools/build/prepare.sh'], { cwd: root, env: { npm_command: command, PATH: '/none' } }).status;
 
     expect(['ci', 'pack', 'exec'].map(prepare)).to.deep.equal([127, 127, 0]);
   });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { version } from '../src/core/version.ts';
-import { onePythonFile } from '../tools/one-python-file.ts';
+import { onePythonFile } from '../tools/build/one-python-file.ts';
 
 const sdk = fileURLToPath(new URL('../../sdk', import.meta.url));
 

@@ -21,6 +21,7 @@ const floors: readonly (readonly string[])[] = [
   ['src/api', 'src/executor', 'src/table'],
   ['src', 'sim'],
   ['daemon', 'ui'],
+  ['test'],
   ['tools'],
 ];
 
@@ -239,6 +240,13 @@ describe('tidiness', () => {
     expect(breaches(importsOf('daemon/bench/kv.ts', "import { Command } from 'commander';"))).to.have.length(1);
   });
 
+  it('lets helpers and tools import no test: a build of another commit keeps only test/support', () => {
+    const users = ['test/support', 'tools', 'examples/night'].flatMap((folder) => sources(folder));
+    const found = users.flatMap((file) => linksOf(file, textOf(file))).filter(([, to]) => /^test\/(?!support\/)/.test(to));
+
+    expect(found).to.deep.equal([]);
+  });
+
   it('knows every folder', () => {
     expect(files.filter((file) => file.startsWith('daemon/') && daemonFloorOf(file) < 0)).to.deep.equal([]);
     expect([...new Set(files.map(roomOf))].filter((room) => floorOf(room) < 0)).to.deep.equal([]);
@@ -277,7 +285,7 @@ describe('tidiness', () => {
   it('names no file that is gone', () => {
     const texts = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', ...sources('docs', '.md'), ...files];
     const found = texts.flatMap((file) =>
-      [...textOf(file).matchAll(/(?<![\w./-])(?:src|daemon|sim|test)\/[\w./-]+\.ts\b/g)]
+      [...textOf(file).matchAll(/(?<![\w./-])(?:src|daemon|sim|test|tools)\/[\w./-]+\.ts\b/g)]
         .filter(([path]) => !existsSync(join(root, path)))
         .map(([path]) => `${file} names ${path}`),
     );

@@ -24,7 +24,7 @@ takeBackRequire();
  * - `id` and `random` come from the seed.
  *
  * Promises are the only other asynchronous feature that the client uses, so the simulator runs microtasks after each of
- * its events. `test/client/memory-cluster.ts` is a small example.
+ * its events. `test/support/api/memory-cluster.ts` is a small example.
  */
 export interface Surroundings extends Timers {
   /** Opens a WebSocket. It never throws if the node is unreachable: `error` and `close` follow. */

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { done, permitting } from './cases.ts';
-import { type Home, homeFor } from './home.ts';
-import { type Model, shell, startModel } from './model.ts';
-import { type ToolName, toolNames } from './tools.ts';
+import { done, permitting } from '../support/coding-tools/cases.ts';
+import { type Home, homeFor } from '../support/coding-tools/home.ts';
+import { type Model, shell, startModel } from '../support/coding-tools/model.ts';
+import { type ToolName, toolNames } from '../support/coding-tools/tools.ts';
 import { asUser, handOver } from './user.ts';
 
 // The judge of the sandbox: honest work has the same diff with `--sandbox-tool` as without it. If the worker names

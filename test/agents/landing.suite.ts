@@ -1,9 +1,9 @@
 import { expect } from 'chai';
-import { node, quorate, resultOf, shop, submit, useWorkshop } from '../executor/change/workshop.ts';
-import { permitting } from './cases.ts';
-import { homeFor } from './home.ts';
-import { shell, startModel } from './model.ts';
-import { WorkerProcess } from './worker-process.ts';
+import { node, quorate, resultOf, shop, submit, useWorkshop } from '../support/executor/workshop.ts';
+import { permitting } from '../support/coding-tools/cases.ts';
+import { homeFor } from '../support/coding-tools/home.ts';
+import { shell, startModel } from '../support/coding-tools/model.ts';
+import { WorkerProcess } from '../support/coding-tools/worker-process.ts';
 
 describe('a landing with claude', () => {
   useWorkshop();

@@ -3,11 +3,12 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { type LocalNode, localNode } from '../api/local-node.ts';
-import { executable, json, post, until } from '../end-to-end/dev-cluster.ts';
-import { done } from './cases.ts';
-import { type Home, homeFor } from './home.ts';
-import { type Model, startModel } from './model.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { json, post, until } from '../support/polling.ts';
+import { executable } from '../support/processes/executable.ts';
+import { done } from '../support/coding-tools/cases.ts';
+import { type Home, homeFor } from '../support/coding-tools/home.ts';
+import { type Model, startModel } from '../support/coding-tools/model.ts';
 
 type Call = readonly [tool: string, input?: object];
 

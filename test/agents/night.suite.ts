@@ -1,8 +1,8 @@
-import { DevCluster, steady } from '../end-to-end/dev-cluster.ts';
-import { checkMorning } from '../night/morning.ts';
-import { Night, type NightOptions } from '../night/night.ts';
-import { permitting } from './cases.ts';
-import { homeFor } from './home.ts';
+import { ProcessCluster, steady } from '../support/processes/process-cluster.ts';
+import { checkMorning } from '../../examples/night/morning.ts';
+import { Night, type NightOptions } from '../../examples/night/night.ts';
+import { permitting } from '../support/coding-tools/cases.ts';
+import { homeFor } from '../support/coding-tools/home.ts';
 
 const say = (text: string): void => void process.stdout.write(`      ${text}\n`);
 const install: NightOptions['install'] = (preset, url) => ({
@@ -19,7 +19,7 @@ describe('a night with all four tools', () => {
   });
 
   it('ends with 19 branches and one dead task, and costs what the model billed', async () => {
-    night = new Night({ cluster: await DevCluster.up(3, ...steady), install, limitMs: 30_000, say });
+    night = new Night({ cluster: await ProcessCluster.up(3, ...steady), install, limitMs: 30_000, say });
 
     await night.pass();
 

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { done, permitting } from './cases.ts';
-import { type Home, homeFor } from './home.ts';
-import { type Model, shell, startModel, type Step } from './model.ts';
-import { type ToolName, toolNames } from './tools.ts';
+import { done, permitting } from '../support/coding-tools/cases.ts';
+import { type Home, homeFor } from '../support/coding-tools/home.ts';
+import { type Model, shell, startModel, type Step } from '../support/coding-tools/model.ts';
+import { type ToolName, toolNames } from '../support/coding-tools/tools.ts';
 import { asUser, handOver } from './user.ts';
 
 const ownFolders: Record<ToolName, string> = { claude: '.claude', codex: '.codex', gemini: '.gemini', opencode: '.config/opencode' };

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import { done } from './cases.ts';
-import { type Home, homeFor } from './home.ts';
-import { type Model, shell, startModel } from './model.ts';
+import { done } from '../support/coding-tools/cases.ts';
+import { type Home, homeFor } from '../support/coding-tools/home.ts';
+import { type Model, shell, startModel } from '../support/coding-tools/model.ts';
 import { type SignInServer, startSignInServer } from './sign-in-server.ts';
 import { asUser, handOver } from './user.ts';
 

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { executable } from '../end-to-end/dev-cluster.ts';
-import type { Home } from './home.ts';
-import type { ToolName } from './tools.ts';
+import { executable } from '../support/processes/executable.ts';
+import type { Home } from '../support/coding-tools/home.ts';
+import type { ToolName } from '../support/coding-tools/tools.ts';
 
 const nobody = 65_534;
 /** Without root, the suites run in a user namespace that has only one user. */

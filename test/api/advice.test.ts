@@ -6,7 +6,7 @@ import { noQuery } from '../../src/contract/requests/general.ts';
 import { keyQuery } from '../../src/contract/requests/keys.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type Answer, type Failure, QuorateError } from '../../src/core/errors.ts';
-import { submission } from '../state/support.ts';
+import { submission } from '../support/state/log.ts';
 
 describe('api: the advice to read with consistency=local', () => {
   it('is given to reads, and not to writes or the reads that they need', async () => {

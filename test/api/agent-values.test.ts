@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import { valueLimits } from '../../src/core/agent-values.ts';
 import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, createWorker, type QuorateClient, type QuorateError } from '../../src/index.ts';
-import { run } from '../daemon/run.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { run } from '../support/processes/run.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const codeOf = (call: Promise<unknown>): Promise<unknown> =>
   call.then(

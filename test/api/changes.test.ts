@@ -4,9 +4,9 @@ import { createClient, createWorker, FatalTaskError, type QuorateClient, type Wo
 import type { ChangeAnswer } from '../../src/contract/reviews.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { namedAgentOf } from '../../src/tasks/task.ts';
-import { runWith } from '../daemon/run.ts';
-import { json, post, posting, until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { runWith } from '../support/processes/run.ts';
+import { json, post, posting, until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const [base, commit] = ['b'.repeat(40), 'c'.repeat(40)];
 const facts = { repository: 'shop', worktree: 'w-1', base, commit, files: 1, added: 2, removed: 0 };

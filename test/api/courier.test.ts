@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { silentLogger } from '../../src/core/logger.ts';
 import { Courier } from '../../src/node/telemetry/courier.ts';
 import { collectorOf, type SpanSource } from '../../src/node/telemetry/otlp.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { WebReceiver } from '../end-to-end/web-receiver.ts';
+import { until } from '../support/polling.ts';
+import { WebReceiver } from '../support/processes/web-receiver.ts';
 
 describe('api: spans on their way to a collector', () => {
   let receiver: WebReceiver;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
 import { defined } from '../../src/core/assert.ts';
 import { crowdTasks } from '../../src/node/work/crowd.ts';
-import { localNode } from './local-node.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 describe('api: a crowded node', () => {
   it('asks for less output, unless a reader follows the task @slow', async () => {

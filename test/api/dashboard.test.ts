@@ -1,6 +1,7 @@
 import { expect } from 'chai';
-import { json, post, quorate } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { json, post } from '../support/polling.ts';
+import { quorate } from '../support/processes/executable.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: the dashboard and its data', () => {
   let local: LocalNode;

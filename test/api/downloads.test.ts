@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeService } from '../../src/node/service.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { localNode } from './local-node.ts';
+import { until } from '../support/polling.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 describe('api: downloads of snapshots', () => {
   it('are limited, because each that is not read holds memory', async () => {

@@ -7,7 +7,7 @@ import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/repl
 import { Http } from '../../src/client/link/http.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { localNode } from './local-node.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 /** A reader that takes nothing. */
 class IdleReader extends EventEmitter {

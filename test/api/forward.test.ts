@@ -5,7 +5,7 @@ import { routingOf } from '../../src/api/cells/ways.ts';
 import type { RouteContext } from '../../src/api/route.ts';
 import { codeOf, failure, QuorateError } from '../../src/core/errors.ts';
 import type { CellBook } from '../../src/node/members/cell-book.ts';
-import { MemoryCluster } from '../client/memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 describe('api: a read that goes to another cell', () => {
   it('passes over each node that hangs in the time that it has for one', async () => {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as z from 'zod';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 /** A node that has a leader, and lacks more of the log than it can apply in the time of a read. */
 const farBehind = (service: NodeService): NodeService =>

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const callerOf = (base: () => string) => async (method: string, path: string, body?: unknown) => {
   const answer = await fetch(`${base()}/v1/${path}`, { method, body: body === undefined ? null : JSON.stringify(body) });

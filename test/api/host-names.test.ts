@@ -1,6 +1,6 @@
 import { get } from 'node:http';
 import { expect } from 'chai';
-import { localNode } from './local-node.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 describe('api: host names', () => {
   it('accepts none from the log, where a liar can write its domain into any record', async () => {

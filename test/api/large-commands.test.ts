@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const tied = (name: string, count: number, fields: object): string =>
   JSON.stringify(Array.from({ length: count }, (_, i) => ({ id: `${name}${i}`, type: 't', after: i > 0 ? [`${name}0`] : [], ...fields })));

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import * as z from 'zod';
 import { agentId, taskId } from '../../src/core/ids.ts';
-import { json, post, posting } from '../end-to-end/dev-cluster.ts';
-import { registration } from '../state/support.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { json, post, posting } from '../support/polling.ts';
+import { registration } from '../support/state/log.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const pageSchema = z.object({ items: z.array(z.unknown()), cursor: z.string().optional() });
 

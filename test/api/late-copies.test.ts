@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: a late copy of a request with an idempotency key', () => {
   let local: LocalNode;

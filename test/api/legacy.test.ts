@@ -9,8 +9,8 @@ import type { Command } from '../../src/state/commands.ts';
 import { encodeSessionCommand, readResult } from '../../src/wire/commands.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { decodeReplies, type StreamReply } from '../../src/wire/stream.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: the forms of release 0.1.0', () => {
   let local: LocalNode;

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
-import { run } from '../daemon/run.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { run } from '../support/processes/run.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: locks', () => {
   let node: LocalNode;

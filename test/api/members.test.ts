@@ -4,19 +4,21 @@ import { deedsOf } from '../../src/node/disk/audited-log.ts';
 import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
-import { newIdentity } from '../transport/support.ts';
-import { DevCluster, inProcess, json, posting, until } from '../end-to-end/dev-cluster.ts';
-import { localNode } from './local-node.ts';
+import { newIdentity } from '../support/transport.ts';
+import { json, posting, until } from '../support/polling.ts';
+import { inProcess } from '../support/processes/executable.ts';
+import { ProcessCluster } from '../support/processes/process-cluster.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 describe('api: members', function () {
   this.timeout(60_000);
-  let cluster: DevCluster;
+  let cluster: ProcessCluster;
   let base: string;
 
   before(async () => {
     // No test here needs an election, and a stall must not cause one: the tests ask only once.
     // A new leader lets a transfer that another node asks for wait for two election timeouts.
-    cluster = await DevCluster.withKeys({ 'request-timeout': '10s' }, 3, '--heartbeat-ms', '50', '--election-timeout-ms', '2500');
+    cluster = await ProcessCluster.withKeys({ 'request-timeout': '10s' }, 3, '--heartbeat-ms', '50', '--election-timeout-ms', '2500');
     await cluster.leader();
     base = cluster.endpoints[0] ?? '';
   });

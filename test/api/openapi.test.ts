@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { json } from '../end-to-end/dev-cluster.ts';
-import { localNode } from './local-node.ts';
+import { json } from '../support/polling.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 const objectOf = (value: unknown): Json => (typeof value === 'object' && value !== null ? { ...value } : {});

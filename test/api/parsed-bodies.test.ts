@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
 import { answerRequest } from '../../src/mcp/mcp.ts';
-import { localNode } from './local-node.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 describe('api: parsed bodies', () => {
   it('count with their memory, so that requests that wait cannot fill the heap', async () => {

@@ -2,7 +2,7 @@ import { request } from 'node:http';
 import { expect } from 'chai';
 import * as z from 'zod';
 import type { NodeService } from '../../src/node/service.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: a learner that asks for tokens, and whose voter does not', () => {
   let voter: LocalNode;

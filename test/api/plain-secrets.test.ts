@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { secretRoutes } from '../../src/api/routes/secrets.ts';
 import { createClientToken } from '../../src/node/client-token.ts';
-import { json } from '../end-to-end/dev-cluster.ts';
-import { localNode } from './local-node.ts';
+import { json } from '../support/polling.ts';
+import { localNode } from '../support/api/local-node.ts';
 
 /** Reads a secret of release 0.1.0 that the log has as unlocked. The node and the request have only what that needs. */
 async function read(unlockedUntilTs: number): Promise<unknown> {

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { promptOf } from '../../src/executor/drivers/prompt.ts';
 import { minimalPrompt } from '../../src/executor/drivers/trouble.ts';
-import { capturesOf, upTo } from '../agents/captures.ts';
-import { type ToolName, toolNames } from '../agents/tools.ts';
-import { run, runWith } from '../daemon/run.ts';
-import { json, post, until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { capturesOf, upTo } from '../support/coding-tools/captures.ts';
+import { type ToolName, toolNames } from '../support/coding-tools/tools.ts';
+import { run, runWith } from '../support/processes/run.ts';
+import { json, post, until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const success = (name: ToolName): string => capturesOf(name, 'ok')[0].stdout;
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { QuorateClient } from '../../src/client/client.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
-import { WebReceiver } from '../end-to-end/web-receiver.ts';
-import { MemoryCluster } from '../client/memory-cluster.ts';
+import { WebReceiver } from '../support/processes/web-receiver.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 describe('api: a client behind a proxy without WebSockets', () => {
   const proxy = new WebReceiver();

@@ -7,7 +7,7 @@ import { failureOf } from '../../src/api/stream/requests.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService, NodeStatus } from '../../src/node/service.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: a token whose revocation the node has yet to apply', () => {
   let local: LocalNode;

@@ -3,7 +3,7 @@ import { get } from 'node:http';
 import { expect } from 'chai';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { createClient } from '../../src/index.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: the rules of HTTP for a server', () => {
   let local: LocalNode;

@@ -6,8 +6,8 @@ import { failure, type FailureCode, QuorateError } from '../../src/core/errors.t
 import type { Command } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { Log } from '../state/support.ts';
-import { WorkLog } from '../state/work-log.ts';
+import { Log } from '../support/state/log.ts';
+import { WorkLog } from '../support/state/work-log.ts';
 
 /** So large that each is a command of its own. */
 const large = { type: 'work', payload: 'x'.repeat(40_000) };

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createClient, type QuorateClient, type QuorateError } from '../../src/client/index.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const codeOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch(({ code }: QuorateError) => code);
 

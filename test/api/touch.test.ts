@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
-import { run } from '../daemon/run.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { run } from '../support/processes/run.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 for (const stateVersion of [versionWith.conditionalRenewals - 1, versionWith.conditionalRenewals])
   describe(`api: a touch with ifVersion, at state version ${stateVersion}`, () => {

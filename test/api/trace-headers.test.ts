@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, createWorker } from '../../src/index.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { modernAt } from '../mcp/clients.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { until } from '../support/polling.ts';
+import { modernAt } from '../support/api/mcp-clients.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const parentOf = (digit: string): string => `00-${digit.repeat(32)}-${'b'.repeat(16)}-01`;
 const traceparent = parentOf('a');

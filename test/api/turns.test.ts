@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeService } from '../../src/node/service.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 /** The service, but these methods take long, and `onCall` hears of each call. */
 const slowed = (service: NodeService, names: readonly string[], onCall: (name: string) => void): NodeService =>

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { permitKey } from '../../src/core/permit.ts';
 import { createClient } from '../../src/client/client.ts';
-import { json, post, until } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { json, post, until } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: the steps of an upgrade', () => {
   let local: LocalNode;

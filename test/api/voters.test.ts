@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { byVoter } from '../../src/api/votes/by-voter.ts';
 import { route, type Route } from '../../src/api/route.ts';
 import { noQuery } from '../../src/contract/requests/general.ts';
-import { freePorts } from '../end-to-end/dev-cluster.ts';
+import { freePorts } from '../support/processes/ports.ts';
 
 describe('api: a node that has no part in votes', () => {
   const own = route({

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { voteRoutes } from '../../src/api/routes/votes.ts';
-import { json } from '../end-to-end/dev-cluster.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { json } from '../support/polling.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: votes, asked wrongly or of too few', function () {
   this.timeout(60_000);

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../src/index.ts';
-import { runWith } from '../daemon/run.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
-import { joinAs, modernAt } from '../mcp/clients.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { runWith } from '../support/processes/run.ts';
+import { until } from '../support/polling.ts';
+import { joinAs, modernAt } from '../support/api/mcp-clients.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: a wait for a task', () => {
   let node: LocalNode;

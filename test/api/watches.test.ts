@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient } from '../../src/index.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 describe('api: watches and options of the library', () => {
   let node: LocalNode;

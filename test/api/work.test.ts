@@ -6,9 +6,9 @@ import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
 import { createWorker, type Worker } from '../../src/client/worker/worker.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { served, until } from '../end-to-end/dev-cluster.ts';
-import { eventually } from '../transport/support.ts';
-import { type LocalNode, localNode } from './local-node.ts';
+import { served, until } from '../support/polling.ts';
+import { eventually } from '../support/transport.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 /** How far the routes see the log's time ahead. */
 let aheadMs = 0;

@@ -4,9 +4,9 @@ import { entryOf, falseRanges, falseSnapshots, heartbeat, lastTerms, laterAnswer
 import { nodeId } from '../../src/core/ids.ts';
 import { signRoster } from '../../src/node/members/signed-roster.ts';
 import type { MemberInfo } from '../../src/state/members.ts';
-import { json, post, posting, served, until } from '../end-to-end/dev-cluster.ts';
-import { AttackedCluster } from './attacked-cluster.ts';
-import { Attacker } from './attacker.ts';
+import { json, post, posting, served, until } from '../support/polling.ts';
+import { AttackedCluster } from '../support/attacks/attacked-cluster.ts';
+import { Attacker } from '../support/attacks/attacker.ts';
 
 describe('attacks: a voter that lies', function () {
   this.timeout(120_000);

@@ -4,9 +4,10 @@ import { joinRequest, readJoinToken } from '../../src/node/members/join-token.ts
 import type { Command } from '../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
 import { encodeFrame } from '../../src/wire/frames.ts';
-import { json, post, posting, served, servedCommand, until } from '../end-to-end/dev-cluster.ts';
-import { AttackedCluster } from './attacked-cluster.ts';
-import { Attacker } from './attacker.ts';
+import { json, post, posting, served, until } from '../support/polling.ts';
+import { servedCommand } from '../support/processes/executable.ts';
+import { AttackedCluster } from '../support/attacks/attacked-cluster.ts';
+import { Attacker } from '../support/attacks/attacker.ts';
 
 describe('attacks without a vote', function () {
   this.timeout(120_000);

@@ -4,7 +4,7 @@ import type { Motion } from '../../src/byzantine/ballots/ballot.ts';
 import type { Witness } from '../../src/byzantine/ballots/witness.ts';
 import { expired } from '../../src/byzantine/ballots/witness.ts';
 import { proposalNumber } from '../../sim/votes/seals.ts';
-import { Signing } from './support.ts';
+import { Signing } from '../support/votes/byzantine.ts';
 
 /** Five members, so that one may lie and four are a quorum; two items, four ballots for an option. */
 const bundle: Motion = { proposal: proposalNumber(0), n: 5, items: 2, options: 2, minSupport: 4 };

@@ -7,7 +7,7 @@ import { emptyMemory } from '../../src/byzantine/ready.ts';
 import type { Statement } from '../../src/byzantine/agreement/statement.ts';
 import { expired, type Witness } from '../../src/byzantine/ballots/witness.ts';
 import { proposalNumber } from '../../sim/votes/seals.ts';
-import { motion, Signing, statement, vote, x, y } from './support.ts';
+import { motion, Signing, statement, vote, x, y } from '../support/votes/byzantine.ts';
 
 const sign = new Signing();
 const approve = Uint8Array.of(0);

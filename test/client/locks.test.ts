@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { HeldLock, LockOptions, QuorateClient } from '../../src/client/index.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 /** Holds the lock `deploy` until `end` is called. */
 function holder(cluster: MemoryCluster, options: LockOptions = {}, client: QuorateClient = cluster.client()) {

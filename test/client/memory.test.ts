@@ -1,8 +1,8 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
 import { createWorker } from '../../src/client/worker/worker.ts';
-import { collectGarbage } from '../garbage.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { collectGarbage } from '../support/garbage.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 describe('client: a worker that is drained', () => {
   it('is kept neither by its client nor by a signal', async () => {

@@ -4,7 +4,7 @@ import { type TaskHandler, WorkerUnavailableError } from '../../src/client/worke
 import { outcomeOfThrown } from '../../src/client/worker/outcome.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { createWorker } from '../../src/client/worker/worker.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 describe('client: the end of a handler', () => {
   let cluster: MemoryCluster;

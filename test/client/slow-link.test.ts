@@ -3,7 +3,7 @@ import type { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskContext } from '../../src/client/worker/handler.ts';
 import { createWorker } from '../../src/client/worker/worker.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 import { SlowLink } from './slow-uplink.ts';
 
 /** The client's machine reads so many bytes in a millisecond from each connection. */

@@ -1,5 +1,5 @@
 import type { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 /** The client's machine sends so many bytes in a millisecond over each connection. */
 export class SlowLink extends MemoryCluster {

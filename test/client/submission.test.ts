@@ -6,7 +6,7 @@ import type { TaskSubmission } from '../../src/client/types.ts';
 import { taskBody } from '../../src/contract/requests/tasks.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { submissionOf } from '../../src/state/submission.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 

@@ -5,7 +5,7 @@ import { realSurroundings, sleeplessClock } from '../../src/client/surroundings.
 import { createWorker } from '../../src/client/worker/worker.ts';
 import { assert } from '../../src/core/assert.ts';
 import { taskId } from '../../src/core/ids.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 describe('client: surroundings', () => {
   it('reports the parts of a message that has yet to end', async () => {

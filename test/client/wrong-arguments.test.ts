@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { createWorker } from '../../src/client/worker/worker.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 /** What a program without types may pass. */
 const untyped = (value: unknown): never => value as never;

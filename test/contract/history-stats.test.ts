@@ -3,7 +3,7 @@ import { EndCounts } from '../../src/api/past/end-counts.ts';
 import { causeOf } from '../../src/contract/cause.ts';
 import { sumOfStats } from '../../src/contract/stats-sums.ts';
 import type { Task } from '../../src/tasks/task.ts';
-import { WorkLog } from '../state/work-log.ts';
+import { WorkLog } from '../support/state/work-log.ts';
 
 describe('contract: the cause of a failure', () => {
   for (const [error, cause] of [

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { nobleHashes } from './noble.ts';
+import { nobleHashes } from '../support/votes/noble.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');

@@ -13,9 +13,9 @@ import { eventText } from '../../daemon/commands/events.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
 import { nearest } from '../../src/core/edit-distance.ts';
-import { run, runWith } from './run.ts';
+import { run, runWith } from '../support/processes/run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
-import { executable } from '../end-to-end/dev-cluster.ts';
+import { executable } from '../support/processes/executable.ts';
 
 const commandsIn = (help: string): string[] => help.match(/(?<=^ {2})\w+/gm) ?? [];
 

@@ -1,7 +1,7 @@
 import { copyFileSync, cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { until } from '../end-to-end/polling.ts';
+import { until } from '../support/polling.ts';
 import { linesOf } from './manual.ts';
 import { lagAnnotation } from './rig/cluster-dns.ts';
 import { writeKubeconfig } from './rig/control-plane.ts';

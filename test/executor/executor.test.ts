@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { createClient, createWorker } from '../../src/client/index.ts';
 import { shellDriver } from '../../src/executor/drivers/shell.ts';
 import { createExecutor } from '../../src/executor/executor.ts';
-import { localNode } from '../api/local-node.ts';
-import { Shop } from './shop.ts';
+import { localNode } from '../support/api/local-node.ts';
+import { Shop } from '../support/executor/shop.ts';
 
 describe('executor @slow', () => {
   it('makes a worktree handler with one call', async () => {

@@ -10,7 +10,7 @@ import type { EndScan } from '../../src/history/queries.ts';
 import { lookUp, scanEnds } from '../../src/history/reads.ts';
 import type { HistoryEngine } from '../../src/storage/history-engine.ts';
 import { type Routine, runRoutine } from '../../src/storage/routine.ts';
-import { Log, submission } from '../state/support.ts';
+import { Log, submission } from '../support/state/log.ts';
 
 /** Histories on virtual disks that all follow one log. */
 export class Archive {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import { Budgets, prices } from '../../src/intake/budgets.ts';
-import { collectGarbage } from '../garbage.ts';
+import { collectGarbage } from '../support/garbage.ts';
 
 describe('intake: the budget of a member', () => {
   let nowMs = 0;

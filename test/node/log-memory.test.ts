@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import { rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Node, startNode } from '../../src/index.ts';
-import { freePorts } from '../end-to-end/dev-cluster.ts';
-import { collectGarbage } from '../garbage.ts';
-import { soleNode } from './sole-node.ts';
+import { freePorts } from '../support/processes/ports.ts';
+import { collectGarbage } from '../support/garbage.ts';
+import { soleNode } from '../support/api/sole-node.ts';
 
 const megabyte = 2 ** 20;
 

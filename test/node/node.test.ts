@@ -3,8 +3,9 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createIdentity, type Node, type NodeConfig, startNode } from '../../src/index.ts';
-import { freePorts, until } from '../end-to-end/dev-cluster.ts';
-import { soleNode } from './sole-node.ts';
+import { until } from '../support/polling.ts';
+import { freePorts } from '../support/processes/ports.ts';
+import { soleNode } from '../support/api/sole-node.ts';
 
 describe('node: a start that fails', () => {
   it('stops all that had started: a taken peer port is the only thing that is reported', async () => {

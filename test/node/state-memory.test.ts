@@ -8,9 +8,9 @@ import { Flaw } from '../../src/state/field.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { decodeSessionCommand, encodeSessionCommand } from '../../src/wire/commands.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
-import { collectGarbage } from '../garbage.ts';
-import { Log, registration, startTs, submission } from '../state/support.ts';
-import { settings } from '../state/work-log.ts';
+import { collectGarbage } from '../support/garbage.ts';
+import { Log, registration, startTs, submission } from '../support/state/log.ts';
+import { settings } from '../support/state/work-log.ts';
 
 /** So many names of this length that no other item has. */
 const names = (item: number, count: number, length = 1): string[] =>

@@ -7,7 +7,7 @@ import { isChosen, submitterOf, traceparentOf, type TraceShares } from '../../sr
 import { idSeedOf, spanIdOf, traceIdOf } from '../../src/node/telemetry/trace-ids.ts';
 import { Traces } from '../../src/node/telemetry/traces.ts';
 import { type Command, notYetKnown } from '../../src/state/commands.ts';
-import { settings, work, WorkLog } from '../state/work-log.ts';
+import { settings, work, WorkLog } from '../support/state/work-log.ts';
 
 const everything = { failed: 1, retried: 1, slow: 1, decision: 1, task: 1, key: 0 };
 

@@ -6,7 +6,7 @@ import { World } from '../../sim/world/world.ts';
 import { defined } from '../../src/core/assert.ts';
 import { Ticker, type TickerPorts } from '../../src/node/ticker.ts';
 import type { Command } from '../../src/state/commands.ts';
-import { registration, submission, t1 } from '../state/support.ts';
+import { registration, submission, t1 } from '../support/state/log.ts';
 
 /** A ticker of a calm node whose turns run at once, with a clock that the test moves. */
 class CalmNode {

@@ -4,7 +4,7 @@ import { majority } from '../../src/core/quorum.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { classify, type SplitClass, withToldSides } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import { groups, type Hears, nodes, Observer, row } from './support.ts';
+import { groups, type Hears, nodes, Observer, row } from '../support/partition.ts';
 
 const all = nodes(5);
 const [n1, n2, n3, n4, n5] = all as [NodeId, NodeId, NodeId, NodeId, NodeId];

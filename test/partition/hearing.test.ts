@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { Hearing } from '../../src/partition/hearing.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import { nodes, row } from './support.ts';
+import { nodes, row } from '../support/partition.ts';
 
 const [n1, n2, n3, n4] = nodes(4) as [NodeId, NodeId, NodeId, NodeId];
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import { classify } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { LeaderPlace } from '../../src/partition/placement.ts';
-import { nodes, row } from './support.ts';
+import { nodes, row } from '../support/partition.ts';
 
 const voters = nodes(3);
 const [n1, n2, n3] = voters as [NodeId, NodeId, NodeId];

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { gossipPace } from '../../src/partition/row.ts';
-import { nodes, row } from './support.ts';
+import { nodes, row } from '../support/partition.ts';
 
 const all = nodes(3);
 const [n1, n2, n3] = all as [NodeId, NodeId, NodeId];

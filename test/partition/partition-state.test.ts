@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { View } from '../../src/partition/classify.ts';
 import { PartitionWatch } from '../../src/partition/partition-state.ts';
-import { groups, type Hears, nodes, Observer } from './support.ts';
+import { groups, type Hears, nodes, Observer } from '../support/partition.ts';
 
 const all = nodes(5);
 const [n1] = all as [NodeId];

@@ -4,7 +4,7 @@ import { campaignDelay, isMisplaced, mayLead, preferredLeaders } from '../../src
 import { relayBudget, relayFor } from '../../src/partition/relay.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { ReachGraph } from '../../src/partition/reach-graph.ts';
-import { groups, nodes, row } from './support.ts';
+import { groups, nodes, row } from '../support/partition.ts';
 
 const all = nodes(5);
 const [n1, n2, n3, n4, n5] = all as [NodeId, NodeId, NodeId, NodeId, NodeId];

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import * as fc from 'fast-check';
 import { nodeId } from '../../src/core/ids.ts';
 import { greedyCliques, ReachGraph } from '../../src/partition/reach-graph.ts';
-import { groups, nodes } from './support.ts';
+import { groups, nodes } from '../support/partition.ts';
 
 const graphOf = (count: number, text: string): ReachGraph => new ReachGraph(nodes(count), groups(text));
 

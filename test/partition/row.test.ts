@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { directPace, gossipPace, isSameList } from '../../src/partition/row.ts';
-import { nodes } from './support.ts';
+import { nodes } from '../support/partition.ts';
 
 const [n1, n2, n3] = nodes(3) as [NodeId, NodeId, NodeId];
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import { SplitHistory } from '../../src/partition/split-history.ts';
 import type { SplitClass } from '../../src/partition/classify.ts';
 import { emptyPart, type HealReport } from '../../src/partition/heal/heal-report.ts';
-import { nodes, row } from './support.ts';
+import { nodes, row } from '../support/partition.ts';
 
 const [n1, n2, n3] = nodes(3) as [NodeId, NodeId, NodeId];
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ChunkWindow } from '../../src/raft/chunk-window.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
-import { n1 } from './network.ts';
+import { n1 } from '../support/raft/network.ts';
 
 const bytes = 256 * 1024;
 const mebibyte = 1024 * 1024;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { RaftOptions } from '../../src/raft/config.ts';
 import { ElectionTimer } from '../../src/raft/election-timer.ts';
-import { n1, optionsOf } from './network.ts';
+import { n1, optionsOf } from '../support/raft/network.ts';
 
 /** Timeouts of 24 to 47 ticks, and a heartbeat every 3. It always draws the highest number. */
 const timerWith = (options: Partial<RaftOptions> = {}): ElectionTimer =>

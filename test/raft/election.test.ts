@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { type ConfigurationChange, encodeConfigurationChange } from '../../src/raft/configuration-change.ts';
-import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
+import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from '../support/raft/network.ts';
 
 const three = [n1, n2, n3];
 const alone: ConfigurationChange = {

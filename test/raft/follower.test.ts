@@ -4,7 +4,7 @@ import type { Entry, InstallSnapshot, RaftMessage } from '../../src/raft/message
 import type { Raft } from '../../src/raft/raft.ts';
 import { isLastChunk } from '../../src/raft/ready.ts';
 import { Snapshots } from '../../src/raft/snapshots.ts';
-import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, ofType, requestVote } from './network.ts';
+import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, ofType, requestVote } from '../support/raft/network.ts';
 import { ack, append, changeEntry, elected, hardState, heartbeat, settled, snapshotAt, three, vote } from './script.ts';
 
 /** With this source, each timeout is the shortest possible. */

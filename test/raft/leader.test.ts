@@ -7,7 +7,7 @@ import type { Outgoing } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { Ready, SnapshotSend } from '../../src/raft/ready.ts';
 import type { MemberStatus } from '../../src/raft/status.ts';
-import { drain, electionTicks, entry, logOf, n1, n2, n3, n4, n5, ofType } from './network.ts';
+import { drain, electionTicks, entry, logOf, n1, n2, n3, n4, n5, ofType } from '../support/raft/network.ts';
 import { ack, elected, heartbeatAnswer, settled, snapshotAt, three } from './script.ts';
 
 const bytes = (length: number): Uint8Array => new Uint8Array(length);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { RaftMessage, RequestVote } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
-import { drain, electionTicks, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
+import { drain, electionTicks, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from '../support/raft/network.ts';
 import { restart } from './restart.ts';
 
 const three = [n1, n2, n3];

@@ -4,7 +4,7 @@ import { type RaftOptions, validateRaftOptions } from '../../src/raft/config.ts'
 import { changeConfiguration, changesMajorities, configurationOf, members, validateConfiguration } from '../../src/raft/configuration.ts';
 import { decodeConfigurationChange, type MemberChange } from '../../src/raft/configuration-change.ts';
 import { type Configuration, type Entry, isContiguous } from '../../src/raft/messages.ts';
-import { entry, n1, n2, n3, n4, optionsOf } from './network.ts';
+import { entry, n1, n2, n3, n4, optionsOf } from '../support/raft/network.ts';
 import { append, changeEntry, three } from './script.ts';
 
 describe('raft: options', () => {

@@ -10,7 +10,7 @@ import {
   type MemberChange,
 } from '../../src/raft/configuration-change.ts';
 import type { Raft } from '../../src/raft/raft.ts';
-import { drain, electionTicks, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from './network.ts';
+import { drain, electionTicks, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from '../support/raft/network.ts';
 
 const three = [n1, n2, n3];
 const options = { preVote: true, checkQuorum: true };

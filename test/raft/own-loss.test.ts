@@ -4,7 +4,7 @@ import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Entry, RequestVote, RequestVoteResponse } from '../../src/raft/messages.ts';
 import { decodeRejoin, encodeRejoin, endsRejoining, OwnLoss, Readmission, saysEmpty } from '../../src/raft/rejoin.ts';
 import { isCertainLoss, rejoinCodeOf, type RejoinState, wholeNode } from '../../src/raft/rejoin-state.ts';
-import { drain, entry, makeRaft, n1, n2, n3, n4, ofType, requestVote } from './network.ts';
+import { drain, entry, makeRaft, n1, n2, n3, n4, ofType, requestVote } from '../support/raft/network.ts';
 import { hardState, three, vote } from './script.ts';
 
 const lostDisk = (nonce: number): RejoinState => ({ kind: 'lost-disk', nonce });

@@ -2,7 +2,22 @@ import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Entry, RaftMessage } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
-import { type Disk, drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
+import {
+  type Disk,
+  drain,
+  electionTicks,
+  entry,
+  logOf,
+  makeRaft,
+  n1,
+  n2,
+  n3,
+  n4,
+  n5,
+  Network,
+  ofType,
+  requestVote,
+} from '../support/raft/network.ts';
 
 const three = [n1, n2, n3];
 const five = [n1, n2, n3, n4, n5];

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { InvariantError } from '../../src/core/assert.ts';
 import { type Entry, maxEntriesPerMessage } from '../../src/raft/messages.ts';
 import { RaftLog } from '../../src/raft/raft-log.ts';
-import { entry as small, logOf } from './network.ts';
+import { entry as small, logOf } from '../support/raft/network.ts';
 
 const entry = (index: number, bytes: number): Entry => ({ term: 1, index, count: 1, kind: 'command', data: new Uint8Array(bytes) });
 

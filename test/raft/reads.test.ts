@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RaftMessage } from '../../src/raft/messages.ts';
-import { drain, electionTicks, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from './network.ts';
+import { drain, electionTicks, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from '../support/raft/network.ts';
 
 const three = [n1, n2, n3];
 const options = { preVote: true, checkQuorum: true };

@@ -5,7 +5,7 @@ import type { RaftMessage } from '../../src/raft/messages.ts';
 import { decodeRejoin, encodeRejoin } from '../../src/raft/rejoin.ts';
 import { uncertainLoss, wholeNode } from '../../src/raft/rejoin-state.ts';
 import { emptyDisk } from '../../src/storage/memory-store.ts';
-import { drain, electionTicks, entry, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
+import { drain, electionTicks, entry, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from '../support/raft/network.ts';
 import { restart } from './restart.ts';
 
 const three = [n1, n2, n3];

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { Entry } from '../../src/raft/messages.ts';
-import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from './network.ts';
+import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from '../support/raft/network.ts';
 
 const three = [n1, n2, n3];
 const termsOf = (entries: readonly Entry[] | undefined): number[] => (entries ?? []).map(({ term }) => term);

@@ -5,7 +5,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { Entry, Outgoing } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
-import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
+import { drain, electionTicks, entry, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from '../support/raft/network.ts';
 import { restart } from './restart.ts';
 
 const three = [n1, n2, n3];

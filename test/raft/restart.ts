@@ -2,7 +2,7 @@ import { defined } from '../../src/core/assert.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { RaftOptions } from '../../src/raft/config.ts';
 import type { Raft } from '../../src/raft/raft.ts';
-import { makeRaft, type Network } from './network.ts';
+import { makeRaft, type Network } from '../support/raft/network.ts';
 
 /**
  * Power loss and restart of one node: it starts from the saved data. With `isMidTurn` the power fails before the write

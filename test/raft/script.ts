@@ -15,7 +15,7 @@ import type {
   SnapshotMeta,
 } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
-import { type Disk, drain, makeRaft, n1, n2, n3 } from './network.ts';
+import { type Disk, drain, makeRaft, n1, n2, n3 } from '../support/raft/network.ts';
 
 export const three = [n1, n2, n3];
 

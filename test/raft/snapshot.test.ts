@@ -3,7 +3,7 @@ import { configurationOf } from '../../src/raft/configuration.ts';
 import type { InstallSnapshot } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { Ready, SnapshotReceived, SnapshotSend } from '../../src/raft/ready.ts';
-import { drain, electionTicks, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from './network.ts';
+import { drain, electionTicks, logOf, makeRaft, n1, n2, n3, n4, n5, Network, ofType } from '../support/raft/network.ts';
 
 const three = [n1, n2, n3];
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { runTranscript } from './transcript.ts';
+import { runTranscript } from '../support/raft/transcript.ts';
 
 const folder = fileURLToPath(new URL('../../../test/transcripts/', import.meta.url));
 const isRewriting = process.env['REWRITE'] === '1';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { WorkLog } from '../state/work-log.ts';
+import { WorkLog } from '../support/state/work-log.ts';
 
 describe('an agent that registers again in a large swarm', () => {
   it('gets its old entry, because deleted ones would make each lookup slower', () => {

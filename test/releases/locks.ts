@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { until } from '../end-to-end/polling.ts';
+import { until } from '../support/polling.ts';
 import { today } from './build.ts';
 import type { Program, Run } from './programs.ts';
 import { call } from './stored-data.ts';

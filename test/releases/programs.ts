@@ -9,7 +9,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import { taskId as asTaskId } from '../../src/core/ids.ts';
 import { silentLogger as logger } from '../../src/core/logger.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
-import { served } from '../end-to-end/polling.ts';
+import { served } from '../support/polling.ts';
 import type { Build } from './build.ts';
 
 export interface Run {

@@ -1,5 +1,5 @@
 import type { TaskSubmission } from '../../src/client/index.ts';
-import { served } from '../end-to-end/polling.ts';
+import { served } from '../support/polling.ts';
 import type { Build } from './build.ts';
 
 const hourMs = 3_600_000;

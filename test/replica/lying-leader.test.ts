@@ -1,46 +1,25 @@
 import { expect } from 'chai';
-import { calmPlan } from '../../sim/plan/plan.ts';
-import { World } from '../../sim/world/world.ts';
-import type { Replica } from '../../src/replica/replica.ts';
 import type { Entry, RaftMessage } from '../../src/raft/messages.ts';
 import { decodeFrame, encodeFrame } from '../../src/wire/frames.ts';
+import { SimCluster } from '../support/sim-cluster.ts';
 
 const clusterTag = 7;
 const told = new TextEncoder().encode('all of it');
 const lie = new TextEncoder().encode('nothing..');
 
 /** Four nodes without clients. The leader sends one follower another value than the rest. */
-class Cluster {
-  readonly world = new World({
-    seed: 5,
-    plan: { ...calmPlan, nodes: 4, founders: 4, clients: { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 } },
-  });
-  readonly leader: number;
+class DeceivedCluster extends SimCluster {
   readonly deceived: number;
-  #nowUs = 0;
 
   constructor() {
-    const { world } = this;
-    world.start();
-    this.pass(3);
-    this.leader = world.leader ?? 0;
-    this.deceived = (this.leader + 1) % 4;
+    super(5, { nodes: 4, founders: 4, clients: { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 } });
+    const { world, leader } = this;
+    this.deceived = (leader + 1) % 4;
     world.observer.rewritten(world.machine(this.deceived).id);
     world.trouble(Infinity);
     const { network } = world;
     const send = network.send.bind(network);
-    network.send = (from, to, frame) => send(from, to, from === this.leader && to === this.deceived ? falsified(frame) : frame);
-  }
-
-  pass(seconds: number): void {
-    this.#nowUs += seconds * 1_000_000;
-    this.world.runUntil(this.#nowUs);
-  }
-
-  replica(node: number): Replica {
-    const replica = this.world.replica(node);
-    if (replica === undefined) throw new Error(`node ${node} is down`);
-    return replica;
+    network.send = (from, to, frame) => send(from, to, from === leader && to === this.deceived ? falsified(frame) : frame);
   }
 }
 
@@ -63,20 +42,20 @@ function falsifiedEntry(entry: Entry): Entry {
 
 describe('node: a leader that tells one follower another entry @slow', () => {
   it('is found out: the follower sees that it stands alone, also after a restart, and the others that it does', () => {
-    const cluster = new Cluster();
+    const cluster = new DeceivedCluster();
     const { world, leader, deceived } = cluster;
 
     cluster
       .replica(leader)
       .requests.submit({ op: 'PutKey', key: 'mine', value: 'all of it', ifVersion: undefined }, undefined, 5000, () => {});
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(cluster.replica(deceived).state.keys.get('mine')?.value, 'the lie was believed').to.equal('nothing..');
     for (const isRestarted of [false, true]) {
       if (isRestarted) {
         world.machine(deceived).crash();
         world.machine(deceived).start();
-        cluster.pass(3);
+        cluster.passMs(3000);
       }
       expect(cluster.replica(deceived).divergence.isDiverged).to.equal(true);
       expect(cluster.replica(deceived).divergence.detail).to.contain('a majority disagrees with this node');

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { startUnixMs } from '../../sim/world/machine-clock.ts';
 import { calmPlan } from '../../sim/plan/plan.ts';
 import { World } from '../../sim/world/world.ts';
-import { submission, t1 } from '../state/support.ts';
+import { submission, t1 } from '../support/state/log.ts';
 
 const wrongMs = 1_800_000;
 

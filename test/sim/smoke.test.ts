@@ -5,7 +5,7 @@ import { drawVotePlan } from '../../sim/votes/vote-plan.ts';
 import { drawAttackedPlan } from '../../sim/plan/draw-plan.ts';
 import { drawRandomPlan } from '../../sim/plan/draw-random.ts';
 import { isFailure, run } from '../../sim/run.ts';
-import { firstSeed } from '../seeds.ts';
+import { firstSeed } from '../support/seeds.ts';
 
 const votes = 40;
 

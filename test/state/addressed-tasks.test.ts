@@ -4,7 +4,7 @@ import { beginRoundTrip } from '../../sim/invariants/tables/round-trip.ts';
 import { versionWith } from '../../src/core/state-rules.ts';
 import { type Command, notYetKnown } from '../../src/state/commands.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
-import { a1, a2, Log, registration, submission, t1, t2 } from './support.ts';
+import { a1, a2, Log, registration, submission, t1, t2 } from '../support/state/log.ts';
 
 const forA1 = submission({ options: { to: a1 } });
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { fileBounds } from '../../src/state/bounds.ts';
 import type { CommandOf } from '../../src/state/commands.ts';
-import { t1 } from './support.ts';
-import { settings, WorkLog } from './work-log.ts';
+import { t1 } from '../support/state/log.ts';
+import { settings, WorkLog } from '../support/state/work-log.ts';
 
 function running() {
   const log = new WorkLog();

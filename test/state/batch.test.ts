@@ -19,7 +19,7 @@ import { type CommandResult, weightOfResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { decodeSessionCommand, encodeEntry, encodeSessionCommand, readResult, resultFields } from '../../src/wire/commands.ts';
-import { Log, registration, submission, t1, t2, t3, tokenCreation } from './support.ts';
+import { Log, registration, submission, t1, t2, t3, tokenCreation } from '../support/state/log.ts';
 
 const put = (key: string, value = 'v', ifVersion?: number): SingleCommand => ({ op: 'PutKey', key, value, ifVersion });
 const batch = (...commands: SingleCommand[]): Batch => ({ op: 'Batch', commands });

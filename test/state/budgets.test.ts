@@ -7,8 +7,8 @@ import { spanText } from '../../src/tasks/gates/gate.ts';
 import { maxUnits } from '../../src/tasks/limits.ts';
 import { budgetWarnings, costOfRow, spentBy, sumOf } from '../../src/tasks/usage.ts';
 import { defined } from '../../src/core/assert.ts';
-import { StepLog } from './step-log.ts';
-import { settings, work, WorkLog } from './work-log.ts';
+import { StepLog } from '../support/state/step-log.ts';
+import { settings, work, WorkLog } from '../support/state/work-log.ts';
 
 const p = taskId('p');
 const reasonOf = (log: WorkLog, id: string): string =>

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type Command, refusalOf } from '../../src/state/commands.ts';
 import { newestVersion } from '../../src/state/versions.ts';
-import { registration, submission, t1 } from './support.ts';
+import { registration, submission, t1 } from '../support/state/log.ts';
 
 const put = (fields: Partial<Extract<Command, { op: 'PutKey' }>>): Command => ({
   op: 'PutKey',

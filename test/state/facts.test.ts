@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { type Command, commandNames, growthOf, inputRefusal, streamScopeOf } from '../../src/state/commands.ts';
-import { Log, registration, submission, t1 } from './support.ts';
+import { Log, registration, submission, t1 } from '../support/state/log.ts';
 
 const transaction = (key: string, value: string | undefined, isDeleted = false): Command => ({
   op: 'TransactKeys',

@@ -5,8 +5,8 @@ import { refusalOf } from '../../src/state/commands.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';
 import { accountsOf } from '../../src/tasks/gates/budget.ts';
-import { a1, a2, registration, tokenCreation } from './support.ts';
-import { settings, work, WorkLog } from './work-log.ts';
+import { a1, a2, registration, tokenCreation } from '../support/state/log.ts';
+import { settings, work, WorkLog } from '../support/state/work-log.ts';
 
 const opening = (id: string, gate: 'after' | 'approval', open = true) =>
   ({ op: 'OpenGate', task: taskId(id), gate, open, who: 'kim', reason: 'fine' }) as const;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { TaskId } from '../../src/core/ids.ts';
 import { attemptIn } from '../../src/tasks/history-records.ts';
 import { sortOf } from '../../src/wire/history-block.ts';
-import { Log, registration, submission, t1, t2, t3, taskIn } from './support.ts';
+import { Log, registration, submission, t1, t2, t3, taskIn } from '../support/state/log.ts';
 
 const erasure = (...ids: TaskId[]) => ({ op: 'EraseTasks', ids: ids.map((task) => ({ task })) }) as const;
 

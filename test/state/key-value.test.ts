@@ -6,7 +6,7 @@ import type { Command } from '../../src/state/commands.ts';
 import { KeyValue } from '../../src/state/key-value.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { encodeSessionCommand, refusalOfEncoded } from '../../src/wire/commands.ts';
-import { Log } from './support.ts';
+import { Log } from '../support/state/log.ts';
 
 const put = (key: string, value: string, ifVersion?: number): Command => ({ op: 'PutKey', key, value, ifVersion });
 const remove = (key: string, ifVersion?: number): Command => ({ op: 'DeleteKey', key, ifVersion });

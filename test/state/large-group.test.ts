@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { agentId } from '../../src/core/ids.ts';
-import { Log, registration } from './support.ts';
+import { Log, registration } from '../support/state/log.ts';
 
 describe('state: the seat of a large group', () => {
   it('passes from one member to the next without a look at all others', () => {

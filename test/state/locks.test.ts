@@ -4,7 +4,7 @@ import type { CommandOf } from '../../src/state/commands.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { skipAhead } from '../../src/state/successor.ts';
-import { Log, tokenCreation } from './support.ts';
+import { Log, tokenCreation } from '../support/state/log.ts';
 
 const idOf = (owner: string): string => owner.repeat(16);
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { a1, Log, registration, submission } from './support.ts';
+import { a1, Log, registration, submission } from '../support/state/log.ts';
 
 const limits = { maxTaskText: 50_000, maxTerminalText: 10_000, maxDeadText: 10_000 };
 const ids = Array.from({ length: 200 }, (_, i) => taskId(`before-${i}`));

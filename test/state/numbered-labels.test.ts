@@ -4,8 +4,8 @@ import { agentId } from '../../src/core/ids.ts';
 import { rpcMessageOf } from '../../src/mcp/mcp.ts';
 import { optionsShape } from '../../src/state/work-fields.ts';
 import { pack, unpack } from '../../src/wire/pack.ts';
-import { collectGarbage } from '../garbage.ts';
-import { Log, registration } from './support.ts';
+import { collectGarbage } from '../support/garbage.ts';
+import { Log, registration } from '../support/state/log.ts';
 
 describe('state: labels whose names are numbers @slow', () => {
   const labels = { 1023: 'a', 2500: 'b' };

@@ -4,7 +4,7 @@ import { CronDates } from '../../src/tasks/cron.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { textsOf } from '../../src/tasks/handed-texts.ts';
 import { budgetWarnings } from '../../src/tasks/usage.ts';
-import { settings, work, WorkLog } from './work-log.ts';
+import { settings, work, WorkLog } from '../support/state/work-log.ts';
 
 const [hourMs, dayMs] = [3_600_000, 86_400_000];
 

@@ -3,8 +3,8 @@ import { taskId } from '../../src/core/ids.ts';
 import { refusalOf } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { Rule } from '../../src/tasks/rule.ts';
-import { registration, tokenCreation } from './support.ts';
-import { settings, work, WorkLog } from './work-log.ts';
+import { registration, tokenCreation } from '../support/state/log.ts';
+import { settings, work, WorkLog } from '../support/state/work-log.ts';
 
 const routes = (...rules: readonly (Omit<Rule, 'by'> & Partial<Rule>)[]) =>
   ({ op: 'PutRoutes', rules: rules.map((rule) => ({ by: undefined, ...rule })), ifVersion: undefined }) as const;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { a1, Log, registration, submission, t1, t2, taskIn } from './support.ts';
+import { a1, Log, registration, submission, t1, t2, taskIn } from '../support/state/log.ts';
 
 describe('state: tasks that have arrived', () => {
   it('stay with their agent when their node takes them for lost, and no attempt has begun', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { AgentId } from '../../src/core/ids.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { a1, Log, registration } from './support.ts';
+import { a1, Log, registration } from '../support/state/log.ts';
 
 describe('state: the end of a registration', () => {
   for (const op of ['DrainAgent', 'DeregisterAgent'] as const)

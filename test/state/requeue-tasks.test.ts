@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { a1, t1, taskIn } from './support.ts';
+import { a1, t1, taskIn } from '../support/state/log.ts';
 
 describe('state: tasks that did not reach their agents', () => {
   it('a task that reached no agent goes back, however often, and nothing counts', () => {

@@ -10,7 +10,7 @@ import { progressOfRow, revivalOf } from '../../src/state/revival.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { rowOf } from '../../src/tasks/rows.ts';
 import { fenceOf } from '../../src/tasks/task.ts';
-import { Log, revival, submission } from './support.ts';
+import { Log, revival, submission } from '../support/state/log.ts';
 
 const rows = (after: number, count: number, batch = 'b', closings = 0) =>
   rowsLike(submission({ task: taskId(batch) }), after, count, closings);

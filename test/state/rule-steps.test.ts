@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { work, WorkLog } from './work-log.ts';
+import { work, WorkLog } from '../support/state/work-log.ts';
 
 describe('the rules for tied tasks', () => {
   it('take a limited number of steps, to which equal values and tasks with a queue add none', () => {

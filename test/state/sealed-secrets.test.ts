@@ -9,7 +9,7 @@ import type { GuardedCommand } from '../../src/state/enact.ts';
 import { handedText, type SecretOpening, sealKeyText, splitText, takenText } from '../../src/state/secrets.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
-import { Log, startTs } from './support.ts';
+import { Log, startTs } from '../support/state/log.ts';
 
 const nodeOf = (number: number) => {
   const { publicKey, sign } = signingKey(new Uint8Array(32).fill(number));

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { defaultSettings } from '../../src/tasks/queues.ts';
-import { a1, a2, Log, registration, submission, t1 } from './support.ts';
-import { WorkLog } from './work-log.ts';
+import { a1, a2, Log, registration, submission, t1 } from '../support/state/log.ts';
+import { WorkLog } from '../support/state/work-log.ts';
 
 describe('state: a primary that lost its seat to an open breaker', () => {
   it('can be given the seat again once the breaker has been open for its time', () => {

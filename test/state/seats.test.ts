@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { agentId } from '../../src/core/ids.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { WorkLog } from './work-log.ts';
+import { WorkLog } from '../support/state/work-log.ts';
 
 function group(): WorkLog {
   const log = new WorkLog();

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { CommandOf } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
-import { Log, registration, submission, t1, t2 } from './support.ts';
+import { Log, registration, submission, t1, t2 } from '../support/state/log.ts';
 
 const put = (key: string, value: string): CommandOf<'PutKey'> => ({ op: 'PutKey', key, value, ifVersion: undefined });
 const code = (result: CommandResult): string | undefined => (result.ok ? undefined : result.failure.code);

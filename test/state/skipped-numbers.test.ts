@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Log } from './support.ts';
+import { Log } from '../support/state/log.ts';
 
 const put = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined } as const;
 

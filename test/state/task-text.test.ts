@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { Log, registration, submission, t1, t2, t3 } from './support.ts';
+import { Log, registration, submission, t1, t2, t3 } from '../support/state/log.ts';
 
 describe('state: text of unfinished tasks', () => {
   it('errors of tasks that will be tried again count like payloads, and are not kept beyond their bound', () => {

@@ -6,7 +6,7 @@ import { ClusterState } from '../../src/state/state.ts';
 import { skipAhead } from '../../src/state/successor.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
 import { fenceOf } from '../../src/tasks/task.ts';
-import { a1, a2, a3, Log, registration, tokenCreation } from './support.ts';
+import { a1, a2, a3, Log, registration, tokenCreation } from '../support/state/log.ts';
 
 type Send = CommandOf<'SendMessage'>;
 type Reserve = CommandOf<'ReservePaths'>;

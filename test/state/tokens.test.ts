@@ -5,7 +5,7 @@ import { taskOfDate } from '../../src/state/schedules.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { foundingToken, maxRetiredIds } from '../../src/state/tokens.ts';
-import { a1, a2, Log, registration, startTs, submission, t1, tokenCreation } from './support.ts';
+import { a1, a2, Log, registration, startTs, submission, t1, tokenCreation } from '../support/state/log.ts';
 
 const idsIn = ({ tokens }: ClusterState): string[] => [...tokens.all()].map(({ id }) => id);
 

@@ -6,7 +6,7 @@ import { readCommand } from '../../src/state/commands.ts';
 import { Flaw, since, text, whole } from '../../src/state/field.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
-import { a1, Log, registration, submission, t1, t2, taskIn } from './support.ts';
+import { a1, Log, registration, submission, t1, t2, taskIn } from '../support/state/log.ts';
 
 const older = {
   op: 'Put',

@@ -3,7 +3,7 @@ import { defined } from '../../src/core/assert.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { signatureOf, signatureWith } from '../../src/tasks/signature.ts';
-import { WorkLog } from './work-log.ts';
+import { WorkLog } from '../support/state/work-log.ts';
 
 describe('a large task that ends', () => {
   it('displaces only a few small ones, and a Tick the rest, also after a restore', () => {

@@ -7,7 +7,7 @@ import { readPastCache } from '../../src/storage/files.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import type { Checkable } from '../../src/storage/store.ts';
-import { compact, entries, entry, identity, meta, noise, save, saveSnapshot, settled, withDirectory } from './support.ts';
+import { compact, entries, entry, identity, meta, noise, save, saveSnapshot, settled, withDirectory } from '../support/storage.ts';
 
 const check = (store: Checkable): Promise<void> => settled((done) => store.check((_bytes, goOn) => goOn(), done));
 

@@ -7,7 +7,7 @@ import { headKey, kinds } from '../../src/storage/keys.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import type { RaftStore, VoteStore } from '../../src/storage/store.ts';
-import { compact, entry, everything, identity, meta, n1, noise, save, saveSnapshot, settled } from './support.ts';
+import { compact, entry, everything, identity, meta, n1, noise, save, saveSnapshot, settled } from '../support/storage.ts';
 
 const refused = 'refused';
 

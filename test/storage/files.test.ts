@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { codeOf } from '../../src/core/errors.ts';
 import { appendFile, writeDurably } from '../../src/storage/files.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
-import { identity, meta, save, withDirectory } from './support.ts';
+import { identity, meta, save, withDirectory } from '../support/storage.ts';
 
 describe('storage: a small file written durably', () => {
   it('takes the place of an older one, is readable by its owner alone, and leaves nothing else behind', () =>

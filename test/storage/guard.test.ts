@@ -6,7 +6,7 @@ import { decodeSlots, encodeSlot, type GuardSlot } from '../../src/storage/guard
 import { GuardFiles, readGuardFiles } from '../../src/storage/guard-files.ts';
 import { patiently } from '../../src/storage/files.ts';
 import { Damage } from '../../src/storage/storage-error.ts';
-import { withDirectory } from './support.ts';
+import { withDirectory } from '../support/storage.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 

@@ -8,8 +8,8 @@ import { codeOf } from '../../src/core/errors.ts';
 import { nodeId } from '../../src/core/ids.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
-import { raftStoreConformance } from '../conformance/raft-store.ts';
-import { compact, entries, entry, everything, identity, meta, noise, save, saveSnapshot, withDirectory } from './support.ts';
+import { raftStoreConformance } from '../support/conformance/raft-store.ts';
+import { compact, entries, entry, everything, identity, meta, noise, save, saveSnapshot, withDirectory } from '../support/storage.ts';
 
 raftStoreConformance('LevelDB', () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-'));

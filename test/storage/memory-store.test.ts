@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type DiskImage, emptyDisk, MemoryStore } from '../../src/storage/memory-store.ts';
-import { raftStoreConformance } from '../conformance/raft-store.ts';
-import { entries, entry, meta, n1, noise } from './support.ts';
+import { raftStoreConformance } from '../support/conformance/raft-store.ts';
+import { entries, entry, meta, n1, noise } from '../support/storage.ts';
 
 raftStoreConformance('memory', () => {
   let disk: DiskImage = emptyDisk;

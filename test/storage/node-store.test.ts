@@ -10,7 +10,7 @@ import { countDamagedStores, openNodeStore, openToRead } from '../../src/storage
 import { promiseOf } from '../../src/storage/routine.ts';
 import { forsakeCopy } from '../../src/storage/start-files.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
-import { entry, identity, n1, noise, save, settled } from './support.ts';
+import { entry, identity, n1, noise, save, settled } from '../support/storage.ts';
 
 describe('storage: the store of a node @slow', function () {
   this.timeout(30_000);

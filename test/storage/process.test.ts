@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import { SeededRandom } from '../../src/core/random.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
 import type { StoredState } from '../../src/storage/store.ts';
-import { identity, noise, withDirectory } from './support.ts';
+import { identity, noise, withDirectory } from '../support/storage.ts';
 
 const writer = fileURLToPath(new URL('./writer-process.js', import.meta.url));
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { readSectors } from '../../src/storage/files.ts';
 import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
-import { entry, identity, meta, noise, save, saveSnapshot } from './support.ts';
+import { entry, identity, meta, noise, save, saveSnapshot } from '../support/storage.ts';
 
 describe('storage: the rescue of a damaged store @slow', function () {
   this.timeout(30_000);

@@ -1,6 +1,6 @@
 import { writeSync } from 'node:fs';
 import { openLevelStore } from '../../src/storage/level-store.ts';
-import { entry, identity, meta, n1, noise } from './support.ts';
+import { entry, identity, meta, n1, noise } from '../support/storage.ts';
 
 // Writes until it is killed or the disk is full. Prints the index that it began with, and then each acknowledged index,
 // one per line.

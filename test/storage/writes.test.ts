@@ -5,7 +5,7 @@ import { type OpenedStore, openStore } from '../../src/storage/opening.ts';
 import { runRoutine } from '../../src/storage/routine.ts';
 import { VirtualDisk } from '../../sim/storage/virtual-disk.ts';
 import { VirtualEngine } from '../../sim/storage/virtual-engine.ts';
-import { compact, entries, entry, identity, meta, noise, save, saveSnapshot, settled } from './support.ts';
+import { compact, entries, entry, identity, meta, noise, save, saveSnapshot, settled } from '../support/storage.ts';
 
 /** An engine that records its calls. */
 class NotingEngine extends VirtualEngine {

@@ -21,10 +21,10 @@ const clusterFiles = filesIn('end-to-end', 'attacks', 'transport/hosts', 'api');
 const simFiles = [...new Set(['dist/test/sim/long/scenarios.test.js', ...filesIn('sim/long')])];
 const otherFiles = files.filter((file) => !clusterFiles.includes(file) && !simFiles.includes(file));
 
-const setUp = ['dist/src/core/polyfill.js', 'dist/test/seeds.js'];
+const setUp = ['dist/src/core/polyfill.js', 'dist/test/support/seeds.js'];
 const nodeOptions = ['enable-source-maps', 'min-semi-space-size=64', 'max-semi-space-size=64'];
 const shared = {
-  require: [...setUp, 'dist/test/leaks.js', 'dist/test/end-to-end/daemon-logs.js'],
+  require: [...setUp, 'dist/test/support/leaks.js', 'dist/test/support/processes/daemon-logs.js'],
   'node-option': nodeOptions,
   parallel: true,
   jobs: 2,

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { messageOf } from '../../src/client/answers.ts';
-import { sheetOf, tableIn } from './workbooks.ts';
+import { sheetOf, tableIn } from '../support/executor/workbooks.ts';
 
 const years = 'Firm,2025,,2026,\n,Sales,Profit,Sales,Profit\nAcme,10,1,12,2\nBolt,20,3,22,4';
 const joined = ['Firm', '2025 Sales', '2025 Profit', '2026 Sales', '2026 Profit'];

@@ -6,7 +6,7 @@ import { readXlsx } from 'hucre/xlsx';
 import { messageOf } from '../../src/client/answers.ts';
 import { columnsOfTable, type TableBatch, type TableRow } from '../../src/table/result-columns.ts';
 import { workbookBytes } from '../../src/table/write-workbook.ts';
-import { saved, sheetOf, tableIn, workbookWith, zipOf } from './workbooks.ts';
+import { saved, sheetOf, tableIn, workbookWith, zipOf } from '../support/executor/workbooks.ts';
 
 /** The cells as LibreOffice shows them. */
 const shown = parse<Record<string, string>>(saved('libreoffice.csv'), { columns: true });

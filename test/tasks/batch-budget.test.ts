@@ -4,7 +4,7 @@ import { rowsLike } from '../../sim/drill/rows.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type TaskId, taskId } from '../../src/core/ids.ts';
 import type { TaskOptions } from '../../src/tasks/task.ts';
-import { submission } from '../state/support.ts';
+import { submission } from '../support/state/log.ts';
 
 const batch = taskId('b');
 

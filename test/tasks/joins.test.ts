@@ -6,8 +6,8 @@ import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { afterWait, amended, emptyLogbook, type Logbook, rewound, type SavedStep, unansweredFailures } from '../../src/tasks/logbook.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
 import { withWholeJoins } from '../../src/tasks/whole-joins.ts';
-import { StepLog } from '../state/step-log.ts';
-import { work } from '../state/work-log.ts';
+import { StepLog } from '../support/state/step-log.ts';
+import { work } from '../support/state/work-log.ts';
 
 const [c1, c2] = [taskId('c1'), taskId('c2')];
 const step = (name: string, fields: Partial<SavedStep> = {}): SavedStep => ({

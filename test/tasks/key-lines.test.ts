@@ -6,8 +6,8 @@ import { newQueue } from '../../src/tasks/queues.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
 import type { StoredTask } from '../../src/tasks/stored-task.ts';
 import { textHash } from '../../src/tasks/text-hash.ts';
-import { a1 } from '../state/support.ts';
-import { work, WorkLog } from '../state/work-log.ts';
+import { a1 } from '../support/state/log.ts';
+import { work, WorkLog } from '../support/state/work-log.ts';
 
 const taskOf = (index: number, kinds: number, key = 'k'): StoredTask =>
   new TaskMaker({ index, ts: 0 }).make(work(`t${index}`, { key, type: `${1000 + (index % kinds)}` }), newQueue('default'));

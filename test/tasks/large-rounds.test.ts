@@ -5,7 +5,7 @@ import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
 import { wantedOf } from '../../src/tasks/soft-leases.ts';
 import type { DemandEntry } from '../../src/tasks/workers.ts';
-import { a1, a2, Log, registration, submission } from '../state/support.ts';
+import { a1, a2, Log, registration, submission } from '../support/state/log.ts';
 
 const names = Array.from({ length: 40 }, (_, i) => `n${i}`);
 

@@ -4,8 +4,8 @@ import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
 import type { StoredTask } from '../../src/tasks/stored-task.ts';
 import { TaskMaker } from '../../src/state/task-maker.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
-import { collectGarbage } from '../garbage.ts';
-import { startTs, submission } from '../state/support.ts';
+import { collectGarbage } from '../support/garbage.ts';
+import { startTs, submission } from '../support/state/log.ts';
 
 const times = 200_000;
 const taskOf = (type: string): StoredTask =>

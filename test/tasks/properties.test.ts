@@ -13,7 +13,7 @@ import { schedule } from '../../src/tasks/scheduler.ts';
 import { capacityOf } from '../../src/registry/agent.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { isTerminal, type Task, type TaskState } from '../../src/tasks/task.ts';
-import { registration, startTs, submission, tokenCreation, revival } from '../state/support.ts';
+import { registration, startTs, submission, tokenCreation, revival } from '../support/state/log.ts';
 
 // Small limits, so that random logs reach all of them.
 const limits: Partial<StateLimits> = {

@@ -8,8 +8,8 @@ import { ClusterState } from '../../src/state/state.ts';
 import type { Assignment } from '../../src/tasks/choices.ts';
 import { areSiblings } from '../../src/tasks/runs.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
-import { a1, a2, Log, registration, submission } from '../state/support.ts';
-import { settings } from '../state/work-log.ts';
+import { a1, a2, Log, registration, submission } from '../support/state/log.ts';
+import { settings } from '../support/state/work-log.ts';
 
 type Terms = Partial<CommandOf<'SubmitTask'>>;
 

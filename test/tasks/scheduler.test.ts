@@ -5,7 +5,7 @@ import { ClusterState } from '../../src/state/state.ts';
 import { maxGroups } from '../../src/tasks/pending-tasks.ts';
 import { hasWork, schedule } from '../../src/tasks/scheduler.ts';
 import type { DemandEntry } from '../../src/tasks/workers.ts';
-import { a1, a2, a3, Log, registration, submission, t1, t2, t3 } from '../state/support.ts';
+import { a1, a2, a3, Log, registration, submission, t1, t2, t3 } from '../support/state/log.ts';
 
 const nothing: ReadonlyMap<TaskId, AgentId> = new Map();
 

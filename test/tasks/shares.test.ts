@@ -5,7 +5,7 @@ import { type AgentId, agentId, type TaskId } from '../../src/core/ids.ts';
 import { TaskMaker } from '../../src/state/task-maker.ts';
 import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
-import { submission } from '../state/support.ts';
+import { submission } from '../support/state/log.ts';
 
 type Fields = Parameters<BareLeader['submit']>[0];
 

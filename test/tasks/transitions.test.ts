@@ -3,7 +3,7 @@ import { agentId, taskId } from '../../src/core/ids.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { fenceOf, taskStates } from '../../src/tasks/task.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { a1, a2, Log, registration, submission, t1, t2, t3, taskIn } from '../state/support.ts';
+import { a1, a2, Log, registration, submission, t1, t2, t3, taskIn } from '../support/state/log.ts';
 
 const held = ['assigned', 'running'] as const;
 const waiting = ['pending', 'retry_wait'] as const;

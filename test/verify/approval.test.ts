@@ -9,8 +9,8 @@ import { defined } from '../../src/core/assert.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { certificateDocument } from '../../src/verify/document.ts';
 import { verifyApproval } from '../../src/verify/index.ts';
-import { Electorate } from '../byzantine/electorate.ts';
-import { run } from '../daemon/run.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { run } from '../support/processes/run.ts';
 
 const electorate = new Electorate(4);
 const approved = { kind: 'deploy', subject: 'deploy:web', payload: 'version 1' };

@@ -4,7 +4,7 @@ import { meaningOf } from '../../src/core/vote-meaning.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { certificateDocument } from '../../src/verify/document.ts';
 import { verifyCommit } from '../../src/verify/index.ts';
-import { Electorate } from '../byzantine/electorate.ts';
+import { Electorate } from '../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const [commit, other] = ['c'.repeat(40), 'd'.repeat(40)];

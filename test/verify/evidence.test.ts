@@ -7,8 +7,8 @@ import { defined } from '../../src/core/assert.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { evidenceDocument } from '../../src/verify/document.ts';
 import { verifyEvidence } from '../../src/verify/index.ts';
-import { Electorate, fixedSeeds } from '../byzantine/electorate.ts';
-import { statement, x, y } from '../byzantine/support.ts';
+import { Electorate, fixedSeeds } from '../support/votes/electorate.ts';
+import { statement, x, y } from '../support/votes/byzantine.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

@@ -14,7 +14,7 @@ import { nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import { certificateVerifier, type Expectation, type Objection, verifyApproval, verifyCertificate } from '../../src/verify/index.ts';
 import type { FileText } from '../../src/verify/chain.ts';
 import { certificateDocument } from '../../src/verify/document.ts';
-import { Electorate, fixedSeeds, someDigest } from '../byzantine/electorate.ts';
+import { Electorate, fixedSeeds, someDigest } from '../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const subject = 'deploy:web@sha256:1234';

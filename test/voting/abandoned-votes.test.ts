@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { bootChange } from '../../src/voting/vote-records.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 
 function passMinutes(network: VoteNetwork, minutes: number): void {
   for (let minute = 0; minute < minutes; minute++) {

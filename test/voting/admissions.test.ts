@@ -3,9 +3,9 @@ import { type GuardedAction, payloadDigest } from '../../src/byzantine/certifica
 import { encodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
 import type { Proposal, SignedProposal } from '../../src/byzantine/proposal.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { Electorate } from '../byzantine/electorate.ts';
-import { asked, changeTo } from './changes.ts';
-import { type Liar, VoteNetwork } from './vote-network.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { asked, changeTo } from '../support/votes/changes.ts';
+import { type Liar, VoteNetwork } from '../support/votes/vote-network.ts';
 import { Admissions } from '../../src/voting/admissions.ts';
 import { proposalWith } from './lone-member.ts';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Boot, isLost, lostRecord } from '../../src/voting/boot.ts';
 import { Flush } from '../../src/voting/turn.ts';
 import { bootChange, type BootRecord } from '../../src/voting/vote-records.ts';
-import { Electorate } from '../byzantine/electorate.ts';
+import { Electorate } from '../support/votes/electorate.ts';
 
 describe('votes: forgotten proposals', () => {
   it('include votes on the members only as far as release 0.1.0 has forgotten them, also after a restart', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { failure } from '../../src/core/errors.ts';
 import { Bundler } from '../../src/voting/bundler.ts';
-import { ordinaryRequest } from './vote-network.ts';
+import { ordinaryRequest } from '../support/votes/vote-network.ts';
 
 /** A bundler whose proposals are saved at once, and whose timers and certificates the test controls. */
 function bundling(refusal?: object) {

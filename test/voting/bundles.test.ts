@@ -3,8 +3,8 @@ import { isAnnouncement } from '../../src/byzantine/channel/key-announcement.ts'
 import type { Answer } from '../../src/core/errors.ts';
 import { Bundler } from '../../src/voting/bundler.ts';
 import type { OpenedVote, VoteRequest } from '../../src/voting/vote-views.ts';
-import { adding, asked } from './changes.ts';
-import { ordinaryRequest, VoteNetwork } from './vote-network.ts';
+import { adding, asked } from '../support/votes/changes.ts';
+import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 
 const text = (word: string): Uint8Array => new TextEncoder().encode(word);
 

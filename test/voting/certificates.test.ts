@@ -7,8 +7,8 @@ import { Boot } from '../../src/voting/boot.ts';
 import { Certificates } from '../../src/voting/certificates.ts';
 import { Flush } from '../../src/voting/turn.ts';
 import { bootChange, forgetByPolicy, forgetCertificate } from '../../src/voting/vote-records.ts';
-import { Electorate, someDigest } from '../byzantine/electorate.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { Electorate, someDigest } from '../support/votes/electorate.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 import { LoneMember, proposalWith, records } from './lone-member.ts';
 
 const certificatesOf = (boot: Boot, flush: Flush, certificates: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) =>

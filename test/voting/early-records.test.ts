@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import { EarlyRecords, type VoteWord } from '../../src/voting/early-records.ts';
-import { Electorate } from '../byzantine/electorate.ts';
+import { Electorate } from '../support/votes/electorate.ts';
 import { records } from './lone-member.ts';
 
 describe('Records that arrive before their proposal', () => {

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import type { Evidence } from '../../src/byzantine/evidence.ts';
 import { EvidenceBook } from '../../src/voting/evidence-book.ts';
 import { Flush } from '../../src/voting/turn.ts';
-import { Electorate, someDigest } from '../byzantine/electorate.ts';
-import { statement, x, y } from '../byzantine/support.ts';
+import { Electorate, someDigest } from '../support/votes/electorate.ts';
+import { statement, x, y } from '../support/votes/byzantine.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { evidenceChange, type KeptAccusation } from '../../src/voting/vote-records.ts';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
 import { priceOf, prices } from '../../src/intake/budgets.ts';
-import { Electorate } from '../byzantine/electorate.ts';
+import { Electorate } from '../support/votes/electorate.ts';
 import { digestOfBytes, electorate, itemsFor, LoneMember, proposalWith, records } from './lone-member.ts';
 
 const payload = Uint8Array.of(1, 2, 3);

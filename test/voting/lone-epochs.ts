@@ -7,7 +7,7 @@ import type { VoteChange } from '../../src/storage/store.ts';
 import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
 import type { Voting } from '../../src/voting/votes.ts';
 import { electorate, nodeOf } from './lone-member.ts';
-import { Disk } from './vote-network.ts';
+import { Disk } from '../support/votes/vote-network.ts';
 
 /** Member 0 of four, which hears no other. The test moves its log from epoch to epoch, all with the same members. */
 export class LoneEpochs {

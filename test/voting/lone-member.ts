@@ -16,8 +16,8 @@ import type { VotePorts, VotesOptions } from '../../src/voting/context.ts';
 import { openVoteStore } from '../../src/voting/vote-records.ts';
 import type { VoteRequest } from '../../src/voting/vote-views.ts';
 import { Voting } from '../../src/voting/votes.ts';
-import { Electorate } from '../byzantine/electorate.ts';
-import { type Asked, Disk, ordinaryRequest } from './vote-network.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { type Asked, Disk, ordinaryRequest } from '../support/votes/vote-network.ts';
 
 export const electorate = new Electorate(4);
 const { configuration } = electorate;

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { digest, digestOf } from '../../src/byzantine/digest.ts';
 import { encodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { someDigest } from '../byzantine/electorate.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { someDigest } from '../support/votes/electorate.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 
 const someSignature = { signature: new Uint8Array(64), index: 0, path: [] };
 

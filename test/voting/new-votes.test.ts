@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { ordinaryRequest, VoteNetwork } from './vote-network.ts';
+import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import { digest } from '../../src/byzantine/digest.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { Repeats } from '../../src/voting/new-votes.ts';
 import { Flush } from '../../src/voting/turn.ts';
-import { adding, asked } from './changes.ts';
+import { adding, asked } from '../support/votes/changes.ts';
 import { LoneMember, nodeOf } from './lone-member.ts';
 
 const dayMs = 86_400_000;

@@ -4,8 +4,8 @@ import type { VoteContext } from '../../src/voting/context.ts';
 import { Journal } from '../../src/voting/journal.ts';
 import { OpenVotes } from '../../src/voting/open-votes.ts';
 import { Flush, Pace } from '../../src/voting/turn.ts';
-import { Electorate, someDigest } from '../byzantine/electorate.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { Electorate, someDigest } from '../support/votes/electorate.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 import { forgetInstance } from '../../src/voting/vote-records.ts';
 import { digestOfBytes, electorate as four, itemsFor, LoneMember, proposalWith, records } from './lone-member.ts';
 

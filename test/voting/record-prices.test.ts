@@ -3,7 +3,7 @@ import { encodeAnnouncement, isAnnouncement } from '../../src/byzantine/channel/
 import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
 import { digest } from '../../src/byzantine/digest.ts';
 import { createAgreementKey } from '../../src/crypto/node.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 
 const times = <T>(length: number, item: T): T[] => Array.from({ length }, () => item);
 const proposal = digest('1'.repeat(64));

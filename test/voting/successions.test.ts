@@ -3,7 +3,7 @@ import type { Certificate } from '../../src/byzantine/certificates/certificate.t
 import type { Proposal } from '../../src/byzantine/proposal.ts';
 import { nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import { changeKey, endsSoon, mayBind, Successions, turnoverBy } from '../../src/voting/successions.ts';
-import { adding, newcomers } from './changes.ts';
+import { adding, newcomers } from '../support/votes/changes.ts';
 import { electorate } from './lone-member.ts';
 
 const { configuration } = electorate;

@@ -9,9 +9,9 @@ import { createAgreementKey, nodeHashes, verifySignature } from '../../src/crypt
 import { Budgets } from '../../src/intake/budgets.ts';
 import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
-import { Electorate } from '../byzantine/electorate.ts';
-import { adding, asked, changeTo, newcomers } from './changes.ts';
-import { VoteNetwork } from './vote-network.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { adding, asked, changeTo, newcomers } from '../support/votes/changes.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 import { bootChange, proposalChange } from '../../src/voting/vote-records.ts';
 import { LoneEpochs } from './lone-epochs.ts';
 import { electorate as four } from './lone-member.ts';

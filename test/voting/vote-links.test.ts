@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { priceOf, prices } from '../../src/intake/budgets.ts';
 import { isVoteFrame } from '../../src/voting/vote-links.ts';
 import { digestOfBytes, LoneMember, nodeOf, proposalWith, records } from './lone-member.ts';
-import { newcomers } from './changes.ts';
+import { newcomers } from '../support/votes/changes.ts';
 
 describe('votes: the keys of the links', () => {
   it('are announced to all at the start, and twice a second to each member whose key is missing', () => {

@@ -22,9 +22,9 @@ import {
   repeatChange,
   savedOf,
 } from '../../src/voting/vote-records.ts';
-import { Electorate, someDigest } from '../byzantine/electorate.ts';
+import { Electorate, someDigest } from '../support/votes/electorate.ts';
 import { digest } from '../../src/byzantine/digest.ts';
-import { Disk } from './vote-network.ts';
+import { Disk } from '../support/votes/vote-network.ts';
 
 describe('node: the records of a vote', () => {
   it('have the latest expiry, which may name more items than the first: a restarted member must not contradict it', () => {

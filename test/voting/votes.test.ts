@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { digest } from '../../src/byzantine/digest.ts';
 import { decodeVoteFrame } from '../../src/byzantine/channel/frame.ts';
 import { unpackRecords } from '../../src/byzantine/channel/records.ts';
-import { someDigest } from '../byzantine/electorate.ts';
-import { ordinaryRequest, VoteNetwork } from './vote-network.ts';
+import { someDigest } from '../support/votes/electorate.ts';
+import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import { itemsFor, LoneMember, nodeOf, proposalWith, records } from './lone-member.ts';
 
 const everyone = [0, 1, 2, 3];

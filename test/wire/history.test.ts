@@ -4,7 +4,7 @@ import { taskId } from '../../src/core/ids.ts';
 import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import { decodeHistoryFrame, encodeHistoryFrame, type HistoryFrame } from '../../src/wire/history.ts';
 import { decodeBlock, encodeBlock, packHistory, unpackHistory } from '../../src/wire/history-block.ts';
-import { a1, Log, registration, submission, t1, taskIn } from '../state/support.ts';
+import { a1, Log, registration, submission, t1, taskIn } from '../support/state/log.ts';
 
 const blockOf = (records: readonly HistoryRecord[]): Uint8Array => encodeBlock({ from: 0, to: 1000, firstTs: 1, lastTs: 2, records });
 

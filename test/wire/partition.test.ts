@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { maxIncarnation } from '../../src/detector/messages.ts';
 import { decodePartitionFrame, encodePartitionFrame, isPartitionFrame } from '../../src/wire/partition.ts';
 import { placesOf } from '../../src/wire/rows.ts';
-import { frames, n1, n2, places, update } from './sample-partition-frames.ts';
+import { frames, n1, n2, places, update } from '../support/wire/sample-partition-frames.ts';
 
 describe('wire: frames of partitions', () => {
   it('have no row of a start that no node can count', () => {

@@ -23,8 +23,8 @@ import { decodeFrame, encodeFrame, type Frame, maxHeads } from '../../src/wire/f
 import { maxSnapshotChunks, snapshotChunkBytes } from '../../src/wire/limits.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
-import { submission } from '../state/support.ts';
-import { frames, head, messages } from './sample-frames.ts';
+import { submission } from '../support/state/log.ts';
+import { frames, head, messages } from '../support/wire/sample-frames.ts';
 
 const task = taskId('t1');
 const agent = agentId('a1');

@@ -4,7 +4,7 @@ import { flawOf, hashOf, isName, type Link, linkOf } from './link.ts';
 import { begin, pause } from './playback.ts';
 import type { News } from './worker.ts';
 
-/** Set by tools/bundle-sim.ts. */
+/** Set by tools/build/bundle-sim.ts. */
 declare const builtWorker: string;
 
 export const link = signal(linkOf(location.hash));

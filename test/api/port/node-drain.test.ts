@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { post } from '../../end-to-end/dev-cluster.ts';
-import { localNode } from '../local-node.ts';
+import { post } from '../../support/polling.ts';
+import { localNode } from '../../support/api/local-node.ts';
 
 describe('api: the drain of a node', () => {
   it('is for its operator, and says if an agent still holds a task when the time is up', async () => {

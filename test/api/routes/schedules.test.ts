@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { versionWith } from '../../../src/core/state-rules.ts';
-import { localNode } from '../local-node.ts';
+import { localNode } from '../../support/api/local-node.ts';
 
 describe('api: a schedule with a step from one value', () => {
   for (const [version, kept] of [

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
-import { type LocalNode, localNode } from '../local-node.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 
 const valuesOf = (keys: ReadonlyMap<string, { value: string }>) => [...keys].map(([key, { value }]) => `${key}=${value}`);
 

@@ -8,8 +8,8 @@ import { failure } from '../../../src/core/errors.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import type { NodeService } from '../../../src/node/service.ts';
 import { encodeStreamMessage, type StreamRequest } from '../../../src/wire/stream.ts';
-import { collectGarbage } from '../../garbage.ts';
-import { type LocalNode, localNode } from '../local-node.ts';
+import { collectGarbage } from '../../support/garbage.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 
 class QuietSocket extends EventEmitter {
   readonly OPEN = 1;

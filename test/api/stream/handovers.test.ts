@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Handovers } from '../../../src/api/stream/handovers.ts';
 import { agentId } from '../../../src/core/ids.ts';
-import { MemoryCluster } from '../../client/memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** A stream whose agent claims ahead, and has been handed a task that the log has as on its way. */
 function stream(bytes = 0) {

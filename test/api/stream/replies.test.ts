@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Replies } from '../../../src/api/stream/replies.ts';
 import { placeIn, streamRoom } from '../../../src/intake/stream-room.ts';
-import { MemoryCluster } from '../../client/memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('api: replies of a stream', () => {
   it('makes one error for all that wait when the stream closes: one for each would hold the node up', async () => {

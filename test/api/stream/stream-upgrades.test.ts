@@ -7,7 +7,7 @@ import { clientServer, closeServer } from '../../../src/api/port/client-port.ts'
 import { NodeDrain } from '../../../src/api/port/node-drain.ts';
 import { attachStream } from '../../../src/api/stream/stream.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
-import { type LocalNode, localNode } from '../local-node.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 
 describe('api: a WebSocket that is refused', () => {
   let local: LocalNode;

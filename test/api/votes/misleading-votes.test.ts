@@ -3,7 +3,7 @@ import { voteRoutes } from '../../../src/api/routes/votes.ts';
 import { codeOf } from '../../../src/core/errors.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { approvalPayload } from '../../../src/tasks/gates/approval.ts';
-import { WorkLog } from '../../state/work-log.ts';
+import { WorkLog } from '../../support/state/work-log.ts';
 
 const id = '0'.repeat(64);
 

@@ -3,7 +3,7 @@ import type { Candidates } from '../../../src/byzantine/agreement/agreement.ts';
 import { Agreement } from '../../../src/byzantine/agreement/agreement.ts';
 import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
 import type { Value } from '../../../src/byzantine/ballots/witness.ts';
-import { statement, vote, x, y, z } from '../support.ts';
+import { statement, vote, x, y, z } from '../../support/votes/byzantine.ts';
 
 const none = undefined;
 

@@ -17,7 +17,7 @@ import {
 import type { Phase, Statement } from '../../../src/byzantine/agreement/statement.ts';
 import { inView } from '../../../src/byzantine/agreement/statement.ts';
 import type { Value } from '../../../src/byzantine/ballots/witness.ts';
-import { statement, vote, x, y, z } from '../support.ts';
+import { statement, vote, x, y, z } from '../../support/votes/byzantine.ts';
 
 const four = groupSizes(4);
 const none = undefined;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { contradictionIn, inView, isNewer, regressionOf, withVote } from '../../../src/byzantine/agreement/statement.ts';
-import { statement, vote, x, y } from '../support.ts';
+import { statement, vote, x, y } from '../../support/votes/byzantine.ts';
 
 describe('byzantine: statements', () => {
   it('freezes the votes of a view when it is left', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ViewTimers } from '../../../src/byzantine/agreement/timers.ts';
 import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
-import { statement, x } from '../support.ts';
+import { statement, x } from '../../support/votes/byzantine.ts';
 
 /** The deadline is at 50 s, and view 0 has 100 ms. The member makes these statements at 0 ms, 10 ms, and so on. */
 function after(...statements: Partial<Statement>[]): ViewTimers {

@@ -4,7 +4,7 @@ import { BallotBox } from '../../../src/byzantine/ballots/ballot-box.ts';
 import { faultOf, tallyOf } from '../../../src/byzantine/ballots/tally.ts';
 import type { Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';
-import { motion, Signing } from '../support.ts';
+import { motion, Signing } from '../../support/votes/byzantine.ts';
 
 const sign = new Signing();
 const box = (of = motion): BallotBox => new BallotBox(of, sign);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { abstain, bitmapOf, hasBit, isBallotFor, isBitmap, isExpiryFor, withBit } from '../../../src/byzantine/ballots/ballot.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';
-import { motion, x } from '../support.ts';
+import { motion, x } from '../../support/votes/byzantine.ts';
 
 describe('byzantine: bitmaps', () => {
   it('have the lowest bit of the first byte first', () => {

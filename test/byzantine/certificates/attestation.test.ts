@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { maxBatch, type Signable, signBatch, verifyBatched } from '../../../src/byzantine/certificates/attestation.ts';
 import type { BatchSignature } from '../../../src/byzantine/ballots/ballot.ts';
 import { nodeHashes, signingKey, verifySignature } from '../../../src/crypto/node.ts';
-import { someDigest } from '../electorate.ts';
+import { someDigest } from '../../support/votes/electorate.ts';
 
 const key = signingKey(new Uint8Array(32).fill(5));
 const ballot = (n: number): Signable => ({

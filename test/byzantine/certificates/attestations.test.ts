@@ -3,7 +3,7 @@ import type { SignedAttestation } from '../../../src/byzantine/certificates/atte
 import { Attestations } from '../../../src/byzantine/certificates/attestations.ts';
 import { checkCertificate, type Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const electorate = new Electorate(7);
 const proposal = electorate.proposal();

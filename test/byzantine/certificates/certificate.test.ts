@@ -7,7 +7,7 @@ import {
   encodeCertificate,
 } from '../../../src/byzantine/certificates/certificate.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate, someDigest } from '../electorate.ts';
+import { Electorate, someDigest } from '../../support/votes/electorate.ts';
 
 const flawsOf = (certificate: Certificate, { configuration }: Electorate, allowNoFaultTolerance = false) =>
   checkCertificate(certificate, { hashes: nodeHashes, verify: verifySignature, configuration, allowNoFaultTolerance });

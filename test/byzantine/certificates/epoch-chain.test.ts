@@ -18,7 +18,7 @@ import { publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { type NodeId, nodeId as nodeIdOf } from '../../../src/core/ids.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate, fixedSeeds } from '../electorate.ts';
+import { Electorate, fixedSeeds } from '../../support/votes/electorate.ts';
 
 const rules: EpochRules = { hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership: true };
 const seeds = fixedSeeds(8);

@@ -6,7 +6,7 @@ import { isProven } from '../../../src/byzantine/certificates/evidence-check.ts'
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

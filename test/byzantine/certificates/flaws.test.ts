@@ -11,7 +11,7 @@ import { nodeHashes } from '../../../src/crypto/node.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
-import { x, y } from '../support.ts';
+import { x, y } from '../../support/votes/byzantine.ts';
 
 const members = ['a', 'b', 'c', 'd'].map((name) => ({ nodeId: nodeId(name), ed25519PublicKey: new Uint8Array(32) }));
 const configuration = { cluster: 'c', epoch: 0, members, previous: undefined, kindsVersion: 1 };

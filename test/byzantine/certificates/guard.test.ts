@@ -3,7 +3,7 @@ import { encodeCertificate } from '../../../src/byzantine/certificates/certifica
 import { checkGuard, type GuardedAction, payloadDigest } from '../../../src/byzantine/certificates/guard.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const members = new Electorate(4);
 const action: GuardedAction = { kind: 'secret-unlock', subject: 'secret:s', payload: '{"forMs":1000}' };

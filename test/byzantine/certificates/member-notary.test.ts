@@ -3,7 +3,7 @@ import type { VerifySignature } from '../../../src/byzantine/crypto.ts';
 import { outcomeValue } from '../../../src/byzantine/encoding/encoding.ts';
 import { memberNotary, rememberSignatures } from '../../../src/byzantine/certificates/member-notary.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

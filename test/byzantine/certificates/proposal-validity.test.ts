@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { invalidField } from '../../../src/byzantine/certificates/proposal-validity.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
 import { verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const fieldOf = (changes: Partial<Proposal>) => invalidField(electorate.proposal(changes), electorate.configuration, verifySignature);

@@ -6,9 +6,9 @@ import { toHex } from '../../../src/byzantine/digest.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
 import { encodeAnnouncement, isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
 import { nodeId as nodeIdOf } from '../../../src/core/ids.ts';
-import { nobleHashes } from '../../crypto/noble.ts';
+import { nobleHashes } from '../../support/votes/noble.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const payload = Uint8Array.of(1, 2, 3, 4, 5);

@@ -4,8 +4,8 @@ import { isProven } from '../../../src/byzantine/certificates/evidence-check.ts'
 import { decodeAccusation, encodeAccusation } from '../../../src/byzantine/channel/evidence-encoding.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../electorate.ts';
-import { statement, x, y } from '../support.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
+import { statement, x, y } from '../../support/votes/byzantine.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

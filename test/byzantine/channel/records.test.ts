@@ -9,7 +9,7 @@ import {
   unpackRecords,
 } from '../../../src/byzantine/channel/records.ts';
 import { records } from '../arbitraries.ts';
-import { someDigest } from '../electorate.ts';
+import { someDigest } from '../../support/votes/electorate.ts';
 
 const get = encodeRecord({ type: 'get', digest: someDigest(1) });
 const unpackAll = (payloads: readonly Uint8Array[]) => payloads.map((payload) => unpackRecords(payload)?.length);

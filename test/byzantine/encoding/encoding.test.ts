@@ -12,10 +12,10 @@ import {
   proposalId,
 } from '../../../src/byzantine/encoding/encoding.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
-import { nobleHashes } from '../../crypto/noble.ts';
+import { nobleHashes } from '../../support/votes/noble.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
 import { bytes, proposals } from '../arbitraries.ts';
-import { Electorate, someDigest } from '../electorate.ts';
+import { Electorate, someDigest } from '../../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const signature = new Uint8Array(64).fill(3);

@@ -27,8 +27,8 @@ import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
-import { Electorate, someDigest } from '../electorate.ts';
-import { statement, vote, x, y, z } from '../support.ts';
+import { Electorate, someDigest } from '../../support/votes/electorate.ts';
+import { statement, vote, x, y, z } from '../../support/votes/byzantine.ts';
 
 const zeros = (length: number): Uint8Array => new Uint8Array(length);
 const times = <T>(length: number, item: T): T[] => Array.from({ length }, () => item);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { submitInBulk } from '../../../src/client/calls/bulk.ts';
 import type { SubmittedTask, TaskSubmission } from '../../../src/client/types.ts';
 import { failure, type FailureCode, QuorateError } from '../../../src/core/errors.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** Submits the tasks to a cluster that refuses the one with the id `b` once. Returns the ids that it took, in order. */
 async function takenOf(tasks: readonly TaskSubmission[], refusal: FailureCode): Promise<readonly string[]> {

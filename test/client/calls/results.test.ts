@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { QuorateError } from '../../../src/core/errors.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { MemoryCluster, type MemoryNode } from '../memory-cluster.ts';
+import { MemoryCluster, type MemoryNode } from '../../support/api/memory-cluster.ts';
 
 const codeOf = (call: Promise<unknown>) => call.catch(({ code }: QuorateError) => code);
 

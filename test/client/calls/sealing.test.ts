@@ -12,7 +12,7 @@ import { commitOf, type SealedValue } from '../../../src/crypto/sealed-records.t
 import { handShare, sealValue, textOfBytes } from '../../../src/crypto/sealed-value.ts';
 import { createSealKey } from '../../../src/crypto/sealing.ts';
 import { type SealKeyRecord, sealKeyText } from '../../../src/state/secrets.ts';
-import { Electorate } from '../../byzantine/electorate.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 interface Member {
   readonly node: ReturnType<typeof nodeId>;

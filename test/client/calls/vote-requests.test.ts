@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { VoteRequests } from '../../../src/client/calls/vote-requests.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: the requests for votes', () => {
   /** `sizes` has the number of votes in each request. */

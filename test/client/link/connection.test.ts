@@ -3,8 +3,8 @@ import { decodeReplies, encodeStreamMessage, type StreamReply, type StreamReques
 import { agentId, nodeId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
-import { submission } from '../../state/support.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { submission } from '../../support/state/log.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 import type { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
 
 /** A client written without the client library. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { ClusterEvent, EventOptions } from '../../../src/client/types.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** Reads until the iterator ends. */
 function read(client: QuorateClient, options?: EventOptions): { readonly seen: ClusterEvent[]; readonly end: Promise<void> } {

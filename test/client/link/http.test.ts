@@ -4,7 +4,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { HttpError } from '../../../src/client/link/http-error.ts';
 import { Http } from '../../../src/client/link/http.ts';
 import type { HttpAnswer, HttpInit } from '../../../src/client/link/secure-fetch.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 type Handler = (url: URL, init: HttpInit) => Promise<HttpAnswer> | HttpAnswer;
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { commandsIn } from '../../../src/state/commands.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** A client whose session is open at the first node. */
 async function connected(cluster = new MemoryCluster()) {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { Nodes, shunMs } from '../../../src/client/link/nodes.ts';
-import { MemoryCluster, type MemoryNode } from '../memory-cluster.ts';
+import { MemoryCluster, type MemoryNode } from '../../support/api/memory-cluster.ts';
 
 describe('client: the order of nodes', () => {
   let nowMs: number;

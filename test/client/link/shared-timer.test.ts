@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { SharedTimer } from '../../../src/client/link/shared-timer.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: the timer of a connection', () => {
   it('is one for all requests that are answered soon', () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** Its silent nodes don't complete a handshake either. */
 class Regions extends MemoryCluster {

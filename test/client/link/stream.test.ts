@@ -4,7 +4,7 @@ import { QuorateClient } from '../../../src/client/client.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { type FailureCode, QuorateError } from '../../../src/core/errors.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { MemoryCluster, type MemoryNode } from '../memory-cluster.ts';
+import { MemoryCluster, type MemoryNode } from '../../support/api/memory-cluster.ts';
 
 const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));
 const failureOf = async (promise: Promise<unknown>): Promise<QuorateError> => {

@@ -17,7 +17,7 @@ import { nodeId } from '../../../src/core/ids.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
 import type { CurrentMember } from '../../../src/node/members/genesis.ts';
 import { signRoster } from '../../../src/node/members/signed-roster.ts';
-import { runWith } from '../../daemon/run.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 /** A server that signs lists as a node does, and answers all other requests with its URL. */
 class Lister {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { createWorker } from '../../../src/client/worker/worker.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe("client: a worker's heartbeats @slow", () => {
   let cluster: MemoryCluster;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: a worker in a fleet', () => {
   let cluster: MemoryCluster;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { createWorker, type Worker } from '../../../src/client/worker/worker.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: a worker that is interrupted for longer than a lease', () => {
   let cluster: MemoryCluster;

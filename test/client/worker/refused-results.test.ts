@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createWorker } from '../../../src/client/worker/worker.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: results for which the cluster has no room @slow', () => {
   it('do not hold up another worker of the client, whose tasks would make room', async () => {

@@ -5,7 +5,7 @@ import { FatalTaskError } from '../../../src/client/worker/handler.ts';
 import { createWorker } from '../../../src/client/worker/worker.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { isTerminal } from '../../../src/tasks/task.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** A call of a service. Of the calls under way, that with the lowest rank is answered first. */
 interface Call {

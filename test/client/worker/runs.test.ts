@@ -8,7 +8,7 @@ import { Runs } from '../../../src/client/worker/runs.ts';
 import { createWorker } from '../../../src/client/worker/worker.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { decodeRequests, encodeStreamMessage } from '../../../src/wire/stream.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 const claimed = (id: string, fence: number, leaseMs = 1000): ClaimedTask => ({
   taskId: id,

@@ -8,7 +8,7 @@ import { createWorker, type Worker } from '../../../src/client/worker/worker.ts'
 import { failure, QuorateError } from '../../../src/core/errors.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { logbookOf } from '../../../src/tasks/task.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: the steps of a handler', () => {
   let cluster: MemoryCluster;

@@ -6,8 +6,8 @@ import { createWorker } from '../../../src/client/worker/worker.ts';
 import type { WorkerOptions } from '../../../src/client/worker/worker-options.ts';
 import { failure, QuorateError } from '../../../src/core/errors.ts';
 import { agentId, taskId } from '../../../src/core/ids.ts';
-import { submission } from '../../state/support.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { submission } from '../../support/state/log.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 describe('client: claims of a worker', () => {
   let cluster: MemoryCluster;

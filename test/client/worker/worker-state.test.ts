@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { WorkerSeat } from '../../../src/client/worker/worker-seat.ts';
 import { failure, type FailureCode, QuorateError } from '../../../src/core/errors.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** Sends one change to a node that refuses it so many times. */
 async function sent(refusals: number, code: FailureCode, ttlMs = 60_000) {

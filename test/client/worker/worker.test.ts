@@ -8,7 +8,7 @@ import { agentId, taskId } from '../../../src/core/ids.ts';
 import { maxTags } from '../../../src/state/bounds.ts';
 import type { Task } from '../../../src/tasks/task.ts';
 import { maxClaimWaitMs } from '../../../src/wire/limits.ts';
-import { MemoryCluster } from '../memory-cluster.ts';
+import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 const w = agentId('w');
 

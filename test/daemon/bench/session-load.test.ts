@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { SessionLoad } from '../../../daemon/bench/session-load.ts';
 import { createClient } from '../../../src/index.ts';
-import { localNode } from '../../api/local-node.ts';
+import { localNode } from '../../support/api/local-node.ts';
 
 describe('bench session @slow', () => {
   it('writes a session again that has ended before its renewal, so that there is one to watch', async () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('daemon: an unknown command', () => {
   for (const [word, meant] of [

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { isOutside } from '../../../daemon/cli/member-names.ts';
 import { type FakeNode, fakeNode } from '../commands/fake-node.ts';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 
 /** Its first label is too long for DNS, so the resolver refuses it without a query. */
 const unknownUrl = (name: string): string => `http://${name.repeat(64)}.quorate-peers:7401`;

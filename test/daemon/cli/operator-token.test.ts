@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { operatorToken } from '../../../daemon/cli/operator-token.ts';
-import { runWith } from '../run.ts';
+import { runWith } from '../../support/processes/run.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 
 describe("daemon: a node's operator token", () => {

@@ -9,9 +9,9 @@ import { nodeId } from '../../../src/core/ids.ts';
 import { nodeHashes, signingKey } from '../../../src/crypto/node.ts';
 import { nextChain } from '../../../src/replica/audit/log-chain.ts';
 import { nodeKeys, signHead } from '../../../src/replica/audit/log-head.ts';
-import { localNode } from '../../api/local-node.ts';
-import { run } from '../run.ts';
-import { executable } from '../../end-to-end/dev-cluster.ts';
+import { localNode } from '../../support/api/local-node.ts';
+import { run } from '../../support/processes/run.ts';
+import { executable } from '../../support/processes/executable.ts';
 
 describe('daemon: audit tail @slow', () => {
   it('names the token that was created or revoked', async () => {

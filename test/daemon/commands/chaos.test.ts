@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect } from 'chai';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('daemon: chaos', function () {
   // The command waits 2 s beyond `--for` for a node's answer.

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { checkHistory, type HistoryOperation } from '../../../sim/linearizability/index.ts';
-import { type Ended, runWith } from '../run.ts';
+import { type Ended, runWith } from '../../support/processes/run.ts';
 
 const check = (lines: readonly unknown[], ...flags: string[]): Promise<Ended> =>
   runWith({ readStdin: () => Promise.resolve(lines.map((line) => JSON.stringify(line)).join('\n')) }, 'check', '-', ...flags);

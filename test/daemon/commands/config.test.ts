@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 
 describe('daemon: settings as they hold', () => {
   let folder = '';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterInUse } from '../../../daemon/cli/known-clusters.ts';
 import { tlsIn } from '../../../daemon/cli/session.ts';
-import { type Ended, runWith } from '../run.ts';
+import { type Ended, runWith } from '../../support/processes/run.ts';
 
 describe('daemon: named clusters', () => {
   const checkout = process.cwd();

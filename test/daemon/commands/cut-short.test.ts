@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { expect } from 'chai';
-import { localNode } from '../../api/local-node.ts';
-import { runWith } from '../run.ts';
+import { localNode } from '../../support/api/local-node.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 type Answer = readonly [status: number, body: unknown] | 'hang' | 'interrupt';
 

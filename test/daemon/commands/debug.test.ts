@@ -2,8 +2,8 @@ import { rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { localNode } from '../../api/local-node.ts';
-import { run } from '../run.ts';
+import { localNode } from '../../support/api/local-node.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('daemon: debug bundle', () => {
   it('writes a file that only its owner reads @slow', async () => {

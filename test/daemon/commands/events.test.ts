@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createServer, type Server } from 'node:http';
-import { until } from '../../end-to-end/dev-cluster.ts';
-import { runWith } from '../run.ts';
+import { until } from '../../support/polling.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 const events = [
   { kind: 'task', index: 7, ts: 0, task: 't1', state: 'pending' },

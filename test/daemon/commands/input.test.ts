@@ -6,8 +6,8 @@ import { expect } from 'chai';
 import type { Context } from '../../../daemon/cli/context.ts';
 import { readToken } from '../../../daemon/cli/operator-token.ts';
 import { readGenesis } from '../../../daemon/node/genesis.ts';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { runWith } from '../run.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le');
 

@@ -3,9 +3,9 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { failure, QuorateError } from '../../../src/core/errors.ts';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { until } from '../../end-to-end/dev-cluster.ts';
-import { run, runWith } from '../run.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { until } from '../../support/polling.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 import { silentNode } from './fake-node.ts';
 
 describe('daemon: keys', () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 import { type FakeNode, fakeNode, silentNode } from './fake-node.ts';
 
 const member = { nodeId: 'n1', name: 'node-1', http: 'http://127.0.0.1:1', peer: '127.0.0.1:2', voter: true };

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Plan } from '../../../daemon/plan/forecast.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 /** Scrapes of a leader with a = 2 ms and c = 50 µs, which takes each load for a minute. */

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { ProbeFigures } from '../../../daemon/commands/probe/figures.ts';
 import { cellOf } from '../../../src/core/cell.ts';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 type Behaviour = 'serve' | 'hang' | 'forget' | number;

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 async function askAtNodeThatNames(id: string): Promise<string> {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 describe('daemon: secret get', () => {

@@ -7,7 +7,7 @@ import { restoreCluster } from '../../../daemon/node/new-cluster.ts';
 import { loadFile } from '../../../daemon/node/snapshot-file.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 describe('daemon: snapshot save', () => {

@@ -5,8 +5,9 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { executable, freePorts } from '../../end-to-end/dev-cluster.ts';
-import { run } from '../run.ts';
+import { executable } from '../../support/processes/executable.ts';
+import { freePorts } from '../../support/processes/ports.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('daemon: start, with something wrong', () => {
   let folder = '';

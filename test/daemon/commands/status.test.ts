@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 describe('status --wait', () => {

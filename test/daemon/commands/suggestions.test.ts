@@ -4,7 +4,7 @@ import { taskId } from '../../../src/core/ids.ts';
 import { approvalGate } from '../../../src/tasks/gates/approval.ts';
 import type { GateTables } from '../../../src/tasks/gates/gate.ts';
 import type { Task } from '../../../src/tasks/task.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 const id = 'a'.repeat(64);

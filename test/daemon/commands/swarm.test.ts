@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { run } from '../run.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('swarm: commands @slow', () => {
   let local: LocalNode;

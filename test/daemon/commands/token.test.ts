@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 import { fakeNode } from './fake-node.ts';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 
 describe('daemon: token revoke --all @slow', () => {
   let node: LocalNode;

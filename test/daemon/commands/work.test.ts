@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { expect } from 'chai';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { until } from '../../end-to-end/dev-cluster.ts';
-import { type Ended, runWith } from '../run.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { until } from '../../support/polling.ts';
+import { type Ended, runWith } from '../../support/processes/run.ts';
 
 describe('work: commands', () => {
   let local: LocalNode;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { logVariable } from '../../../daemon/cli/log-limit.ts';
 import { DevCluster } from '../../../daemon/dev/dev-cluster.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
 
 describe('daemon: dev cluster @slow', () => {

@@ -12,7 +12,7 @@ import { runtimeCheck } from '../../../daemon/doctor/runtime-check.ts';
 import { openPorts, securityChecks } from '../../../daemon/doctor/security-checks.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
 import { initCluster } from '../../../daemon/node/genesis.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 
 const names = ['node-1', 'node-2', 'node-3'];

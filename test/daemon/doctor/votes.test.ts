@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { statusSchema } from '../../../daemon/cli/answers/status.ts';
 import { healthChecks } from '../../../daemon/doctor/cluster-checks.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 
 const memberOf = (name: string, voter = true) => ({ nodeId: `id-${name}`, name, http: 'http://127.0.0.1:1', peer: '127.0.0.1:2', voter });

@@ -6,7 +6,7 @@ import { CliError } from '../../../daemon/cli/errors.ts';
 import { nodeSettings } from '../../../daemon/node/config.ts';
 import { initCluster, parseGenesis, readGenesis } from '../../../daemon/node/genesis.ts';
 import { loadIdentity } from '../../../src/index.ts';
-import { run, runWith } from '../run.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 
 describe('daemon: cluster init', () => {
   let parent: string;

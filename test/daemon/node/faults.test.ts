@@ -7,7 +7,7 @@ import type { RouteContext } from '../../../src/api/route.ts';
 import { chaosRoutes } from '../../../src/api/routes/chaos.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import type { LinkFaults } from '../../../src/transport/libp2p-transport.ts';
-import { LogRecorder } from '../../transport/support.ts';
+import { LogRecorder } from '../../support/transport.ts';
 
 const [a, b, c] = [nodeId('a'), nodeId('b'), nodeId('c')];
 const forMs = 60_000;

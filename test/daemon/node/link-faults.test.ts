@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { followFaults, faultsOf, parsePartition } from '../../../daemon/node/faults/link-faults.ts';
-import { eventually, LogRecorder } from '../../transport/support.ts';
+import { eventually, LogRecorder } from '../../support/transport.ts';
 
 /** The lost directions among n nodes, as "hearer<speaker". */
 function lost(text: string, count: number): string {

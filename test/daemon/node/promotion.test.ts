@@ -12,7 +12,7 @@ import { skipAhead } from '../../../src/state/successor.ts';
 import { fenceOf, indexOfFence, maxAssignmentsPerCommand } from '../../../src/tasks/task.ts';
 import { latestMembers, verifyPromotion } from '../../../src/verify/index.ts';
 import { type Promotion, type PromotionRequest, requestBytes, sealBytes } from '../../../src/verify/promotion.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('daemon: the guard of a promotion', () => {
   const memberOf = (number: number) => ({ nodeId: nodeId(`n${number}`), name: `n${number}`, http: `http://n${number}` });

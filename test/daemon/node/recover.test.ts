@@ -20,9 +20,9 @@ import { loadIdentity } from '../../../src/transport/identity.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
-import { Electorate } from '../../byzantine/electorate.ts';
-import { startTs, submission, t1 } from '../../state/support.ts';
-import { run } from '../run.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
+import { startTs, submission, t1 } from '../../support/state/log.ts';
+import { run } from '../../support/processes/run.ts';
 
 const accepted = '--i-accept-that-acknowledged-work-may-be-lost';
 const noEntries: readonly Entry[] = [];

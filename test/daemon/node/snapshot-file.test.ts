@@ -6,7 +6,7 @@ import { inspectFile, saveSnapshot } from '../../../daemon/node/snapshot-file.ts
 import { nodeId } from '../../../src/core/ids.ts';
 import { writeSnapshotFile } from '../../../src/node/disk/snapshot-file.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
-import { Log } from '../../state/support.ts';
+import { Log } from '../../support/state/log.ts';
 
 async function* snapshot(): AsyncGenerator<Uint8Array> {
   const chunks = [...encodeSnapshot(new Log().state.snapshot(), 200)];

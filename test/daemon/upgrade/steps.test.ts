@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { permitKey, roundKey } from '../../../src/core/permit.ts';
-import { run } from '../run.ts';
+import { run } from '../../support/processes/run.ts';
 import { type FakeNode, fakeNode } from '../commands/fake-node.ts';
 
 type Answers = Record<string, [number, unknown]>;

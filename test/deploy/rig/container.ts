@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { defined } from '../../../src/core/assert.ts';
-import { until } from '../../end-to-end/polling.ts';
+import { until } from '../../support/polling.ts';
 import type { Image } from './images.ts';
 import { childrenOf, processFile, putFile, quoted, sh, signal } from './programs.ts';
 import type { Sandbox } from './sandbox.ts';

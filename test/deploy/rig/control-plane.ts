@@ -5,7 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { until } from '../../end-to-end/polling.ts';
+import { until } from '../../support/polling.ts';
 import { putFile, sh } from './programs.ts';
 import { gateway } from './router.ts';
 import { note, state } from './state.ts';

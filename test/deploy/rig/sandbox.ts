@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { defined } from '../../../src/core/assert.ts';
-import { until } from '../../end-to-end/polling.ts';
+import { until } from '../../support/polling.ts';
 import { childrenOf, putFile, sh, signal } from './programs.ts';
 import { gateway } from './router.ts';
 import { state } from './state.ts';

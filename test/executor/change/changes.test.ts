@@ -7,11 +7,25 @@ import { changeSchema } from '../../../src/contract/change.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { createExecutor } from '../../../src/executor/executor.ts';
 import { startOf } from '../../../src/executor/process/process-list.ts';
-import { WorkerProcess } from '../../agents/worker-process.ts';
-import { localNode } from '../../api/local-node.ts';
-import { run } from '../../daemon/run.ts';
-import { json, until } from '../../end-to-end/dev-cluster.ts';
-import { client, diffOf, endOf, fileOf, idOf, node, outputOf, resultOf, shop, start, submit, textIn, useWorkshop } from './workshop.ts';
+import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
+import { localNode } from '../../support/api/local-node.ts';
+import { run } from '../../support/processes/run.ts';
+import { json, until } from '../../support/polling.ts';
+import {
+  client,
+  diffOf,
+  endOf,
+  fileOf,
+  idOf,
+  node,
+  outputOf,
+  resultOf,
+  shop,
+  start,
+  submit,
+  textIn,
+  useWorkshop,
+} from '../../support/executor/workshop.ts';
 
 const savedSchema = z.object({ saved: z.object({ 'quorate.worker': z.object({ change: z.object({ commit: z.string() }) }) }) });
 /** Edits and hangs in its first run. A later one adds a line to what it finds. */

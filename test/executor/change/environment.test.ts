@@ -1,8 +1,19 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../end-to-end/dev-cluster.ts';
-import { client, endOf, quorate, resultOf, shop, start, submit, submitNight, textIn, useWorkshop } from './workshop.ts';
+import { until } from '../../support/polling.ts';
+import {
+  client,
+  endOf,
+  quorate,
+  resultOf,
+  shop,
+  start,
+  submit,
+  submitNight,
+  textIn,
+  useWorkshop,
+} from '../../support/executor/workshop.ts';
 
 describe('agent run --worktree: no task pays for its environment @slow', () => {
   useWorkshop();

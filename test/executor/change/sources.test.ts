@@ -1,7 +1,18 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../end-to-end/dev-cluster.ts';
-import { idOf, outputOf, quorate, resultOf, shop, start, submit, submitNight, textIn, useWorkshop } from './workshop.ts';
+import { until } from '../../support/polling.ts';
+import {
+  idOf,
+  outputOf,
+  quorate,
+  resultOf,
+  shop,
+  start,
+  submit,
+  submitNight,
+  textIn,
+  useWorkshop,
+} from '../../support/executor/workshop.ts';
 
 describe('agent run --worktree: a change knows where it belongs @slow', () => {
   useWorkshop();

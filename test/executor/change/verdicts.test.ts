@@ -2,8 +2,20 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../end-to-end/dev-cluster.ts';
-import { client, endOf, idOf, quorate, resultOf, shop, start, submit, submitNight, textIn, useWorkshop } from './workshop.ts';
+import { until } from '../../support/polling.ts';
+import {
+  client,
+  endOf,
+  idOf,
+  quorate,
+  resultOf,
+  shop,
+  start,
+  submit,
+  submitNight,
+  textIn,
+  useWorkshop,
+} from '../../support/executor/workshop.ts';
 
 describe('agent run --worktree: a verdict is about the commit @slow', () => {
   useWorkshop();

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { AccountCheck } from '../../../src/executor/drivers/account-check.ts';
 import { minimalPrompt } from '../../../src/executor/drivers/trouble.ts';
-import { capturesOf } from '../../agents/captures.ts';
-import { toolNames } from '../../agents/tools.ts';
+import { capturesOf } from '../../support/coding-tools/captures.ts';
+import { toolNames } from '../../support/coding-tools/tools.ts';
 import { ReplayedTask } from './replayed-task.ts';
 
 for (const name of toolNames)

@@ -2,8 +2,8 @@ import { appendFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFile
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
-import { capturesOf, upTo } from '../../agents/captures.ts';
-import { type ToolName, toolNames } from '../../agents/tools.ts';
+import { capturesOf, upTo } from '../../support/coding-tools/captures.ts';
+import { type ToolName, toolNames } from '../../support/coding-tools/tools.ts';
 import { type Played, ReplayedTask } from './replayed-task.ts';
 
 const captured = (name: ToolName, title = 'ok'): Played => capturesOf(name, title)[0];

@@ -8,8 +8,8 @@ import { Checkpoint } from '../../../src/executor/execution/checkpoint.ts';
 import type { Execution } from '../../../src/executor/execution/execution.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
 import { addUsage, usageMeterOf } from '../../../src/executor/execution/usage-meter.ts';
-import type { Capture } from '../../agents/captures.ts';
-import type { Outcome } from '../../agents/cases.ts';
+import type { Capture } from '../../support/coding-tools/captures.ts';
+import type { Outcome } from '../../support/coding-tools/cases.ts';
 
 export interface Played extends Capture {
   /** The worker dies after this output, so only what it has saved remains. */

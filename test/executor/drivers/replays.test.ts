@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import type { Counted } from '../../../src/executor/drivers/run-cost.ts';
 import { troubleOf } from '../../../src/executor/drivers/trouble.ts';
-import { type Capture, capturesOf, upTo } from '../../agents/captures.ts';
-import { casesOf, expectOutcome } from '../../agents/cases.ts';
-import { type ToolName, toolNames } from '../../agents/tools.ts';
+import { type Capture, capturesOf, upTo } from '../../support/coding-tools/captures.ts';
+import { casesOf, expectOutcome } from '../../support/coding-tools/cases.ts';
+import { type ToolName, toolNames } from '../../support/coding-tools/tools.ts';
 import { ReplayedTask } from './replayed-task.ts';
 
 const replay = (name: ToolName, capture: Capture) => new ReplayedTask({ name }).attempt([capture]);

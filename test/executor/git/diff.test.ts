@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { isSamePatch, patchOf, sizeOf } from '../../../src/executor/git/diff.ts';
 import { Git } from '../../../src/executor/git/git.ts';
-import { Shop } from '../shop.ts';
+import { Shop } from '../../support/executor/shop.ts';
 
 const text =
   'diff --git a/a b/a\nindex 1234567..89abcde 100644\n--- a/a\n+++ b/a\n@@ -1,2 +1,2 @@ function f\n->>>>>>> abc123\n+new\r@@ -1 +1 @@ code\n';

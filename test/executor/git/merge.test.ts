@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { replayChange } from '../../../src/executor/git/merge.ts';
 import { openRepository } from '../../../src/executor/git/open-repository.ts';
-import { Shop } from '../shop.ts';
+import { Shop } from '../../support/executor/shop.ts';
 
 describe('git: the replay of a change @slow', () => {
   it("keeps the edits that the user's merge driver would drop", async () => {

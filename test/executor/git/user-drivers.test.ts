@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { mergeCommits, unresolvedIn } from '../../../src/executor/git/merge.ts';
 import { openRepository } from '../../../src/executor/git/open-repository.ts';
-import { Shop } from '../shop.ts';
+import { Shop } from '../../support/executor/shop.ts';
 
 describe("the user's drivers of git, under --sandbox @slow", () => {
   let shop: Shop;

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { openRepository } from '../../../src/executor/git/open-repository.ts';
 import { bareBaseline } from '../../../src/executor/git/worktree-files.ts';
 import { withScratchWorktree } from '../../../src/executor/git/worktree.ts';
-import { Shop } from '../shop.ts';
+import { Shop } from '../../support/executor/shop.ts';
 
 interface Case {
   readonly config?: string;

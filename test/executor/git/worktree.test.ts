@@ -9,7 +9,7 @@ import { Worktree } from '../../../src/executor/git/worktree.ts';
 import { newMark, ProcessFamily } from '../../../src/executor/process/process-family.ts';
 import { startOf } from '../../../src/executor/process/process-list.ts';
 import { dayMs } from '../../../src/state/bounds.ts';
-import { Shop } from '../shop.ts';
+import { Shop } from '../../support/executor/shop.ts';
 
 describe('agent run: a worktree @slow', () => {
   let shop: Shop;

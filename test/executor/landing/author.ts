@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { createWorker, type QuorateClient, type Worker, type WorkerTask } from '../../../src/client/index.ts';
 import { type Change, plainSlugOf } from '../../../src/contract/change.ts';
-import type { Shop } from '../shop.ts';
+import type { Shop } from '../../support/executor/shop.ts';
 
 /** The files that the holder of a task attaches. */
 export interface HandIn {

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
-import { freePorts, until } from '../../end-to-end/dev-cluster.ts';
+import { until } from '../../support/polling.ts';
+import { freePorts } from '../../support/processes/ports.ts';
 
 const run = promisify(execFile);
 const nobody = 65_534;

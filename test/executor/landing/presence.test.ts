@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { openRepository } from '../../../src/executor/git/open-repository.ts';
 import { type ChangeEdits, presenceIn } from '../../../src/executor/landing/presence.ts';
-import { Shop } from '../shop.ts';
+import { Shop } from '../../support/executor/shop.ts';
 
 describe('the presence of a change whose lines later commits have edited @slow', () => {
   let shop: Shop;

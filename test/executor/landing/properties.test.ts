@@ -4,8 +4,8 @@
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../../src/client/index.ts';
 import { SeededRandom, sample } from '../../../src/core/random.ts';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { firstSeed } from '../../seeds.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { firstSeed } from '../../support/seeds.ts';
 import {
   type ChangeKind,
   type Disturbance,

@@ -9,8 +9,8 @@ import { expect } from 'chai';
 import { ForgeHttp } from '../../../src/executor/forge/forge-http.ts';
 import { Forge } from '../../../src/executor/forge/forge.ts';
 import { repositoryUrlOf } from '../../../src/executor/forge/open-forge.ts';
-import { until, untilSlowly } from '../../end-to-end/dev-cluster.ts';
-import { client, outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../change/workshop.ts';
+import { until, untilSlowly } from '../../support/polling.ts';
+import { client, outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../../support/executor/workshop.ts';
 import { startGitea } from './gitea.ts';
 import { GitHubMock } from './github.ts';
 

@@ -19,9 +19,9 @@ import { openRepository } from '../../../src/executor/git/open-repository.ts';
 import type { Repository } from '../../../src/executor/git/repository.ts';
 import { LandingLink } from '../../../src/executor/landing/landing-link.ts';
 import { isTerminal } from '../../../src/tasks/task.ts';
-import { run } from '../../daemon/run.ts';
-import { posting } from '../../end-to-end/dev-cluster.ts';
-import { Shop } from '../shop.ts';
+import { run } from '../../support/processes/run.ts';
+import { posting } from '../../support/polling.ts';
+import { Shop } from '../../support/executor/shop.ts';
 import { Author, type HandIn } from './author.ts';
 
 export const targets = ['main', 'release'] as const;

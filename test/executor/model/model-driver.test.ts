@@ -9,11 +9,11 @@ import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { minimalPrompt } from '../../../src/executor/drivers/trouble.ts';
 import { createExecutor } from '../../../src/executor/executor.ts';
 import { ModelDriver } from '../../../src/executor/model/model-driver.ts';
-import { type ModelCall, type ModelMove, ScriptedModel } from '../../../tools/scripted-model.ts';
-import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { runWith } from '../../daemon/run.ts';
-import { json, posting, until } from '../../end-to-end/dev-cluster.ts';
-import { sheetOf } from '../../table/workbooks.ts';
+import { type ModelCall, type ModelMove, ScriptedModel } from '../../support/executor/scripted-model.ts';
+import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { runWith } from '../../support/processes/run.ts';
+import { json, posting, until } from '../../support/polling.ts';
+import { sheetOf } from '../../support/executor/workbooks.ts';
 
 const key = 'sk-made-up-for-this-test';
 const answerSchema = schemaOfFields('score: int');

@@ -6,9 +6,9 @@ import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { listByPs } from '../../../src/executor/process/process-list.ts';
 import { Subprocess } from '../../../src/executor/process/subprocess.ts';
-import { localNode } from '../../api/local-node.ts';
-import { run, runWith } from '../../daemon/run.ts';
-import { until } from '../../end-to-end/dev-cluster.ts';
+import { localNode } from '../../support/api/local-node.ts';
+import { run, runWith } from '../../support/processes/run.ts';
+import { until } from '../../support/polling.ts';
 
 function runs(pid: number): boolean {
   try {

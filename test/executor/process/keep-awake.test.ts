@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { type TaskContext, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
-import { until } from '../../end-to-end/polling.ts';
+import { until } from '../../support/polling.ts';
 
 describe('executor: idle sleep', () => {
   let PATH: string;

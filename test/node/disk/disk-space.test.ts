@@ -8,7 +8,7 @@ import { permitKey } from '../../../src/core/permit.ts';
 import { DiskSpace, heapWatch } from '../../../src/node/disk/disk-space.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { settings } from '../../state/work-log.ts';
+import { settings } from '../../support/state/work-log.ts';
 
 const task = taskId('t');
 const commands: readonly Command[] = [

@@ -6,8 +6,8 @@ import { agentId } from '../../../src/core/ids.ts';
 import { foundStore, readStoredLog } from '../../../src/node/disk/new-cluster.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
-import { WorkLog } from '../../state/work-log.ts';
-import { soleNode } from '../sole-node.ts';
+import { WorkLog } from '../../support/state/work-log.ts';
+import { soleNode } from '../../support/api/sole-node.ts';
 
 describe('node: a new cluster from a saved state', () => {
   it('gives a seat a fence above those that the old cluster went on to give', async () => {

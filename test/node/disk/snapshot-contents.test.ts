@@ -3,7 +3,7 @@ import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { inspectSnapshot, loadSnapshot, writeSnapshotFile } from '../../../src/node/disk/snapshot-file.ts';
 import { withoutSecrets } from '../../../src/node/disk/snapshot-reading.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
-import { Log, registration, submission } from '../../state/support.ts';
+import { Log, registration, submission } from '../../support/state/log.ts';
 
 /** A file of the state, in chunks of some bytes. */
 async function* fileOf({ state, index }: Log, forClients = false): AsyncGenerator<Uint8Array> {

@@ -3,7 +3,7 @@ import type { SealedBatch } from '../../../src/gossip/batch.ts';
 import { type Carrier, startPubsubCarrier } from '../../../src/node/gossip/carriers.ts';
 import type { Topic } from '../../../src/transport/topic.ts';
 import { createSealer } from '../../../src/wire/gossip-batch.ts';
-import { Cluster, eventually, type TestNode } from '../../transport/support.ts';
+import { Cluster, eventually, type TestNode } from '../../support/transport.ts';
 
 const [forged, genuine] = [0, 1];
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { GossipSettings } from '../../../src/node/gossip/driver.ts';
 import { GossipHost } from '../../../src/node/gossip/host.ts';
 import { createIdentity } from '../../../src/transport/identity.ts';
-import { eventually, LogRecorder } from '../../transport/support.ts';
+import { eventually, LogRecorder } from '../../support/transport.ts';
 
 const boundMs = 60_000;
 

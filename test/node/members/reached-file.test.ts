@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeId } from '../../../src/core/ids.ts';
 import { ReachedFile } from '../../../src/node/members/reached-file.ts';
-import { LogRecorder } from '../../transport/support.ts';
+import { LogRecorder } from '../../support/transport.ts';
 
 describe('The file of reached addresses', () => {
   it("keeps a member's first and last address over a restart, however many nodes a liar brings", async () => {

@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/core/ids.ts';
 import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
 import { placesOf } from '../../../src/wire/rows.ts';
-import { groups } from '../../partition/support.ts';
+import { groups } from '../../support/partition.ts';
 import { PartitionNetwork } from './network.ts';
 
 function scene(count: number): { network: PartitionNetwork; leader: NodeId; lie: (frame: PartitionFrame) => void } {

@@ -12,7 +12,7 @@ import { LightSeals } from '../../../sim/gossip/light-seals.ts';
 import { splitGossipOf } from './split-gossip.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { isPartitionFrame } from '../../../src/wire/partition.ts';
-import { type Hears, nodes } from '../../partition/support.ts';
+import { type Hears, nodes } from '../../support/partition.ts';
 
 const tickMs = 20;
 const ping = new Uint8Array([0]);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { partitionStatus } from '../../../src/node/partition/partition-views.ts';
-import { groups, type Hears } from '../../partition/support.ts';
+import { groups, type Hears } from '../../support/partition.ts';
 import { PartitionNetwork } from './network.ts';
 
 const everyone: Hears = () => true;

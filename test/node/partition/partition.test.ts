@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
-import { groups, type Hears } from '../../partition/support.ts';
+import { groups, type Hears } from '../../support/partition.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { Relays } from '../../../src/node/partition/relays.ts';
 import { incarnationOf } from '../../../src/node/partition/rows.ts';

@@ -22,7 +22,7 @@ import { openNodeStore } from '../../../src/storage/node-store.ts';
 import type { StateLimits } from '../../../src/tasks/limits.ts';
 import { loadIdentity } from '../../../src/transport/identity.ts';
 import { decodeEntry } from '../../../src/wire/commands.ts';
-import { Electorate, fixedSeeds } from '../../byzantine/electorate.ts';
+import { Electorate, fixedSeeds } from '../../support/votes/electorate.ts';
 
 export interface ExpectedState {
   readonly hash: string;

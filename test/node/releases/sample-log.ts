@@ -16,9 +16,9 @@ import { newestVersion } from '../../../src/state/versions.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
-import { Electorate } from '../../byzantine/electorate.ts';
-import { registration, startTs, tokenCreation, revival } from '../../state/support.ts';
-import { settings, work } from '../../state/work-log.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
+import { registration, startTs, tokenCreation, revival } from '../../support/state/log.ts';
+import { settings, work } from '../../support/state/work-log.ts';
 import { applyLog, fiveMembers, founding, rules, seeds } from './reading.ts';
 
 /** With these limits the sample log also leaves a record of forgotten decisions. */

@@ -14,7 +14,7 @@ import type { Command } from '../../../src/state/commands.ts';
 import { haveSameHolders, type SealedSecret, sealKeyText, type SealKeyRecord, splitText } from '../../../src/state/secrets.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
-import { Log } from '../../state/support.ts';
+import { Log } from '../../support/state/log.ts';
 
 const place = { cluster: 'c', name: 's', after: 0 };
 

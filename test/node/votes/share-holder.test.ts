@@ -15,7 +15,7 @@ import { openSealKey, ShareHolder } from '../../../src/node/votes/share-holder.t
 import { EventLog } from '../../../src/replica/event-log.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { type SealedSecret, takenText } from '../../../src/state/secrets.ts';
-import { Log, startTs } from '../../state/support.ts';
+import { Log, startTs } from '../../support/state/log.ts';
 
 const place = { cluster: 'c', name: 's', after: 0 };
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import { untilCertified } from '../../../src/node/votes/vote-wait.ts';
-import { VoteNetwork } from '../../voting/vote-network.ts';
+import { VoteNetwork } from '../../support/votes/vote-network.ts';
 
 /** Waits at member 1. `retry` ends the pause after which it asks the others again. */
 function waitAt(network: VoteNetwork, id: string) {

@@ -3,7 +3,7 @@ import { taskId } from '../../../src/core/ids.ts';
 import { OutputKeeper } from '../../../src/node/work/output-keeper.ts';
 import { maxOutputBytes, maxOutputHeadBytes } from '../../../src/state/bounds.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
-import { settings, WorkLog } from '../../state/work-log.ts';
+import { settings, WorkLog } from '../../support/state/work-log.ts';
 
 const mebibyte = 1024 * 1024;
 

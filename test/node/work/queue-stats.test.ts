@@ -4,7 +4,7 @@ import { QueueStats } from '../../../src/node/work/queue-stats.ts';
 import { workMetrics } from '../../../src/node/telemetry/work-metrics.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { Durations, Figures } from '../../../src/tasks/figures.ts';
-import { a1, Log, registration, startTs, submission } from '../../state/support.ts';
+import { a1, Log, registration, startTs, submission } from '../../support/state/log.ts';
 
 const minuteMs = 60_000;
 

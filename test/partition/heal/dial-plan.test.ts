@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { DialPlan } from '../../../src/partition/heal/dial-plan.ts';
-import { nodes } from '../support.ts';
+import { nodes } from '../../support/partition.ts';
 
 const [n1, n2] = nodes(2) as [NodeId, NodeId];
 const lostMs = 500_000;

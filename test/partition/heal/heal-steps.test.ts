@@ -4,7 +4,7 @@ import { SeededRandom } from '../../../src/core/random.ts';
 import { emptyPart, type HealReport } from '../../../src/partition/heal/heal-report.ts';
 import { Heal, type HealFacts, type HealMessage } from '../../../src/partition/heal/heal.ts';
 import type { Summary } from '../../../src/partition/heal/summary.ts';
-import { nodes } from '../support.ts';
+import { nodes } from '../../support/partition.ts';
 
 const all = nodes(3);
 const [n1, n2, n3] = all as [NodeId, NodeId, NodeId];

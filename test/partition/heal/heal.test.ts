@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
 import type { NodeId } from '../../../src/core/ids.ts';
-import { groups, type Hears } from '../support.ts';
+import { groups, type Hears } from '../../support/partition.ts';
 import { HealNetwork } from './network.ts';
 
 const everyone: Hears = () => true;

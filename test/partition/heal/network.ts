@@ -2,7 +2,7 @@ import type { LogIndex, NodeId } from '../../../src/core/ids.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
 import { emptyPart, type HealReport } from '../../../src/partition/heal/heal-report.ts';
 import { Heal, type HealFacts, type HealMessage } from '../../../src/partition/heal/heal.ts';
-import { type Hears, nodes } from '../support.ts';
+import { type Hears, nodes } from '../../support/partition.ts';
 
 /** The parts of a node's log that matter to a heal: entries 1 to n, each with its term. */
 interface Log {

@@ -5,7 +5,7 @@ import { DialPlan } from '../../../src/partition/heal/dial-plan.ts';
 import { EdgeCheck } from '../../../src/partition/heal/edge-check.ts';
 import { emptyPart, mergeParts } from '../../../src/partition/heal/heal-report.ts';
 import { isPrefix, type Summary } from '../../../src/partition/heal/summary.ts';
-import { nodes } from '../support.ts';
+import { nodes } from '../../support/partition.ts';
 
 const [n1, n2, n3] = nodes(3) as [NodeId, NodeId, NodeId];
 

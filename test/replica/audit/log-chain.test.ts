@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { nodeHashes } from '../../../src/crypto/node.ts';
-import { nobleHashes } from '../../crypto/noble.ts';
+import { nobleHashes } from '../../support/votes/noble.ts';
 import { genesisChain, LogChain, nextChain } from '../../../src/replica/audit/log-chain.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
 

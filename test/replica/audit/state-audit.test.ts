@@ -3,7 +3,7 @@ import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { StateAudit } from '../../../src/replica/audit/state-audit.ts';
-import { Log } from '../../state/support.ts';
+import { Log } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
 
 const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];

@@ -54,7 +54,7 @@ describe('replica: a liar that resists its eviction @slow', () => {
 
     ask(certificate, removal);
     ask(certificate, { ...removal, type: 'add-learner' });
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(members(cluster.replica(cluster.leader).raft.configuration)).not.to.include(removal.node);
   });
@@ -77,7 +77,7 @@ describe('replica: a liar that resists its eviction @slow', () => {
         },
         'operator',
       );
-      cluster.pass(6);
+      cluster.passMs(6000);
 
       expect(answer).to.nested.include({ 'value.ok': true });
     });
@@ -86,14 +86,14 @@ describe('replica: a liar that resists its eviction @slow', () => {
     const { cluster, honest } = evicting(4);
     const { requests, state } = cluster.replica(honest);
     requests.submit({ op: 'DeleteKey', key: 'k', ifVersion: undefined }, undefined, 2000, () => {});
-    cluster.pass(1);
+    cluster.passMs(1000);
     const codes: unknown[] = [];
 
     for (const { nonce } of state.sessions) {
       const opening = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: { op: 'OpenSession', nonce } } as const;
       requests.submitEncoded(opening, encodeSessionCommand(opening), (answer) => codes.push(codeOf(answer)));
     }
-    cluster.pass(1);
+    cluster.passMs(1000);
 
     expect(codes).to.deep.equal(['invalid_argument']);
   });
@@ -117,7 +117,7 @@ describe('replica: a learner that wants to be the fourth voter @slow', () => {
     cluster.change(honest, certificate, removal);
     for (const node of cluster.ids.keys()) cluster.world.machine(node).crash();
     for (const node of cluster.ids.keys()) cluster.world.machine(node).start();
-    cluster.pass(5);
+    cluster.passMs(5000);
 
     expect(cluster.replica(honest).raft.configuration.voters).to.have.length(3);
     expect(codeOf(cluster.change(honest, '', { type: 'add-voter', node: cluster.id(4) }))).to.equal('ok');
@@ -131,7 +131,7 @@ describe('replica: a learner that wants to be the fourth voter @slow', () => {
     it(`leaves ${voters} voters with a join token from ${made} the eviction`, () => {
       const { cluster, honest, removal, certificate } = evicting(4);
       submit(cluster, honest, { op: 'PutJoinToken', hash: 'before', ttlMs: 60_000 });
-      cluster.pass(1);
+      cluster.passMs(1000);
       cluster.change(honest, certificate, removal);
 
       submit(cluster, honest, { op: 'PutJoinToken', hash: 'after', ttlMs: 60_000 });
@@ -150,9 +150,9 @@ describe('replica: a learner that wants to be the fourth voter @slow', () => {
       requests.ask({ kind: 'members', change: { transition, changes: [removal], context: certificate } }, 2000, () => {});
       for (let i = 0; i < 600; i++) {
         submit(cluster, liar, { op: 'PutMember', member: recordOf(cluster, 4) });
-        cluster.pass(0.0005);
+        cluster.passMs(0);
       }
-      cluster.pass(3);
+      cluster.passMs(3000);
 
       expect(raft.configuration.voters).to.have.length(3);
     });
@@ -173,7 +173,7 @@ describe('replica: a node that has only a record when the join tokens are revoke
     const leader = cluster.replica(cluster.leader);
     const submit = (command: Command): void => {
       leader.requests.submit(command, undefined, 2000, () => {});
-      cluster.pass(1);
+      cluster.passMs(1000);
     };
     submit({ op: 'PutMember', member });
     submit({ op: 'RevokeJoinTokens' });
@@ -192,7 +192,7 @@ describe('replica: a node that has only a record when the join tokens are revoke
     const { cluster, member, record } = revoked();
 
     cluster.change(cluster.leader, '', { type: 'add-learner', node: member.nodeId });
-    cluster.pass(10);
+    cluster.passMs(10_000);
 
     expect(record()).to.include(member);
   });
@@ -206,10 +206,10 @@ describe('replica: refused joins of made-up nodes @slow', () => {
       const member = { nodeId: nodeId(`made-up-${i}`), name: 'made-up', http: '', peer: '', promote: false };
       liar.requests.submit({ op: 'JoinMember', tokenHash: 'none', member }, undefined, 2000, () => {});
     }
-    cluster.pass(1);
+    cluster.passMs(1000);
     const before = liar.appliedIndex;
 
-    cluster.pass(125);
+    cluster.passMs(125_000);
 
     expect(liar.appliedIndex - before).to.equal(0);
   });

@@ -14,7 +14,7 @@ import type { Answer } from '../../../src/core/errors.ts';
 import type { MemberChange } from '../../../src/raft/configuration-change.ts';
 import type { Configuration } from '../../../src/raft/messages.ts';
 import type { GuardedEntry } from '../../../src/wire/guarded.ts';
-import { Electorate, fixedSeeds } from '../../byzantine/electorate.ts';
+import { Electorate, fixedSeeds } from '../../support/votes/electorate.ts';
 
 const second = 1_000_000;
 export const rules: EpochRules = { hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership: true };
@@ -71,7 +71,7 @@ export class Cluster {
     // Some of its nodes lie.
     this.world.trouble(Infinity);
     this.world.start();
-    this.pass(3);
+    this.passMs(3000);
   }
 
   /** The node tells the leader that it lost its disk, and is never heard again. */
@@ -90,8 +90,8 @@ export class Cluster {
     expect(isThere()).to.equal(true);
   }
 
-  pass(seconds: number): void {
-    this.world.runUntil(this.world.queue.nowUs + seconds * second);
+  passMs(ms: number): void {
+    this.world.runUntil(this.world.queue.nowUs + ms * 1000);
   }
 
   replica(node: number): Replica {
@@ -129,7 +129,7 @@ export class Cluster {
     this.replica(at).requests.ask({ kind: 'enact', action, certificate }, 2000, (given) => {
       answer = given.ok ? { ok: true, value: given.value.index } : given;
     });
-    this.pass(3);
+    this.passMs(3000);
     return answer;
   }
 
@@ -138,7 +138,7 @@ export class Cluster {
     this.replica(this.leader).requests.submit({ op: 'PutKey', key, value: `of ${key}`, ifVersion: undefined }, undefined, 2000, (given) => {
       answer = given;
     });
-    this.pass(3);
+    this.passMs(3000);
     return answer;
   }
 
@@ -147,7 +147,7 @@ export class Cluster {
     this.replica(at).requests.ask({ kind: 'members', change: { transition: 'auto', changes, context } }, 2000, (given) => {
       answer = given.ok ? { ok: true, value: given.value.configuration } : given;
     });
-    this.pass(3);
+    this.passMs(3000);
     return answer;
   }
 
@@ -160,11 +160,11 @@ export class Cluster {
       });
     };
     ask('add-learner');
-    this.pass(1.05);
+    this.passMs(1050);
   }
 
   leadBy(node: number): void {
     this.replica(this.leader).requests.ask({ kind: 'transfer', from: this.id(this.leader), to: this.id(node) }, 2000, () => {});
-    this.pass(2);
+    this.passMs(2000);
   }
 }

@@ -100,13 +100,13 @@ describe('node: guarded commands @slow', () => {
     const codes: (string | undefined)[] = [];
     for (const other of [2, 3]) world.network.clog(at, (at + other) % 4);
     asker.requests.ask({ kind: 'enact', action: deployment, certificate }, 5000, (answer) => void codes.push(codeOf(answer)));
-    cluster.pass(0.1);
+    cluster.passMs(100);
 
     leader.requests.ask({ kind: 'transfer', from: leader.id, to: cluster.id((at + 2) % 4) }, 5000, () => {});
     asker.onLink(leader.id, true);
-    cluster.pass(0.1);
+    cluster.passMs(100);
     for (const other of [2, 3]) world.network.unclog(at, (at + other) % 4);
-    cluster.pass(1);
+    cluster.passMs(1000);
 
     expect([...asker.state.decisions.all()]).to.have.length(1);
     expect(codes).to.deep.equal([undefined]);
@@ -143,14 +143,14 @@ describe('node: guarded commands @slow', () => {
     const { world } = cluster;
     expect(cluster.put('mine')).to.deep.include({ ok: true });
     world.machine(odd).rewriteLog();
-    cluster.pass(3);
+    cluster.passMs(3000);
     expect(cluster.replica(odd).divergence.isDiverged).to.equal(true);
 
     const enacted = cluster.enact(cluster.leader, deployment, certificate);
     world.machine(down).crash();
     const written = cluster.put('yours');
     world.machine(down).start();
-    cluster.pass(3);
+    cluster.passMs(3000);
     cluster.leadBy(odd);
     const refused = cluster.enact(odd, { ...deployment, subject: 'deploy:api' }, certificate);
 
@@ -164,7 +164,7 @@ describe('node: guarded commands @slow', () => {
     cluster.leadBy(0);
     const lied = cluster.enact(0, deployment, new Uint8Array(9));
     // The first election may end in a split vote.
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(lied?.ok).not.to.equal(true);
     expect(cluster.leader).not.to.equal(0);
@@ -194,7 +194,7 @@ describe('node: guarded commands @slow', () => {
     cluster.leadBy(0);
 
     cluster.change(0, '', { type: 'remove', node: cluster.id(1) });
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(cluster.leader).not.to.equal(0);
     for (const node of [1, 2, 3]) expect(cluster.replica(node).raft.configuration.voters).to.have.length(4);
@@ -230,7 +230,7 @@ describe('node: certified epochs @slow', () => {
     const changes = [{ type: 'add-learner', node: cluster.id(4) }] as const;
 
     cluster.replica(0).requests.ask({ kind: 'members', change: { transition: 'joint-explicit', changes, context: '' } }, 2000, () => {});
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(cluster.replica(0).raft.configuration).to.deep.include({ outgoing: [], learners: [cluster.id(4)] });
   });
@@ -245,7 +245,7 @@ describe('node: certified epochs @slow', () => {
     cluster.replica(cluster.leader).requests.submit({ op: 'PutSealKey', ...record, signature }, undefined, 2000, (answer) => {
       isTaken = answer.ok && answer.value.ok;
     });
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(isTaken).to.equal(true);
     expect(cluster.replica(0).state.secrets.keyCount).to.equal(0);
@@ -260,7 +260,7 @@ describe('node: certified epochs @slow', () => {
     cluster.leadBy(cluster.leader === 0 ? 1 : 0);
 
     cluster.approves = true;
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(before).to.deep.equal([cluster.id(4)]);
     expect([...cluster.wanted], 'all leaders want the same').to.have.length(1);
@@ -289,13 +289,13 @@ describe('node: certified epochs @slow', () => {
     const down = cluster.leader === 0 ? 1 : 0;
     cluster.world.machine(4).crash();
     cluster.world.machine(down).crash();
-    cluster.pass(2);
+    cluster.passMs(2000);
     cluster.change(cluster.leader, '', { type: 'add-learner', node: cluster.id(4) });
     const promotion = cluster.permit(cluster.founding, [0, 1, 2, 3, 4]);
 
     const early = cluster.change(cluster.leader, promotion, { type: 'add-voter', node: cluster.id(4) });
     cluster.world.machine(down).start();
-    cluster.pass(2);
+    cluster.passMs(2000);
     const made = cluster.change(cluster.leader, promotion, { type: 'add-voter', node: cluster.id(4) });
 
     expect(codeOf(early)).to.equal('would_lose_quorum');
@@ -313,7 +313,7 @@ describe('node: certified epochs @slow', () => {
     cluster.approves = true;
     cluster.wanted.add(defined(guard?.requirementOf({ transition: 'auto', changes: [promotion], context: '' }), 'it is guarded').payload);
 
-    cluster.pass(5);
+    cluster.passMs(5000);
 
     expect(guard?.current.members).to.have.length(4);
     expect(cluster.wanted).to.include(renewal.payload);
@@ -344,7 +344,7 @@ describe('node: certified epochs @slow', () => {
 
       const left = cluster.change(4, '', { type: 'remove', node: spare });
       cluster.approves = true;
-      cluster.pass(2);
+      cluster.passMs(2000);
 
       if (isEarly) expect(raft.configuration.voters).to.include(spare).and.not.include(old);
       else expect(codeOf(left)).to.equal('change_pending');
@@ -356,11 +356,11 @@ describe('node: certified epochs @slow', () => {
     const machine = cluster.world.machine(lost);
     machine.damage('lose');
     machine.start();
-    cluster.pass(5);
+    cluster.passMs(5000);
     const before = cluster.replica(0).guard?.current.epoch;
 
     cluster.approves = true;
-    cluster.pass(5);
+    cluster.passMs(5000);
 
     expect(before).to.equal(0);
     for (const node of [0, 1, 2, 3]) {
@@ -376,13 +376,13 @@ describe('node: certified epochs @slow', () => {
     const lost = machines[(cluster.leader + 1) % 4];
     lost?.damage('lose');
     lost?.start();
-    cluster.pass(5);
+    cluster.passMs(5000);
     for (let i = 0; i < 60; i++) cluster.put(`key ${i} ${'x'.repeat(500)}`);
     for (const machine of machines) machine.crash();
     for (const machine of machines) machine.start();
 
     cluster.approves = true;
-    cluster.pass(10);
+    cluster.passMs(10_000);
 
     expect([0, 1, 2, 3].map((node) => cluster.replica(node).guard?.current.epoch)).to.deep.equal([1, 1, 1, 1]);
   });
@@ -394,7 +394,7 @@ describe('node: certified epochs @slow', () => {
 
     cluster.approves = true;
     cluster.wanted.add(defined(guard?.renewal, 'a guarded epoch can be renewed').payload);
-    cluster.pass(5);
+    cluster.passMs(5000);
 
     expect(before).to.equal(0);
     expect([0, 1, 2, 3].map((node) => cluster.replica(node).guard?.current.epoch)).to.deep.equal([1, 1, 1, 1]);
@@ -407,7 +407,7 @@ describe('node: certified epochs @slow', () => {
 
     cluster.approves = true;
     cluster.wanted.add(defined(guard?.renewal, 'a guarded epoch can be renewed').payload);
-    cluster.pass(5);
+    cluster.passMs(5000);
 
     expect(guard?.current.epoch).to.equal(1);
   });
@@ -447,7 +447,7 @@ describe('node: certified epochs @slow', () => {
         cluster.world.queue.after(10_000, () => ask(count + 1));
       };
       ask(1);
-      cluster.pass(1);
+      cluster.passMs(1000);
 
       const answer = cluster.change((liar + 1) % 4, cluster.permit(cluster.founding, others), { type: 'remove', node: cluster.id(liar) });
 
@@ -462,7 +462,7 @@ describe('node: certified epochs @slow', () => {
     cluster
       .replica(liar)
       .requests.ask({ kind: 'members', change: { transition: 'joint-explicit', changes: [removal], context } }, 500, () => {});
-    cluster.pass(10);
+    cluster.passMs(10_000);
 
     const answer = cluster.change((liar + 1) % 4, context, removal);
 
@@ -475,7 +475,7 @@ describe('node: certified epochs @slow', () => {
     cluster.change(0, '', { type: 'add-learner', node: cluster.id(3) });
     const change = { transition: 'joint-explicit', changes: [{ type: 'remove', node: cluster.id(3) }], context: '' } as const;
     cluster.replica(3).requests.ask({ kind: 'members', change }, 500, () => {});
-    cluster.pass(10);
+    cluster.passMs(10_000);
 
     const answer = cluster.change(0, '', { type: 'add-learner', node: cluster.id(4) });
 
@@ -488,7 +488,7 @@ describe('node: certified epochs @slow', () => {
 
     cluster.wanted.add(defined(cluster.replica(cluster.leader).guard?.renewal, 'a guarded epoch can be renewed').payload);
     cluster.approves = true;
-    cluster.pass(3);
+    cluster.passMs(3000);
 
     expect(cluster.replica(cluster.leader).state.epochs.current).to.equal(cluster.founding.epoch + 1);
   });
@@ -500,7 +500,7 @@ describe('node: certified epochs @slow', () => {
     const change = { transition: 'auto', changes: [{ type: 'remove', node: cluster.id(cluster.leader) }], context: '' } as const;
 
     for (let i = 0; i < 1000; i++) cluster.replica((cluster.leader + 1) % 4).requests.ask({ kind: 'members', change }, 500, () => {});
-    cluster.pass(0.5);
+    cluster.passMs(500);
 
     expect(raft.status().lastIndex - lastIndex).to.be.below(50);
   });
@@ -562,7 +562,7 @@ describe('node: certified epochs @slow', () => {
       cluster.change(at, cluster.permit(current, [0, 1, 2, 3, 4, 5]), { type: 'add-voter', node: cluster.id(5) });
 
       cluster.world.machine(away).start();
-      cluster.pass(10);
+      cluster.passMs(10_000);
 
       const replica = cluster.replica(away);
       expect(replica.guard?.current.epoch).to.equal(2);
@@ -582,7 +582,7 @@ describe('node: certified epochs @slow', () => {
     for (let i = 0; i < 9; i++) {
       const value = `${i}`.padEnd(400);
       cluster.replica(at).requests.submit({ op: 'PutKey', key: 'k', value, ifVersion: undefined }, undefined, 2000, () => {});
-      cluster.pass(0.5);
+      cluster.passMs(500);
     }
     const { network } = cluster.world;
     const send = network.send.bind(network);
@@ -595,14 +595,14 @@ describe('node: certified epochs @slow', () => {
       network.send = (from, to, frame) => send(from, to, to === away ? forged(frame, forgery) : frame);
       cluster.world.machine(away).crash();
       cluster.world.machine(away).start();
-      cluster.pass(5);
+      cluster.passMs(5000);
       expect(cluster.replica(away).counters.snapshotsInstalled).to.equal(0);
       expect(cluster.replica(away).badGuards[0]?.detail).to.contain(`a snapshot: ${detail}`);
       expect(cluster.replica(away).guard?.current.epoch).to.equal(verified);
     }
     network.send = send;
     cluster.leadBy(at === 2 ? 3 : 2);
-    cluster.pass(10);
+    cluster.passMs(10_000);
 
     expect(cluster.replica(away).counters.snapshotsInstalled, 'an honest one').to.equal(1);
     expect(cluster.replica(away).state.hash()).to.equal(cluster.replica(cluster.leader).state.hash());
@@ -617,7 +617,7 @@ describe('node: certified epochs @slow', () => {
     for (const key of ['a', 'b', 'c', 'd']) {
       const value = key.repeat(200_000);
       cluster.replica(at).requests.submit({ op: 'PutKey', key, value, ifVersion: undefined }, undefined, 2000, () => {});
-      cluster.pass(1);
+      cluster.passMs(1000);
     }
     const chunks = new Set<number>();
     const { network } = cluster.world;
@@ -630,7 +630,7 @@ describe('node: certified epochs @slow', () => {
     };
 
     cluster.world.machine(away).start();
-    cluster.pass(5);
+    cluster.passMs(5000);
 
     expect([...chunks]).to.deep.equal([0]);
     expect(cluster.replica(away).badGuards[0]?.detail).to.contain("the state's epochs do not continue");

@@ -3,7 +3,7 @@ import { agentId, nodeId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
-import { registration } from '../../state/support.ts';
+import { registration } from '../../support/state/log.ts';
 import { learner, Pair, voter } from '../snapshots/pair.ts';
 
 /** Number of replies to one frame with so many copies of a question. */

@@ -6,7 +6,7 @@ import type { Answer } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
-import { a1, registration } from '../../state/support.ts';
+import { a1, registration } from '../../support/state/log.ts';
 
 const changeOf = (type: 'add-learner' | 'remove'): Question => ({
   kind: 'members',

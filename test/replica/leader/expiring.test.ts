@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { expiringTickets } from '../../../src/replica/leader/expiring.ts';
-import { Log } from '../../state/support.ts';
+import { Log } from '../../support/state/log.ts';
 
 const hourMs = 3_600_000;
 

@@ -9,7 +9,7 @@ import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
 import { decodeEntry } from '../../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
-import { registration, submission } from '../../state/support.ts';
+import { registration, submission } from '../../support/state/log.ts';
 import { surroundingsOf } from '../support.ts';
 
 describe('replica: the leader', () => {

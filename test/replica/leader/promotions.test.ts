@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import type { GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
 import { Promotions } from '../../../src/replica/leader/promotions.ts';
-import { adding } from '../../voting/changes.ts';
-import { VoteNetwork } from '../../voting/vote-network.ts';
+import { adding } from '../../support/votes/changes.ts';
+import { VoteNetwork } from '../../support/votes/vote-network.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 
 const [action, other] = [adding(5), adding(6)];

@@ -3,7 +3,7 @@ import { defined } from '../../../src/core/assert.ts';
 import { Timetable } from '../../../src/replica/leader/timetable.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { CronDates } from '../../../src/tasks/cron.ts';
-import { settings, work, WorkLog } from '../../state/work-log.ts';
+import { settings, work, WorkLog } from '../../support/state/work-log.ts';
 
 const hourMs = 3_600_000;
 

@@ -7,8 +7,8 @@ import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/
 import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
-import { Log, submission } from '../../state/support.ts';
-import { WorkLog } from '../../state/work-log.ts';
+import { Log, submission } from '../../support/state/log.ts';
+import { WorkLog } from '../../support/state/work-log.ts';
 
 type Lie = (records: readonly SnapshotRecord[]) => readonly SnapshotRecord[];
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { RequestVote } from '../../../src/raft/messages.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
-import { requestVote } from '../../raft/network.ts';
+import { requestVote } from '../../support/raft/network.ts';
 import { Cluster } from '../guarded/guarded-cluster.ts';
 
 const voters = [0, 1, 2, 3];
@@ -27,7 +27,7 @@ describe('replica: a lying voter that nobody elected @slow', () => {
     world.machine(leader).start();
 
     for (let round = 0; round < 2000; round++) {
-      cluster.pass(0.005);
+      cluster.passMs(5);
       for (const [at, node] of honest.entries())
         askForVote(cluster, liar, node, { term: term + 1 + at, lastLogIndex: 1e6, lastLogTerm: term });
     }
@@ -50,7 +50,7 @@ describe('replica: a lying voter that nobody elected @slow', () => {
       if (from !== astray && to !== astray) return send(from, to, encodeFrame(7, { ...frame, messages }));
       return from === leader ? askForVote(cluster, astray, leader, { term: raft.term + 1 }) : undefined;
     };
-    cluster.pass(17);
+    cluster.passMs(17000);
     const { term } = raft;
 
     isAcknowledging = false;
@@ -74,7 +74,7 @@ describe('replica: a lying voter that nobody elected @slow', () => {
     const { term, lastIndex, commitIndex } = raft.status();
 
     askForVote(cluster, (leader + 1) % 4, leader, { term, commitIndex: lastIndex, commitTerm: term });
-    cluster.pass(1);
+    cluster.passMs(1000);
 
     expect(raft.commitIndex).to.equal(commitIndex).and.be.below(lastIndex);
   });

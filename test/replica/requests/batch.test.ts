@@ -3,8 +3,8 @@ import { agentId, taskId } from '../../../src/core/ids.ts';
 import { batchOf } from '../../../src/replica/requests/batch.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { Log, registration } from '../../state/support.ts';
-import { work } from '../../state/work-log.ts';
+import { Log, registration } from '../../support/state/log.ts';
+import { work } from '../../support/state/work-log.ts';
 
 /** How many of these commands one entry gets. */
 function countOf(command: Command, state = new ClusterState()): number {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
-import { submission, t1 } from '../../state/support.ts';
+import { submission, t1 } from '../../support/state/log.ts';
 import { withholdEntries } from '../support.ts';
 
 describe('node: a node that has yet to catch up with the log @slow', () => {

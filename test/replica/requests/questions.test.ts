@@ -8,7 +8,7 @@ import { Questions } from '../../../src/replica/requests/questions.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
 import { maxFrameBytes } from '../../../src/wire/limits.ts';
-import { Log, registration, tokenCreation } from '../../state/support.ts';
+import { Log, registration, tokenCreation } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
 
 const n1 = nodeId('n1');

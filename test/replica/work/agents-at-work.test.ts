@@ -3,8 +3,8 @@ import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
-import { registration, tokenCreation } from '../../state/support.ts';
-import { settings, WorkLog } from '../../state/work-log.ts';
+import { registration, tokenCreation } from '../../support/state/log.ts';
+import { settings, WorkLog } from '../../support/state/work-log.ts';
 import { dispatchParts } from '../support.ts';
 
 /** A leader whose proposals are applied at once. */

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { a1, Log, registration, submission, t1, t2, t3 } from '../../state/support.ts';
+import { a1, Log, registration, submission, t1, t2, t3 } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 /** What the leader proposes with a new plain task, while its agent works on one task and asks for more ahead. */

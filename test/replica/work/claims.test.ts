@@ -10,7 +10,7 @@ import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
-import { a1, Log, registration, submission, t1, t2 } from '../../state/support.ts';
+import { a1, Log, registration, submission, t1, t2 } from '../../support/state/log.ts';
 import { contextOf, dispatchParts } from '../support.ts';
 
 const tickMs = 50;

@@ -3,7 +3,7 @@ import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { maxOwedMs, maxOwingAgents } from '../../../src/replica/work/delivery-window.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { Log, registration, submission } from '../../state/support.ts';
+import { Log, registration, submission } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 const agents = 3 * maxOwingAgents;

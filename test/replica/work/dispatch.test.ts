@@ -4,8 +4,8 @@ import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import { Liveness } from '../../../src/replica/work/liveness.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
-import { a1, a2, Log, registration, submission, t1, t2, t3 } from '../../state/support.ts';
-import { WorkLog } from '../../state/work-log.ts';
+import { a1, a2, Log, registration, submission, t1, t2, t3 } from '../../support/state/log.ts';
+import { WorkLog } from '../../support/state/work-log.ts';
 import { dispatchParts } from '../support.ts';
 
 const tickMs = 20;

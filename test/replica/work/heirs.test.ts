@@ -6,8 +6,8 @@ import { agentId, type AgentId, taskId } from '../../../src/core/ids.ts';
 import { Heirs } from '../../../src/replica/work/heirs.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { a1, a2, registration, submission, t1 } from '../../state/support.ts';
-import { settings, WorkLog } from '../../state/work-log.ts';
+import { a1, a2, registration, submission, t1 } from '../../support/state/log.ts';
+import { settings, WorkLog } from '../../support/state/work-log.ts';
 import { inSession, Node, other } from '../requests/piped-node.ts';
 
 const member = (id: string) => registration({ agent: agentId(id), group: 'g', role: id === 'cold' ? 'primary' : 'backup', ttlMs: 30_000 });

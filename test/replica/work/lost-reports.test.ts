@@ -3,7 +3,7 @@ import { failure } from '../../../src/core/errors.ts';
 import { Claims } from '../../../src/replica/work/claims.ts';
 import { Deliveries } from '../../../src/replica/work/deliveries.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
-import { a1, Log, registration } from '../../state/support.ts';
+import { a1, Log, registration } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
 
 describe('node: the end of a claim', () => {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { Log, registration, submission } from '../../state/support.ts';
+import { Log, registration, submission } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 describe('leader: claims for very many tasks at once @slow', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { agentId, taskId } from '../../../src/core/ids.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
-import { Log, registration, submission } from '../../state/support.ts';
+import { Log, registration, submission } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 const count = 9000;

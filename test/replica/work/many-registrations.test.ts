@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
-import { collectGarbage } from '../../garbage.ts';
-import { a1, Log, registration } from '../../state/support.ts';
+import { collectGarbage } from '../../support/garbage.ts';
+import { a1, Log, registration } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 function heapBytes(): number {

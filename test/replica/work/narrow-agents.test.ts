@@ -3,7 +3,7 @@ import { nodeId } from '../../../src/core/ids.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { agentReasonOf } from '../../../src/tasks/gates/explain.ts';
-import { a1, Log, registration, submission, tokenCreation } from '../../state/support.ts';
+import { a1, Log, registration, submission, tokenCreation } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 function logWithNarrowAgent(): Log {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
-import { WorkLog } from '../../state/work-log.ts';
+import { WorkLog } from '../../support/state/work-log.ts';
 import { dispatchParts } from '../support.ts';
 
 /** The states of a task with a timeout of 5 s, after each of these times between two patrols. */

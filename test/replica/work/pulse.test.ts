@@ -1,34 +1,24 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
-import { World } from '../../../sim/world/world.ts';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 import { beatReply, Pulse } from '../../../src/replica/work/pulse.ts';
 import { encodeFrame, type Frame } from '../../../src/wire/frames.ts';
 import type { Report } from '../../../src/wire/questions.ts';
-import { a1, Log, registration, submission } from '../../state/support.ts';
+import { a1, Log, registration, submission } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
+import { SimCluster } from '../../support/sim-cluster.ts';
 
 /** Three nodes, and an agent that sends heartbeats to a follower. */
-class Cluster {
-  readonly #world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3, clients: { ...calmPlan.clients, writers: 0 } } });
+class BeatingCluster extends SimCluster {
   readonly #generation: number;
-  readonly follower: number;
 
   constructor() {
-    this.#world.start();
-    this.pass(3000);
+    super(3, { clients: { ...calmPlan.clients, writers: 0 } });
     this.replica(0).requests.submit(registration({ ttlMs: 2000 }), undefined, 5000, () => {});
-    this.pass(500);
+    this.passMs(500);
     this.#generation = this.replica(0).state.registry.get(a1)?.generation ?? 0;
-    this.follower = [0, 1, 2].find((node) => !this.replica(node).isServing) ?? 0;
-  }
-
-  replica(node: number) {
-    const replica = this.#world.replica(node);
-    if (replica === undefined) throw new Error(`node ${node} is down`);
-    return replica;
   }
 
   known(): Agent {
@@ -39,11 +29,7 @@ class Cluster {
 
   /** Sends a frame of the second node to the first. */
   tell(frame: Frame): void {
-    this.#world.send(1, 0, encodeFrame(7, frame));
-  }
-
-  pass(ms: number): void {
-    this.#world.runUntil(this.#world.queue.nowUs + ms * 1000);
+    this.world.send(1, 0, encodeFrame(7, frame));
   }
 
   /** Sends a heartbeat. Returns whether it was answered at once, without asking the leader. */
@@ -53,7 +39,7 @@ class Cluster {
       isAnswered = answer.ok;
     });
     const isAtOnce = isAnswered;
-    this.pass(400);
+    this.passMs(400);
     expect(isAnswered).to.equal(true);
     return isAtOnce;
   }
@@ -63,14 +49,14 @@ class Cluster {
     return [0, 1, 2].map((node) => {
       const { state, liveness } = this.replica(node);
       const agent = state.registry.get(a1);
-      return agent === undefined ? 'unknown' : liveness.status(agent, this.#world.queue.nowUs / 1000);
+      return agent === undefined ? 'unknown' : liveness.status(agent, this.world.queue.nowUs / 1000);
     });
   }
 }
 
 describe('replica: heartbeats @slow', () => {
   it('ask the leader only if they report something new, and keep the agent alive at all nodes', () => {
-    const cluster = new Cluster();
+    const cluster = new BeatingCluster();
 
     const first = cluster.beat({ status: 'available', load: 0 });
     const same = Array.from({ length: 30 }, () => cluster.beat({ status: 'available', load: 0 }));
@@ -105,14 +91,14 @@ describe('replica: heartbeats @slow', () => {
   });
 
   it('of unknown agents, or told by a node that is neither theirs nor the leader, are forgotten', () => {
-    const cluster = new Cluster();
+    const cluster = new BeatingCluster();
     const unknown = { id: agentId('unknown'), generation: 1 };
     const known = cluster.known();
     const before = cluster.replica(0).liveness.sign(known);
 
     cluster.tell({ kind: 'alive', node: cluster.replica(1).id, agents: [{ agent: unknown.id, generation: 1 }] });
     cluster.tell({ kind: 'alive', node: nodeId('elsewhere'), agents: [{ agent: known.id, generation: known.generation }] });
-    cluster.pass(100);
+    cluster.passMs(100);
 
     expect(cluster.replica(0).liveness.sign({ ...known, ...unknown })).to.equal(undefined);
     expect(cluster.replica(0).liveness.sign(known)).to.deep.equal(before);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { a1, a2, registration, submission, t1 } from '../../state/support.ts';
+import { a1, a2, registration, submission, t1 } from '../../support/state/log.ts';
 
 function cluster() {
   const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { type AgentId, nodeId } from '../../../src/core/ids.ts';
 import { Liveness } from '../../../src/replica/work/liveness.ts';
 import { leaderLeaseMs, TaskLeases } from '../../../src/replica/work/task-leases.ts';
-import { a1, t1, taskIn } from '../../state/support.ts';
+import { a1, t1, taskIn } from '../../support/state/log.ts';
 import { dispatchParts } from '../support.ts';
 
 const leaseMs = 10_000;

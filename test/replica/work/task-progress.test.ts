@@ -1,25 +1,18 @@
 import { expect } from 'chai';
-import { calmPlan } from '../../../sim/plan/plan.ts';
-import { World } from '../../../sim/world/world.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { ResultValue } from '../../../src/state/results.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
-import { a1, registration, submission, t1 } from '../../state/support.ts';
+import { a1, registration, submission, t1 } from '../../support/state/log.ts';
+import { SimCluster } from '../../support/sim-cluster.ts';
 
 /** Three nodes of a virtual cluster. An agent at the first has a task. */
-class Cluster {
-  readonly #world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
+class HoldingCluster extends SimCluster {
   readonly replicas: readonly Replica[];
 
   constructor() {
-    this.#world.start();
-    this.pass(3000);
-    this.replicas = [0, 1, 2].flatMap((i) => this.#world.replica(i) ?? []);
-  }
-
-  pass(ms: number): void {
-    this.#world.runUntil(this.#world.queue.nowUs + ms * 1000);
+    super(3);
+    this.replicas = [0, 1, 2].flatMap((i) => this.world.replica(i) ?? []);
   }
 
   submit(command: Command): ResultValue | undefined {
@@ -27,7 +20,7 @@ class Cluster {
     this.replicas[0]?.requests.submit(command, undefined, 5000, (answer) => {
       if (answer.ok && answer.value.ok) ({ value } = answer.value);
     });
-    this.pass(500);
+    this.passMs(500);
     return value;
   }
 
@@ -37,19 +30,19 @@ class Cluster {
     this.replicas[0]?.requests.claim({ agent: a1, generation, max: 1, waitMs: 1000, types: undefined }, (answer) => {
       if (answer.ok) fence = answer.value[0]?.fence ?? 0;
     });
-    this.pass(500);
+    this.passMs(500);
     return fence;
   }
 
   renew(fence: number, progress: number | undefined, note?: string): void {
     this.replicas[0]?.requests.ask({ kind: 'taskBeat', task: t1, fence, progress, note }, 1000, () => {});
-    this.pass(200);
+    this.passMs(200);
   }
 }
 
 describe('replica: progress of tasks @slow', () => {
   it('a node keeps a report that overtakes the start of the task', () => {
-    const cluster = new Cluster();
+    const cluster = new HoldingCluster();
     cluster.submit(registration());
     cluster.submit(submission());
     const fence = cluster.claim();
@@ -64,7 +57,7 @@ describe('replica: progress of tasks @slow', () => {
   });
 
   it('every node knows how far the agent is, and tells watchers when that changes', () => {
-    const cluster = new Cluster();
+    const cluster = new HoldingCluster();
     cluster.submit(registration());
     cluster.submit(submission());
     const fence = cluster.claim();
@@ -89,28 +82,28 @@ describe('replica: progress of tasks @slow', () => {
   const longNote = { fence: 1, progress: 0.5, note: '語'.repeat(4096) };
 
   it('the leader drops no frame of a node that has many notes in wide characters', () => {
-    const cluster = new Cluster();
+    const cluster = new HoldingCluster();
 
     for (const { requests } of cluster.replicas)
       for (let i = 0; i < 2500; i++) requests.ask({ kind: 'taskBeat', task: t1, ...longNote }, 5000, () => {});
-    cluster.pass(2000);
+    cluster.passMs(2000);
 
     expect(cluster.replicas.map(({ counters }) => counters.framesDropped)).to.deep.equal([0, 0, 0]);
   });
 
   it('no node drops a frame of one that passes on many notes in wide characters', () => {
-    const cluster = new Cluster();
+    const cluster = new HoldingCluster();
 
     for (let tick = 0; tick < 100; tick++) {
       for (let i = 0; i < 64; i++) cluster.replicas[0]?.progress.hear({ task: taskId(`t${i}`), ...longNote });
-      cluster.pass(20);
+      cluster.passMs(20);
     }
 
     expect(cluster.replicas.map(({ counters }) => counters.framesDropped)).to.deep.equal([0, 0, 0]);
   });
 
   it('a note goes with it, and a new note is an event too', () => {
-    const cluster = new Cluster();
+    const cluster = new HoldingCluster();
     cluster.submit(registration());
     cluster.submit(submission());
     const fence = cluster.claim();

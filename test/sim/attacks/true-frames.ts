@@ -25,8 +25,8 @@ import { encodeRow } from '../../../src/wire/rows.ts';
 import type { Sender } from '../../../sim/attacks/protocols.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { simulatedHashes as hashes, voteKeysOf } from '../../../sim/world/vote-keys.ts';
-import { frames } from '../../wire/sample-frames.ts';
-import { frames as partitionFrames, n1, n2, n3, places } from '../../wire/sample-partition-frames.ts';
+import { frames } from '../../support/wire/sample-frames.ts';
+import { frames as partitionFrames, n1, n2, n3, places } from '../../support/wire/sample-partition-frames.ts';
 
 // One frame of each kind that nodes send each other. The records by kind stop compiling when a kind is added.
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { agentId, taskId } from '../../../src/core/ids.ts';
 import { emptyBytes } from '../../../src/core/bytes.ts';
-import { nobleHashes } from '../../crypto/noble.ts';
+import { nobleHashes } from '../../support/votes/noble.ts';
 import { type ChainHead, genesisChain, LogChain } from '../../../src/replica/audit/log-chain.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Entry, SnapshotMeta } from '../../../src/raft/messages.ts';
@@ -41,7 +41,7 @@ import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety }
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { Violation } from '../../../sim/violation.ts';
-import { Log, registration, submission } from '../../state/support.ts';
+import { Log, registration, submission } from '../../support/state/log.ts';
 import { answerAgain, executeAgainAfter, readAfterAnswer, rejectVoteFor, stayUpLate, unseatAfter, voteAfter, watch } from './promises.ts';
 import { deed, diskOf, entry, factsOf, grantedVote, hardState, holdsUpTo, n1, n2, n3, n4, node, stored, three } from './support.ts';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Deed, NodeView } from '../../../sim/invariants/invariant.ts';
 import { LocksGoInOrder } from '../../../sim/invariants/locks.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { Log } from '../../state/support.ts';
+import { Log } from '../../support/state/log.ts';
 
 /** A lock that `a` holds, while `b` and `c` wait. `change` falsifies what the next command has done. */
 function world() {

@@ -7,7 +7,7 @@ import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
 import { WatchersMissNothing } from '../../../sim/invariants/watchers.ts';
 import { agentId, type NodeId, taskId } from '../../../src/core/ids.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { Log, registration } from '../../state/support.ts';
+import { Log, registration } from '../../support/state/log.ts';
 import { deed, factsOf, n1, n2, n3, node } from './support.ts';
 
 // Stories for the invariants that depend on when or where something happens.

@@ -4,7 +4,7 @@ import { sessionChecksOf } from '../../../sim/invariants/sessions.ts';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { Violation } from '../../../sim/violation.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { Log } from '../../state/support.ts';
+import { Log } from '../../support/state/log.ts';
 
 /** A key with a time to live of a second, written at the time 0 as version 1. */
 function world() {

@@ -3,7 +3,7 @@ import { StepsHold } from '../../../sim/invariants/steps/all.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
-import { a1, Log, registration, submission, t1, t2 } from '../../state/support.ts';
+import { a1, Log, registration, submission, t1, t2 } from '../../support/state/log.ts';
 import { deed } from './support.ts';
 
 /** A real state machine in which an agent holds t1. `do` may tell the invariants another command than it applies. */

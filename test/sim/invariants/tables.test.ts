@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { differenceOf } from '../../../sim/invariants/difference.ts';
 import { beginRoundTrip } from '../../../sim/invariants/tables/round-trip.ts';
 import { Violation } from '../../../sim/violation.ts';
-import { a1, Log, registration } from '../../state/support.ts';
+import { a1, Log, registration } from '../../support/state/log.ts';
 
 describe('invariants of tables', () => {
   it('name a field that only one side has, unless it is undefined', () => {

@@ -6,7 +6,7 @@ import type { StateEvent } from '../../../src/tasks/events.ts';
 import type { TaskOptions, TaskState } from '../../../src/tasks/task.ts';
 import { workInvariants, WorkIsInOrder } from '../../../sim/invariants/work/all.ts';
 import { Violation } from '../../../sim/violation.ts';
-import { a1, a2, Log, registration, submission, t1, t2 } from '../../state/support.ts';
+import { a1, a2, Log, registration, submission, t1, t2 } from '../../support/state/log.ts';
 
 /** A real state machine with two agents, watched by one invariant. `forge` tells it what the machine never did. */
 class Story {

@@ -3,7 +3,7 @@ import { judgeIndependence } from '../../../sim/judges/independence.ts';
 import { judge } from '../../../sim/judges/judges.ts';
 import { judgeRecoveryOfSeat } from '../../../sim/judges/recovery.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
-import { firstSeed } from '../../seeds.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 describe('simulator: the judges @slow', () => {
   it('find nothing in 30 worlds each', () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { defined } from '../../../src/core/assert.ts';
-import { quorate } from '../../end-to-end/dev-cluster.ts';
+import { quorate } from '../../support/processes/executable.ts';
 
 interface Report {
   readonly runs: number;

@@ -5,7 +5,7 @@ import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
 import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { firstSeed } from '../../seeds.ts';
+import { firstSeed } from '../../support/seeds.ts';
 import { unreached } from './coverage-floors.ts';
 import { broadScenarios, rarelyEvaluated } from './evaluation-floors.ts';
 

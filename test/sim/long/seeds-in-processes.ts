@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { firstSeed } from '../../seeds.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 export const quorate = fileURLToPath(new URL('../../../../bin/quorate.js', import.meta.url));
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import { run } from '../../../sim/run.ts';
 import type { Calm, Outages, Relived } from '../../../sim/what-if/cluster.ts';
-import { runWith } from '../../daemon/run.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 async function whatIf<T>(text: string, flags: string): Promise<T> {
   const { out, err } = await runWith({ readStdin: () => Promise.resolve(text) }, 'sim', 'what-if', '-o', 'json', ...flags.split(' '));

@@ -8,7 +8,7 @@ import type { RaftStore, VoteChange, VoteStore } from '../../../src/storage/stor
 import { EventQueue } from '../../../sim/event-queue.ts';
 import { VirtualDisk } from '../../../sim/storage/virtual-disk.ts';
 import { VirtualEngine } from '../../../sim/storage/virtual-engine.ts';
-import { entry, identity, meta, n1 } from '../../storage/support.ts';
+import { entry, identity, meta, n1 } from '../../support/storage.ts';
 
 /** The expected contents of a store. */
 interface Model {

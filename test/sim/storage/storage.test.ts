@@ -7,8 +7,8 @@ import { StoredVoteDisk } from '../../../sim/votes/frames/vote-disk.ts';
 import { VirtualDisk } from '../../../sim/storage/virtual-disk.ts';
 import { VirtualEngine } from '../../../sim/storage/virtual-engine.ts';
 import { Damage } from '../../../src/storage/storage-error.ts';
-import { raftStoreConformance } from '../../conformance/raft-store.ts';
-import { entry, identity } from '../../storage/support.ts';
+import { raftStoreConformance } from '../../support/conformance/raft-store.ts';
+import { entry, identity } from '../../support/storage.ts';
 import { type Life, live } from './storage-life.ts';
 
 const atOnce = { later: (job: () => void) => void setImmediate(job), soon: (job: () => void) => void setImmediate(job) };

@@ -9,8 +9,8 @@ import { inView, type Statement } from '../../../src/byzantine/agreement/stateme
 import { split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { maxWitnesses } from '../../../src/byzantine/agreement/witnesses.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../../byzantine/electorate.ts';
-import { motion, Signing, statement, x, y } from '../../byzantine/support.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
+import { motion, Signing, statement, x, y } from '../../support/votes/byzantine.ts';
 
 const sign = new Signing();
 const electorate = new Electorate(4);

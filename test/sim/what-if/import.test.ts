@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { type Ended, runWith } from '../../daemon/run.ts';
+import { type Ended, runWith } from '../../support/processes/run.ts';
 
 /**
  * Parts of the `debug bundle` of five real daemons. They were split 1,2/3,4,5; the leader node-5 was killed and

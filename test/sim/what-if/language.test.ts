@@ -5,7 +5,7 @@ import { formatPlan, parsePlan } from '../../../sim/plan/plan-text.ts';
 import { spreadOf, upperMean } from '../../../sim/what-if/figures.ts';
 import { VirtualNetwork } from '../../../sim/world/network.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
-import { run } from '../../daemon/run.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('simulator: scenarios of users', () => {
   it('reads names, timeouts, links and expectations, and writes them back', () => {

@@ -4,7 +4,7 @@ import type { WorkFigures } from '../../../sim/what-if/work-figures.ts';
 import type { TaskId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
-import { type Ended, runWith } from '../../daemon/run.ts';
+import { type Ended, runWith } from '../../support/processes/run.ts';
 
 const chain = '0'.repeat(64);
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { readCommand } from '../../../src/state/commands.ts';
 import { Flaw } from '../../../src/state/field.ts';
-import { work, WorkLog } from '../work-log.ts';
+import { work, WorkLog } from '../../support/state/work-log.ts';
 
 const escaped = (length: number): string => '\u0001'.repeat(length);
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { taskId } from '../../../src/core/ids.ts';
 import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { a1, Log, registration, submission, t1, t2, t3 } from '../support.ts';
+import { a1, Log, registration, submission, t1, t2, t3 } from '../../support/state/log.ts';
 
 /** A state that has at least one of each kind of data. */
 function full(): Log {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { defined } from '../../../src/core/assert.ts';
-import { freePorts } from '../../end-to-end/dev-cluster.ts';
-import { allLinked, Cluster, eventually, newSeats, type TestNode } from '../support.ts';
+import { freePorts } from '../../support/processes/ports.ts';
+import { allLinked, Cluster, eventually, newSeats, type TestNode } from '../../support/transport.ts';
 
 const cluster = new Cluster();
 const relays: Relay[] = [];

@@ -7,8 +7,8 @@ import { DirectConnections } from '../../../src/transport/direct.ts';
 import { FrameReader, maxLinkFrameBytes } from '../../../src/transport/framing.ts';
 import type { Identity } from '../../../src/transport/identity.ts';
 import { libp2pSettings, offersDirect, peerProtocols } from '../../../src/transport/libp2p-settings.ts';
-import { freePorts } from '../../end-to-end/dev-cluster.ts';
-import { allLinked, Cluster, clusterId, eventually, newIdentity, newSeats, type TestNode } from '../support.ts';
+import { freePorts } from '../../support/processes/ports.ts';
+import { allLinked, Cluster, clusterId, eventually, newIdentity, newSeats, type TestNode } from '../../support/transport.ts';
 
 const cluster = new Cluster();
 

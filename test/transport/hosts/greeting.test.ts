@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { generateCertificate } from '@libp2p/tls/utils';
 import { expect } from 'chai';
-import { Cluster, eventually, newIdentity } from '../support.ts';
+import { Cluster, eventually, newIdentity } from '../../support/transport.ts';
 
 describe('transport: the first bytes of a connection', () => {
   const cluster = new Cluster();

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { FrameReader, frameHeaderBytes, maxLinkFrameBytes } from '../../../src/transport/framing.ts';
 import { type Connection, libp2pSettings, peerProtocols, type Stream, toMultiaddr } from '../../../src/transport/libp2p-settings.ts';
-import { Cluster, clusterId, eventually, newSeats, patterned } from '../support.ts';
-import type { Seat, TestNode } from '../support.ts';
+import { Cluster, clusterId, eventually, newSeats, patterned } from '../../support/transport.ts';
+import type { Seat, TestNode } from '../../support/transport.ts';
 
 const protocol = peerProtocols(clusterId);
 const cluster = new Cluster();

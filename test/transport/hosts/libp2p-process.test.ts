@@ -5,7 +5,7 @@ import { privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { expect } from 'chai';
 import type { TransportMember } from '../../../src/transport/member.ts';
 import type { PeerCommand, PeerReport } from '../peer-process.ts';
-import { Cluster, clusterId, eventually, newSeats, type Seat, type TestNode } from '../support.ts';
+import { Cluster, clusterId, eventually, newSeats, type Seat, type TestNode } from '../../support/transport.ts';
 
 const cluster = new Cluster();
 const children: ChildProcess[] = [];

@@ -4,10 +4,20 @@ import { createServer } from 'node:net';
 import { createIdentity, loadIdentity } from '../../../src/transport/identity.ts';
 import { ListenError, startLibp2pTransport } from '../../../src/transport/libp2p-transport.ts';
 import { libp2pSettings, toMultiaddr } from '../../../src/transport/libp2p-settings.ts';
-import { transportConformance } from '../../conformance/transport.ts';
-import { freePorts } from '../../end-to-end/dev-cluster.ts';
-import { Cluster, LogRecorder, Recorder, allLinked, clusterId, eventually, newIdentity, newSeats, patterned } from '../support.ts';
-import type { Seat } from '../support.ts';
+import { transportConformance } from '../../support/conformance/transport.ts';
+import { freePorts } from '../../support/processes/ports.ts';
+import {
+  Cluster,
+  LogRecorder,
+  Recorder,
+  allLinked,
+  clusterId,
+  eventually,
+  newIdentity,
+  newSeats,
+  patterned,
+} from '../../support/transport.ts';
+import type { Seat } from '../../support/transport.ts';
 
 const cluster = new Cluster();
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { createIdentity, loadIdentity } from '../../../src/transport/identity.ts';
 import { libp2pSettings } from '../../../src/transport/libp2p-settings.ts';
-import { eventually } from '../support.ts';
+import { eventually } from '../../support/transport.ts';
 
 const protocol = '/test/1';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { libp2pSettings, peerProtocols, type Stream, toMultiaddr } from '../../../src/transport/libp2p-settings.ts';
 import type { Topic } from '../../../src/transport/topic.ts';
-import { Cluster, clusterId, eventually, newSeats } from '../support.ts';
+import { Cluster, clusterId, eventually, newSeats } from '../../support/transport.ts';
 
 const protocol = '/meshsub/1.2.0';
 /** Transmissions for the topic `t`, in protobuf. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
 import type { PubsubVerdict, Topic } from '../../../src/transport/topic.ts';
-import { Cluster, eventually, newSeats, type TestNode } from '../support.ts';
+import { Cluster, eventually, newSeats, type TestNode } from '../../support/transport.ts';
 
 const boundMs = 60_000;
 /** Numbers all messages, so that none counts as heard because an earlier one was. */

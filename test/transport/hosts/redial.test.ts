@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Redial, retryDelayMs } from '../../../src/transport/redial.ts';
-import { eventually } from '../support.ts';
+import { eventually } from '../../support/transport.ts';
 
 describe('transport: redial', () => {
   for (const [failures, lowest, highest] of [

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { DirectConnections } from '../../../src/transport/direct.ts';
 import { libp2pSettings } from '../../../src/transport/libp2p-settings.ts';
-import { collectGarbage } from '../../garbage.ts';
-import { Cluster, eventually, newSeats } from '../support.ts';
+import { collectGarbage } from '../../support/garbage.ts';
+import { Cluster, eventually, newSeats } from '../../support/transport.ts';
 
 describe('transport: a peer that falls silent while a link is opened', () => {
   const cluster = new Cluster();

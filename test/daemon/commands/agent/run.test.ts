@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { expect } from 'chai';
-import { type LocalNode, localNode } from '../../../api/local-node.ts';
-import { until } from '../../../end-to-end/dev-cluster.ts';
-import { run, runWith } from '../../run.ts';
+import { type LocalNode, localNode } from '../../../support/api/local-node.ts';
+import { until } from '../../../support/polling.ts';
+import { run, runWith } from '../../../support/processes/run.ts';
 
 describe('agent run: the log of the worker @slow', () => {
   let node: LocalNode;

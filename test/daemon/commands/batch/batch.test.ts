@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import type { Context } from '../../../../daemon/cli/context.ts';
 import { pastTime } from '../../../../daemon/commands/history/filter.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../../../src/client/index.ts';
-import { type LocalNode, localNode } from '../../../api/local-node.ts';
-import { until } from '../../../end-to-end/polling.ts';
-import { runWith } from '../../run.ts';
+import { type LocalNode, localNode } from '../../../support/api/local-node.ts';
+import { until } from '../../../support/polling.ts';
+import { runWith } from '../../../support/processes/run.ts';
 
 const numbered = (count: number): string => Array.from({ length: count }, (_, at) => `row ${at + 1}`).join('\n');
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../../../src/client/index.ts';
-import { type LocalNode, localNode } from '../../../api/local-node.ts';
-import { until } from '../../../end-to-end/polling.ts';
-import { runWith } from '../../run.ts';
+import { type LocalNode, localNode } from '../../../support/api/local-node.ts';
+import { until } from '../../../support/polling.ts';
+import { runWith } from '../../../support/processes/run.ts';
 
 describe('the retry of a batch whose rows have steps @slow', () => {
   let local: LocalNode;

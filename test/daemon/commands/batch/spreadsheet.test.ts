@@ -3,9 +3,9 @@ import { readXlsx } from 'hucre/xlsx';
 import type { Context } from '../../../../daemon/cli/context.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../../../src/client/index.ts';
 import { taskId } from '../../../../src/core/ids.ts';
-import { type LocalNode, localNode } from '../../../api/local-node.ts';
-import { saved, sheetOf, tableIn } from '../../../table/workbooks.ts';
-import { runWith } from '../../run.ts';
+import { type LocalNode, localNode } from '../../../support/api/local-node.ts';
+import { saved, sheetOf, tableIn } from '../../../support/executor/workbooks.ts';
+import { runWith } from '../../../support/processes/run.ts';
 
 const asked = '--prompt Rate:{{firm}} --fields by:text';
 /** A table as pandas writes it, with an index. */

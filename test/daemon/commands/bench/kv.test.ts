@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { run, runWith } from '../../run.ts';
+import { run, runWith } from '../../../support/processes/run.ts';
 
 describe('bench kv', () => {
   it('names the package of etcd if it is missing', async () => {

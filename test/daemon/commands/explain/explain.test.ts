@@ -11,7 +11,7 @@ import {
   explanationText,
 } from '../../../../daemon/commands/explain/explanations.ts';
 import type { PartitionAnswer, SplitAnswer } from '../../../../daemon/cli/answers/partition.ts';
-import { run } from '../../run.ts';
+import { run } from '../../../support/processes/run.ts';
 
 const agent = (fields: Partial<AgentAnswer>): AgentAnswer => ({
   id: 'a',

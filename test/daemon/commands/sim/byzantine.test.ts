@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { run } from '../../run.ts';
+import { run } from '../../../support/processes/run.ts';
 
 describe('daemon: sim byzantine @slow', () => {
   it('prints the number of votes and their outcomes', async () => {

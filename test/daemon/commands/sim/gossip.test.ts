@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { run } from '../../run.ts';
+import { run } from '../../../support/processes/run.ts';
 
 describe('daemon: sim gossip @slow', () => {
   it('prints how many runs passed and what happened in them', async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { type MutantResult, plantIn, readMutants } from '../../../../daemon/ledger/mutants.ts';
-import { runWith } from '../../run.ts';
+import { runWith } from '../../../support/processes/run.ts';
 
 describe('daemon: sim mutants @slow', () => {
   it('finds the planted bugs in its checkout, also when it is started through a link', async () => {

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect } from 'chai';
 import { scenarios } from '../../../../sim/plan/scenarios.ts';
-import { run } from '../../run.ts';
-import { executable } from '../../../end-to-end/dev-cluster.ts';
+import { run } from '../../../support/processes/run.ts';
+import { executable } from '../../../support/processes/executable.ts';
 
 describe('daemon: sim @slow', () => {
   for (const [args, why] of [

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { storyLines } from '../../../../daemon/commands/sim/story-lines.ts';
 import type { Episode, Story } from '../../../../sim/story/story.ts';
-import { run } from '../../run.ts';
+import { run } from '../../../support/processes/run.ts';
 
 const pathOf = (page: string): string => fileURLToPath(new URL(`../../../../../${page}`, import.meta.url));
 const guide = 'docs/guide/simulator.md';

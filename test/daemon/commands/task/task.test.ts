@@ -3,9 +3,9 @@ import { registeredSchema } from '../../../../daemon/cli/answers/agents.ts';
 import { agentId } from '../../../../src/core/ids.ts';
 import type { Command } from '../../../../src/state/commands.ts';
 import type { Task } from '../../../../src/tasks/task.ts';
-import { type LocalNode, localNode } from '../../../api/local-node.ts';
-import { until } from '../../../end-to-end/dev-cluster.ts';
-import { run, runWith } from '../../run.ts';
+import { type LocalNode, localNode } from '../../../support/api/local-node.ts';
+import { until } from '../../../support/polling.ts';
+import { run, runWith } from '../../../support/processes/run.ts';
 
 describe('task: commands @slow', () => {
   let local: LocalNode;

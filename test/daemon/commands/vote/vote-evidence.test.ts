@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { evidenceDocument } from '../../../../src/verify/document.ts';
-import { Electorate } from '../../../byzantine/electorate.ts';
-import { run } from '../../run.ts';
+import { Electorate } from '../../../support/votes/electorate.ts';
+import { run } from '../../../support/processes/run.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { digest } from '../../../../src/byzantine/digest.ts';
 import { type Genesis, loadIdentity } from '../../../../src/index.ts';
 import { certificateDocument } from '../../../../src/verify/document.ts';
-import { Electorate } from '../../../byzantine/electorate.ts';
-import { run } from '../../run.ts';
+import { Electorate } from '../../../support/votes/electorate.ts';
+import { run } from '../../../support/processes/run.ts';
 
 const electorate = new Electorate(4);
 const payload = 'the bytes that were approved';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Context } from '../../../../daemon/cli/context.ts';
-import { type Ended, runWith } from '../../run.ts';
+import { type Ended, runWith } from '../../../support/processes/run.ts';
 import { type FakeNode, fakeNode } from '../fake-node.ts';
 
 const digest = 'ab'.repeat(32);

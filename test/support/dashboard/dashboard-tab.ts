@@ -1,0 +1,77 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import type { Browser, Locator, Page } from 'playwright-core';
+
+const axe = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
+const screenshots = fileURLToPath(new URL('../../../screenshots', import.meta.url));
+
+const looks = {
+  light: { colorScheme: 'light', width: 1280 },
+  dark: { colorScheme: 'dark', width: 1280 },
+  phone: { colorScheme: 'dark', width: 375 },
+} as const;
+
+/** A tab with the dashboard. It notes all that a page must never do. */
+export class Tab {
+  readonly page: Page;
+  /** Errors of scripts, breaches of the policy, and requests to other hosts. */
+  readonly faults: string[] = [];
+  /** Number of open streams of events. */
+  streams = 0;
+
+  private constructor(page: Page, origin: string) {
+    this.page = page;
+    const count = (url: string, step: number): void => void (this.streams += url.includes('/v1/events') ? step : 0);
+    page.on('pageerror', (error) => this.faults.push(error.stack ?? error.message));
+    page.on('console', (message) => void (/Content.Security.Policy/i.test(message.text()) && this.faults.push(message.text())));
+    page.on('dialog', (dialog) => void (dialog.type() === 'confirm' ? dialog.accept() : this.faults.push(dialog.message())));
+    page.on('request', (request) => {
+      if (new URL(request.url()).origin !== origin) this.faults.push(`a request to ${request.url()}`);
+      count(request.url(), 1);
+    });
+    page.on('requestfailed', (request) => count(request.url(), -1));
+    page.on('requestfinished', (request) => count(request.url(), -1));
+  }
+
+  static async open(browser: Browser, url: string): Promise<Tab> {
+    const tab = new Tab(await browser.newPage({ viewport: { width: 1280, height: 720 } }), new URL(url).origin);
+    tab.page.setDefaultTimeout(60_000);
+    await tab.page.goto(url);
+    return tab;
+  }
+
+  /** Goes to a page without loading the document again, and waits for these texts. */
+  async go(path: string, ...texts: (string | RegExp)[]): Promise<void> {
+    await this.page.evaluate(`location.hash = ${JSON.stringify(path)}`);
+    await this.sees(...texts);
+  }
+
+  async sees(...texts: (string | RegExp)[]): Promise<void> {
+    for (const text of texts) await this.page.locator('body').filter({ hasText: text }).waitFor();
+  }
+
+  button(name: string): Locator {
+    return this.page.getByRole('button', { name, exact: true });
+  }
+
+  /** Checks the page with axe and for its width. With SCREENSHOTS=1, saves a picture in `dist/screenshots`. */
+  async check(name: string, ...kinds: (keyof typeof looks)[]): Promise<void> {
+    const { page } = this;
+    if (await page.evaluate('window.axe === undefined')) await page.evaluate(axe);
+    for (const kind of kinds) {
+      const { colorScheme, width } = looks[kind];
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 720 });
+      // The page has followed the new width when the next frame is drawn.
+      await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)))');
+      if (process.env['SCREENSHOTS'] === '1') await page.screenshot({ path: join(screenshots, `${name}-${kind}.png`), fullPage: true });
+      const found = await page.evaluate(`axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => [
+        ...violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)),
+        ...(document.documentElement.scrollWidth > innerWidth ? ['wider than the window'] : []),
+      ])`);
+      expect(found, `${name}, ${kind}`).to.deep.equal([]);
+    }
+  }
+}

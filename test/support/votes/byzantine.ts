@@ -1,0 +1,38 @@
+import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
+import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
+import { Seals } from '../../../sim/votes/seals.ts';
+import { proposalNumber } from '../../../sim/votes/seals.ts';
+import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
+import { bitmapOf, type Motion, type SignedBallot, type SignedExpiry } from '../../../src/byzantine/ballots/ballot.ts';
+import { digest } from '../../../src/byzantine/digest.ts';
+
+export const [x, y, z] = [digest('a'.repeat(64)), digest('b'.repeat(64)), digest('c'.repeat(64))] as const;
+
+/** A first statement except for these fields. It asks only for its own view unless the fields say otherwise. */
+export const statement = (fields: Partial<Statement> = {}): Statement => ({
+  ...firstStatement(1),
+  viewChange: fields.view ?? 0,
+  revision: 1,
+  ...fields,
+});
+
+export const vote = (view: number, value: typeof x) => ({ view, value });
+
+/** Four members, one item, two options, three ballots for one. */
+export const motion: Motion = { proposal: proposalNumber(0), n: 4, items: 1, options: 2, minSupport: 3 };
+
+/** Signatures and hashes for tests. */
+export class Signing extends Seals {
+  by(voter: MemberIndex, ...choices: number[]): SignedBallot {
+    return this.ballot(voter, { proposal: motion.proposal, voter, choices: Uint8Array.from(choices) });
+  }
+
+  /** A ballot that its voter did not sign. */
+  forged(voter: MemberIndex, ...choices: number[]): SignedBallot {
+    return this.ballot(voter + 1, { proposal: motion.proposal, voter, choices: Uint8Array.from(choices) });
+  }
+
+  expiryBy(voter: MemberIndex, of: Motion = motion, ...items: number[]): SignedExpiry {
+    return this.expiry(voter, { proposal: of.proposal, voter, items: bitmapOf(of.items, (item) => items.includes(item)) });
+  }
+}
